@@ -12,7 +12,7 @@ interface Workload {
 
 const LIMIT = { timeout: 60_000 };
 
-/** An installation that nobody else has; the node's port must be free as well. */
+/** The namespace and the NodePort are random, to avoid collisions with other installations. */
 const namespace = `holdfast-test-${randomBytes(3).toString('hex')}`;
 const settings = settingsFrom([{ namespace, edge: { nodePort: randomInt(31_000, 32_700) } }]);
 const files = manifestsOf(settings);

@@ -5,7 +5,10 @@ import { kubernetesStack } from '../platform/kubernetes/running-stack.ts';
 import { waitFor } from '../proof/harness/wait.ts';
 import { TestNamespace } from './testing/namespace.ts';
 
-/* Three MySQL pods without the operator: what process 1 does when mysqld fails. */
+/*
+ * Tests how the container's entrypoint handles a failing mysqld, with three MySQL pods and no
+ * operator.
+ */
 
 const LIMIT = { timeout: 300_000 };
 const space = new TestNamespace();
@@ -51,40 +54,48 @@ before(async () => {
 }, LIMIT);
 after(() => space.remove(), LIMIT);
 
-test('without a primary, shows the error and the command to run', LIMIT, async () => {
-  damage('mysql-1', 'echo damage >mysqld-auto.cnf');
-  await until('a problem', async () => (await problemOf('mysql-1')) !== '');
-  const problem = await problemOf('mysql-1');
-  assert.match(problem, /Persisted config file is corrupt.*last copy of a write/);
-  assert.ok(logOf('mysql-1').includes(`holdfast: mysql-1 ${problem}`));
-  assert.equal(copiesOf('mysql-1'), 0);
-  execFileSync('sh', ['-c', problem.replace(/.*To set the data aside now: /, '')]);
-  await responds('mysql-1');
-  assert.deepEqual([copiesOf('mysql-1'), await problemOf('mysql-1')], [1, '']);
-});
+test(
+  'without a primary, a damaged member reports the error and the repair command',
+  LIMIT,
+  async () => {
+    damage('mysql-1', 'echo damage >mysqld-auto.cnf');
+    await until('a problem', async () => (await problemOf('mysql-1')) !== '');
+    const problem = await problemOf('mysql-1');
+    assert.match(problem, /Persisted config file is corrupt.*last copy of a write/);
+    assert.ok(logOf('mysql-1').includes(`holdfast: mysql-1 ${problem}`));
+    assert.equal(copiesOf('mysql-1'), 0);
+    execFileSync('sh', ['-c', problem.replace(/.*To set the data aside now: /, '')]);
+    await responds('mysql-1');
+    assert.deepEqual([copiesOf('mysql-1'), await problemOf('mysql-1')], [1, '']);
+  },
+);
 
-test('beside a primary and its replica, sets damaged data aside', LIMIT, async () => {
-  sql(
-    'mysql-0',
-    `SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF; CREATE DATABASE shop;
+test(
+  'a member moves its damaged data aside when a primary and another replica are running',
+  LIMIT,
+  async () => {
+    sql(
+      'mysql-0',
+      `SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF; CREATE DATABASE shop;
     CREATE TABLE shop.item (id INT PRIMARY KEY); SET GLOBAL rpl_semi_sync_source_enabled = ON`,
-  );
-  follow('mysql-1');
-  follow('mysql-2');
-  await until('the table', () => sql('mysql-2', 'SELECT COUNT(*) FROM shop.item') === '0');
-  // A dirty page of a deleted file would crash the shutdown.
-  sql('mysql-2', 'FLUSH TABLES shop.item FOR EXPORT; UNLOCK TABLES');
-  // After a clean shutdown, mysqld starts without the tablespace, and is stopped for the repair.
-  sh('mysql-2', 'rm /var/lib/mysql/data/shop/item.ibd');
-  sql('mysql-2', 'RESTART');
-  await until('a copy', () => copiesOf('mysql-2') === 1);
-  await responds('mysql-2');
-  assert.equal(sql('mysql-2', "SHOW DATABASES LIKE 'shop'"), '');
-  assert.match(logOf('mysql-2'), /holdfast: has damaged data: .*item\.ibd' is missing/);
+    );
+    follow('mysql-1');
+    follow('mysql-2');
+    await until('the table', () => sql('mysql-2', 'SELECT COUNT(*) FROM shop.item') === '0');
+    // A dirty page of a deleted file would crash the shutdown.
+    sql('mysql-2', 'FLUSH TABLES shop.item FOR EXPORT; UNLOCK TABLES');
+    // After a clean shutdown, mysqld starts without the tablespace, and is stopped for the repair.
+    sh('mysql-2', 'rm /var/lib/mysql/data/shop/item.ibd');
+    sql('mysql-2', 'RESTART');
+    await until('a copy', () => copiesOf('mysql-2') === 1);
+    await responds('mysql-2');
+    assert.equal(sql('mysql-2', "SHOW DATABASES LIKE 'shop'"), '');
+    assert.match(logOf('mysql-2'), /holdfast: has damaged data: .*item\.ibd' is missing/);
 
-  damage('mysql-2', 'echo damage >ibdata1');
-  await until('another copy', () => copiesOf('mysql-2') === 2);
-  await responds('mysql-2');
-  const restarts = 'jsonpath={.status.containerStatuses[?(@.name=="mysql")].restartCount}';
-  assert.equal(space.kubectl(['get', 'pod', 'mysql-2', '-o', restarts]), '0');
-});
+    damage('mysql-2', 'echo damage >ibdata1');
+    await until('another copy', () => copiesOf('mysql-2') === 2);
+    await responds('mysql-2');
+    const restarts = 'jsonpath={.status.containerStatuses[?(@.name=="mysql")].restartCount}';
+    assert.equal(space.kubectl(['get', 'pod', 'mysql-2', '-o', restarts]), '0');
+  },
+);

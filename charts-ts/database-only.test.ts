@@ -11,7 +11,7 @@ const nameOf = ({ kind, metadata }: Manifest): string => `${kind}/${metadata?.na
 const all = objects();
 const only = objects({ databaseOnly: true });
 
-test('no object or policy refers to the API', () => {
+test('with databaseOnly, no object or NetworkPolicy refers to the API', () => {
   const virtualIp = { enabled: true, address: '192.0.2.200' };
   const files = manifestsOf(settingsFrom([{ databaseOnly: true, edge: { virtualIp } }]));
   assert.deepEqual(
@@ -24,7 +24,7 @@ test('no object or policy refers to the API', () => {
   );
 });
 
-test('the printed kubectl delete covers everything that is left out', () => {
+test('the suggested kubectl delete command covers every object that databaseOnly omits', () => {
   const left = all.filter((one) => !only.map(nameOf).includes(nameOf(one)));
   assert.ok(left.every(isForApi));
   assert.deepEqual([...new Set(left.map(({ kind }) => kind))].toSorted(), [
@@ -37,7 +37,7 @@ test('the printed kubectl delete covers everything that is left out', () => {
   ]);
 });
 
-test('switching it restarts no member', () => {
+test('toggling databaseOnly restarts no MySQL member', () => {
   const members = (list: readonly Manifest[]) =>
     list.find((one) => nameOf(one) === 'StatefulSet/mysql') ?? assert.fail('no members');
   assert.deepEqual(members(only), members(all));

@@ -6,7 +6,7 @@ import type { Manifest } from './objects.ts';
 /** The workloads that `databaseOnly` leaves out. */
 const API_WORKLOADS: readonly string[] = ['web', 'edge', 'redis', 'sentinel'];
 
-/** Whether an object belongs to one of those workloads. */
+/** Whether a manifest belongs to one of the `API_WORKLOADS`. */
 export const isForApi = (manifest: unknown): boolean =>
   API_WORKLOADS.includes((manifest as Manifest | null)?.metadata?.labels?.[LABELS.component] ?? '');
 
@@ -17,7 +17,7 @@ export const connectionsInUse = (settings: Settings): readonly Connection[] =>
       !settings.databaseOnly || ![from, to].some((one) => API_WORKLOADS.includes(one)),
   );
 
-/** For `holdfast synth`, after `databaseOnly` was turned on. */
+/** The hint that `holdfast synth` prints after `databaseOnly` was turned on. */
 export const apiRemovalHint = (namespace: string): string =>
   'The API is no longer in the manifests, and kubectl apply does not remove it. Run: ' +
   `kubectl -n ${namespace} delete deployment,statefulset,service,configmap,pdb,networkpolicy ` +

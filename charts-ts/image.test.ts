@@ -10,7 +10,7 @@ import { manifestsOf } from './synth.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
-/** What is imported for more than its types. */
+/** Matches runtime imports, but not type-only imports. */
 const IMPORT =
   /^(?:import|export) (?!type )[^;]*?from '([^']+)'|import\('([^']+)'\)|^import '([^']+)'/gm;
 
@@ -67,13 +67,13 @@ test('the pods for backups get every directory that their programs load', () => 
   ]);
   const directories = new Set(files.map((file) => file.split('/')[0] ?? ''));
   assert.deepEqual(
-    [...directories].filter((folder) => !copied.includes(folder)),
+    [...directories].filter((directory) => !copied.includes(directory)),
     [],
   );
 });
 
 for (const entry of ENTRIES) {
-  test(`all that ${entry} loads is in the image`, () => {
+  test(`the image contains every module that ${entry} loads`, () => {
     const { files, packages } = loadedBy(entry);
     assert.ok(
       files.size > 20,
@@ -95,7 +95,7 @@ for (const entry of ENTRIES) {
   });
 }
 
-test('all that the keepalived pods load is in their image', () => {
+test('the keepalived image contains every module that its pods load', () => {
   const stage = /AS keepalived\n(.*?)\nFROM/s.exec(read('Dockerfile'))?.[1] ?? assert.fail();
   const { files, packages } = loadedBy('operator/virtual-ip/main.ts');
   assert.deepEqual(
@@ -119,7 +119,7 @@ test('the image compiles each program with the options of its container', () => 
   for (const command of commands) assert.ok(read('Dockerfile').includes(`${command} `), command);
 });
 
-test('the image has only the named files, and a user without rights', () => {
+test('the image contains only the listed files, and runs as a non-root user', () => {
   assert.match(read('.dockerignore'), /^\*$/m);
   for (const path of COPIED)
     assert.ok(read('.dockerignore').includes(`!${path.split('/')[0]}\n`), path);

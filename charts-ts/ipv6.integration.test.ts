@@ -14,7 +14,7 @@ const UNSHARE =
 const ONLY_IPV6 =
   'ip link set lo up && ip address del 127.0.0.1/8 dev lo && ip address add fd00:1::a2b dev lo nodad';
 
-test("the pods' scripts work where there is only IPv6", { timeout: 150_000 }, async (t) => {
+test('the pod scripts work on an IPv6-only network', { timeout: 150_000 }, async (t) => {
   if (spawnSync('unshare', [...UNSHARE, 'sh', '-c', ONLY_IPV6]).status !== 0)
     return t.skip('needs user namespaces, unshare 2.38, ip and a kernel with IPv6');
   const { nginx } = await testPrograms();

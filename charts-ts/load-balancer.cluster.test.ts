@@ -17,7 +17,7 @@ const NAMESPACE = 'holdfast-balanced';
 /** How long this load balancer goes on using a node after its health check has failed. */
 const REMOVAL_MS = 20_000;
 
-/** The status line for a request on a new connection. */
+/** Sends a request on a new connection, and returns the HTTP status code. */
 async function statusOf(host: string, port: number, request: string): Promise<string> {
   const socket = connect({ host, port, signal: AbortSignal.timeout(5000) });
   socket.write(`${request}\r\n\r\n`);
@@ -50,7 +50,7 @@ slowTest(
     );
     assert.ok(port !== undefined && healthPort !== undefined);
     const health = (): Promise<string> => statusOf(node, healthPort, 'GET /healthz HTTP/1.0');
-    // nginx refuses it by itself, without a Koa process.
+    // nginx rejects this malformed request itself, so the test needs no Koa process.
     const request = (): Promise<string> => statusOf(node, port, 'GET /% HTTP/1.0');
     await waitFor(
       'the node to serve',

@@ -21,7 +21,7 @@ const run = ({ out = 'dist', set = [], ...rest }: Run = {}): Promise<number> =>
 const refused = (how: Run, message: RegExp): Promise<void> =>
   assert.rejects(run(how), (error) => error instanceof ConfigError && message.test(error.message));
 
-test('the directory is written again, but not with wrong settings', async () => {
+test('synth overwrites the output directory, unless the settings are invalid', async () => {
   const written = (): readonly string[] => readdirSync(join(directory, 'dist'));
   await run();
   assert.equal(written()[0], '00-namespace.yaml');
@@ -40,7 +40,7 @@ test('the directory is written again, but not with wrong settings', async () => 
   assert.ok(!written().includes('old.yaml'));
 });
 
-test('paths and holdfast.yaml are those of the directory where the person is', async () => {
+test("relative paths and holdfast.yaml are resolved against the user's working directory", async () => {
   const print = async (...args: readonly string[]): Promise<string> =>
     (await runCli(['synth', '--out', 'near', ...args], { INIT_CWD: directory })).stdout;
   writeFileSync(join(directory, 'here.yaml'), 'namespace: elsewhere\n');
@@ -54,7 +54,7 @@ test('paths and holdfast.yaml are those of the directory where the person is', a
   assert.match(await print('-n', 'given'), /the namespace given,/);
 });
 
-test('warns about pruning when the earlier manifests had the Secret', async () => {
+test('warns about pruning when the previous manifests contained the passwords Secret', async () => {
   const print = async (): Promise<string> =>
     (await runCli(['synth', '--out', join(directory, 'upgraded')])).stdout;
   assert.doesNotMatch(await print(), /prun/);
@@ -62,7 +62,7 @@ test('warns about pruning when the earlier manifests had the Secret', async () =
   assert.match(await print(), /holdfast-passwords in holdfast is no longer in the manifests/);
 });
 
-test('single settings override those of a file', async () => {
+test('--set overrides the settings file', async () => {
   const settings = join(directory, 'settings.yaml');
   writeFileSync(settings, 'edge:\n  cacheSeconds: -5\n');
   await run({ settings, set: ['edge.cacheSeconds=2'] });
@@ -70,7 +70,7 @@ test('single settings override those of a file', async () => {
   await refused({ settings: join(directory, 'none.yaml') }, /none\.yaml cannot be read as YAML/);
 });
 
-test('a directory with foreign files is refused, and left as it is', async () => {
+test('refuses to overwrite a directory with files that synth did not write', async () => {
   mkdirSync(join(directory, 'own/.git'), { recursive: true });
   writeFileSync(join(directory, 'own/00-namespace.yaml'), 'kind: Namespace\n');
   await refused({ out: 'own' }, /contains files that holdfast synth did not write \(\.git\)/);
@@ -81,7 +81,7 @@ test('a directory with foreign files is refused, and left as it is', async () =>
   assert.ok(existsSync(join(directory, 'foreign/compose.yaml')));
 });
 
-test('a file in the place of the directory is named', async () => {
+test('the error names the output path if it is a file instead of a directory', async () => {
   writeFileSync(join(directory, 'file'), '');
   await assert.rejects(
     run({ out: 'file' }),

@@ -1,3 +1,14 @@
+/*
+ * `holdfast synth` generates the Kubernetes manifests of an installation from its settings. This
+ * file checks them against the previous output, and replaces the output directory's content.
+ *
+ * - synth.ts assembles all objects into files, in the order in which they are applied.
+ * - components/ defines the workloads, from the building blocks in pods.ts and objects.ts.
+ * - network.ts, rbac.ts and scheduling.ts provide NetworkPolicies, Roles and pod placement.
+ * - scripts/ has the shell scripts that run in the pods.
+ * - monitoring/ has the Prometheus alerts and the Grafana dashboard.
+ * - index.ts exports the same objects as a cdk8s construct.
+ */
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { V1StatefulSet } from '@kubernetes/client-node';
@@ -39,7 +50,8 @@ export async function synth(options: SynthOptions): Promise<number> {
       throw new ConfigError([...forbidden, remedy]);
     }
     refuseFewerShards(previous, all, directory);
-    // The first file allows that the directory is emptied, so it goes last.
+    // The first file marks the directory as synth output that is safe to empty, so it is deleted
+    // last.
     for (const name of readdirSync(directory).toSorted().toReversed())
       rmSync(join(directory, name));
     writeManifests(all, directory);
@@ -61,7 +73,9 @@ export async function synth(options: SynthOptions): Promise<number> {
   return EXIT.ok;
 }
 
-/** An apply with pruning would delete the other shards' volumes. */
+/**
+ * Refuses to lower `mysql.shards`: an apply with pruning would delete the dropped shards' volumes.
+ */
 function refuseFewerShards(
   previous: readonly unknown[],
   { namespace, mysql: { shards } }: Settings,
@@ -95,15 +109,16 @@ const removalHint = (namespace: string): string =>
   `kubectl -n ${namespace} delete namespace,clusterrole,clusterrolebinding,role,rolebinding ` +
   virtualIpNamespace(namespace);
 
-/** For an upgrade from manifests that contained the Secret with the passwords. */
+/** The warning for an upgrade from manifests that still contained the passwords Secret. */
 const pruneWarning = (namespace: string): string =>
   `The Secret ${SECRET.name} in ${namespace} is no longer in the manifests, and must not be ` +
   'deleted. If you apply with pruning (kubectl --prune, Flux, Argo CD), protect it first: see ' +
   '"Upgrading from 0.2.0" in docs/guides/upgrade.md.';
 
 /**
- * The manifests that an earlier run has written into a directory, which is emptied next.
- * @throws ConfigError when it holds anything else
+ * Reads the manifests that an earlier run wrote to the output directory, which is about to be
+ * emptied.
+ * @throws ConfigError if the directory contains any other files
  */
 export function manifestsIn(directory: string): readonly unknown[] {
   const entries = readdirSync(directory, { withFileTypes: true });
@@ -126,7 +141,7 @@ export function manifestsIn(directory: string): readonly unknown[] {
     );
 }
 
-/** Settings that a StatefulSet keeps for ever, by their names below that of its workload. */
+/** The immutable settings of a StatefulSet, keyed by their path below the workload's settings. */
 const fixedIn = ({ spec }: V1StatefulSet): Readonly<Record<string, string>> => {
   const claim = spec?.volumeClaimTemplates?.[0]?.spec;
   return {
@@ -136,8 +151,8 @@ const fixedIn = ({ spec }: V1StatefulSet): Readonly<Record<string, string>> => {
 };
 
 /**
- * Finds changes that Kubernetes does not allow: an apply would be refused half-way.
- * @returns a line for each
+ * Finds changes to immutable fields, which would make `kubectl apply` fail halfway.
+ * @returns one message for each such change
  */
 export function forbiddenChanges(
   before: readonly unknown[],

@@ -8,8 +8,8 @@ import { domainOf, scratch, script } from './pods.ts';
 
 /*
  * Stable addresses for the MySQL members. Each member has a ClusterIP Service, and the hosts file
- * of every pod that connects to MySQL maps the member's host name to that ClusterIP. The names are
- * in certificates and in replication metadata, so they stay those of the StatefulSet.
+ * of every pod that connects to MySQL maps the member's host name to that ClusterIP. Members keep
+ * their StatefulSet host names, because certificates and replication metadata contain them.
  */
 
 const NAME = 'member-hosts';
@@ -20,7 +20,7 @@ const SCRIPT_MOUNT: V1VolumeMount = {
 };
 const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 
-/** kubelet mounts its own file, which only root may write, unless the pod mounts another one. */
+/** Replaces the /etc/hosts that the kubelet would mount, which only root may write. */
 const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
 
 /** `hosts.sh` for an installation. */
@@ -43,8 +43,8 @@ export function memberServices(): readonly Manifest[] {
 }
 
 /**
- * Gives a pod that hosts file. An init container creates it, and a background process of the first
- * container keeps it up to date.
+ * Gives a pod a hosts file with the members' ClusterIPs. An init container creates the file, and a
+ * background process in the first container keeps it up to date.
  */
 export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
   const {
@@ -78,9 +78,10 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
 }
 
 /**
- * Lets a container keep the hosts file up to date. An init container that waits for MySQL must do so
- * too: just after a reinstallation, a DNS cache still has the addresses of the deleted Services.
- * @param secret a variable that the background process must not inherit
+ * Adds the background process that keeps the hosts file up to date to a container. An init
+ * container that waits for MySQL needs it too: just after a reinstallation, DNS caches still have
+ * the addresses of the deleted Services.
+ * @param secret an environment variable that the background process must not inherit
  */
 export function watchingHosts(container: Plain<V1Container>, secret?: string): V1Container {
   if (container.command === undefined) throw new Error(`${container.name} needs a command.`);

@@ -17,13 +17,13 @@ function sizes(memory, size, more = {}) {
   return NAMES.map((name) => new RegExp(`^${name} = (.*)$`, 'm').exec(file)[1]).join(' ');
 }
 
-test("MySQL's sizes follow the memory of its pod", () => {
+test("MySQL's buffer and cache sizes scale with the pod's memory", () => {
   assert.equal(sizes('768Mi', '2Gi'), '128M 64M 400 16M 2');
   assert.equal(sizes('8Gi', '100Gi'), '4096M 1024M 4096 256M 8');
   assert.equal(sizes('64Gi', '1000Gi'), '32768M 4096M 16384 1024M 32');
 });
 
-test("a large member keeps MySQL's rollback segments and log writer threads", () => {
+test("a large member keeps MySQL's defaults for rollback segments and log writer threads", () => {
   const options = (memory) =>
     mysqlFiles(settingsFrom([{ mysql: { resources: { memory } } }]))['my.cnf'].match(
       /(?:rollback_segments|log_writer_threads) = .*/g,
@@ -32,7 +32,7 @@ test("a large member keeps MySQL's rollback segments and log writer threads", ()
   assert.deepEqual(options('64Gi'), ['rollback_segments = 128']);
 });
 
-test('connections and prepared statements follow the memory limit of the pod', () => {
+test("the limits on connections and prepared statements scale with the pod's memory limit", () => {
   const limits = (mysql) =>
     mysqlFiles(settingsFrom([{ mysql }]))['my.cnf'].match(
       /(?<=^max_(?:connections|prepared_stmt_count) = ).*/gm,
@@ -56,7 +56,7 @@ test('the default buffer pool always leaves room for full instrumentation', () =
     assert.doesNotThrow(() => sizes(`${memory}Mi`, '2Gi', { performanceSchema: 'full' }));
 });
 
-test("a pod's memory does not size a local member", () => {
+test('mysql.resources.memory does not affect the buffer pool of a local member', () => {
   const layers = [{ source: 'file', values: { 'mysql.resources.memory': '64Gi' } }];
   const pool = (platform) => resolveSettings(layers, platform).effective.get('mysql.bufferPoolMiB');
   assert.deepEqual(pool('local'), { value: 96, source: 'default' });

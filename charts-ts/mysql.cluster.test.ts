@@ -4,7 +4,7 @@ import { text as collected } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { TestNamespace, until } from './testing/namespace.ts';
 
-/** One member alone: what process 1 of a MySQL pod does, without the operator. */
+/** Tests the entrypoint of a MySQL pod, with a single member and no operator. */
 const LIMIT = { timeout: 100_000 };
 const POD = 'mysql-0';
 const space = new TestNamespace();
@@ -23,18 +23,24 @@ before(async () => {
 }, LIMIT);
 after(() => space.remove(), LIMIT);
 
-test('a member starts without clients, transactions and passwords', LIMIT, () => {
-  assert.equal(sql('SELECT @@offline_mode, @@super_read_only, @@gtid_executed'), '1\t1');
-  const environment = sh('tr "\\0" "\\n" </proc/$(cat /var/lib/mysql/data/mysqld.pid)/environ');
-  assert.match(environment, /^MYSQLD_PARENT_PID=1$/m);
-  assert.doesNotMatch(environment, /PASSWORD/);
-  const passwords = sh('for one in /etc/holdfast-passwords/*; do cat $one; echo; done').split('\n');
-  assert.equal(passwords.length, 6);
-  const ofProcess1 = sh('tr "\\0" "\\n" </proc/1/environ');
-  assert.ok(passwords.every((password) => !ofProcess1.includes(password)));
-  assert.match(sh('sh /etc/holdfast/mysql-ready.sh || true'), /^closed$/);
-  assert.equal(sql('SELECT @@myisam_max_sort_file_size BETWEEN 1 AND 1e18'), '1', 'free space');
-});
+test(
+  'a member starts offline and read-only, with no GTIDs and no passwords in its environment',
+  LIMIT,
+  () => {
+    assert.equal(sql('SELECT @@offline_mode, @@super_read_only, @@gtid_executed'), '1\t1');
+    const environment = sh('tr "\\0" "\\n" </proc/$(cat /var/lib/mysql/data/mysqld.pid)/environ');
+    assert.match(environment, /^MYSQLD_PARENT_PID=1$/m);
+    assert.doesNotMatch(environment, /PASSWORD/);
+    const passwords = sh('for one in /etc/holdfast-passwords/*; do cat $one; echo; done').split(
+      '\n',
+    );
+    assert.equal(passwords.length, 6);
+    const ofProcess1 = sh('tr "\\0" "\\n" </proc/1/environ');
+    assert.ok(passwords.every((password) => !ofProcess1.includes(password)));
+    assert.match(sh('sh /etc/holdfast/mysql-ready.sh || true'), /^closed$/);
+    assert.equal(sql('SELECT @@myisam_max_sort_file_size BETWEEN 1 AND 1e18'), '1', 'free space');
+  },
+);
 
 test('mysqld is restarted within the container', LIMIT, async () => {
   const pid = mysqldPid();
@@ -49,7 +55,7 @@ test('mysqld is restarted within the container', LIMIT, async () => {
   assert.notEqual(sh('ls /var/lib/mysql/binlogs-kept/*/'), '');
 });
 
-/** One who can reconnect in offline_mode, and an ordinary client. */
+/** Two clients: root, which can reconnect in offline_mode, and an ordinary account. */
 const CLIENTS = {
   root: 'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -vvv -uroot -S /run/mysqld/mysqld.sock -e "$1"',
   service:
@@ -61,7 +67,7 @@ for (const [client, expected] of [
   ['root', 'sending SIGKILL'],
 ] as const) {
   test(
-    `sigterm-ok: a deleted pod never tells ${client} that a hung commit is done`,
+    `sigterm-ok: a deleted pod never acknowledges a blocked commit to the ${client} client`,
     LIMIT,
     async (t) => {
       sql(
@@ -76,7 +82,7 @@ for (const [client, expected] of [
       });
       t.after(() => [log, hung].forEach((child) => child.kill('SIGKILL')));
       const logged = collected(log.stdout);
-      const said = collected(hung.stdout);
+      const clientOutput = collected(hung.stdout);
       const error = collected(hung.stderr);
       await until(
         'a commit waits',
@@ -88,7 +94,7 @@ for (const [client, expected] of [
       const uid = state('.metadata.uid');
       kubectl('delete', 'pod', POD, '--wait=false');
       // The container may be gone before the client has printed anything.
-      assert.doesNotMatch(await said, /Query OK/);
+      assert.doesNotMatch(await clientOutput, /Query OK/);
       assert.match(await error, /Lost connection|command terminated/);
       assert.match(await logged, new RegExp(expected));
       await until('a new pod', () => state('.metadata.uid') !== uid);
@@ -97,10 +103,10 @@ for (const [client, expected] of [
   );
 }
 
-test('a pod waits until an earlier one no longer uses the volume', LIMIT, async () => {
+test('a replacement pod waits until its predecessor no longer uses the volume', LIMIT, async () => {
   const uid = state('.metadata.uid');
   kubectl('delete', 'pod', POD, '--force', '--grace-period=0', '--wait=false');
-  // kubelet lets one enter the old container by the pod's name until the new one runs.
+  // Until the new container runs, `kubectl exec` with the pod's name still reaches the old one.
   await until(
     'a new pod that answers',
     () => sh('echo $POD_UID') !== uid && sql('SELECT 1') === '1',

@@ -10,7 +10,7 @@ const pods = (component: string): object => ({
 });
 const tcp = (port: number): object => ({ port, protocol: 'TCP' });
 
-test('a policy allows its connections to both ends, and nothing else', () => {
+test('the policies allow each connection as egress and as ingress, and deny everything else', () => {
   const policies = policiesFor([
     { from: 'web', to: 'mysql', port: 3306, why: '' },
     { from: 'mysql-client', to: 'mysql', port: 3306, why: '' },
@@ -48,7 +48,7 @@ test('a policy allows its connections to both ends, and nothing else', () => {
   });
 });
 
-test('the port of a repository is allowed, and no other one', () => {
+test('egress to the backup repository is allowed only on the port in its URL', () => {
   const portsOf = (repository: string): readonly number[] =>
     connectionsFor(settingsFrom([{ backup: { repository } }])).flatMap(({ to, port }) =>
       to === 'repository' ? [port] : [],
@@ -60,7 +60,7 @@ test('the port of a repository is allowed, and no other one', () => {
   assert.deepEqual(portsOf('rest:https://user:word@store.example:8000/'), [8000]);
 });
 
-test('docs/internals/pods.md shows the same connections', () => {
+test('docs/internals/pods.md lists exactly the allowed connections', () => {
   const text = readFileSync(join(import.meta.dirname, '../docs/internals/pods.md'), 'utf8');
   const shown = text.split('\n').filter((row) => /^\| \S+ \| \S+ \| \d+ \|/.test(row));
   const rows = [...CONNECTIONS, ...BACKUP_CONNECTIONS]

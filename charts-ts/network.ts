@@ -4,15 +4,20 @@ import type { Settings } from '../config/settings.ts';
 import { metaOf, selectorOf, type Manifest } from './objects.ts';
 
 /**
- * Clients that are no workload. `anyone`: outside of the cluster. `node`: the pod's own node,
- * which no policy can exclude. `mysql-client` and `metrics-client`: pods whose label {@link
- * CLIENT_LABEL} is `mysql` or `metrics`. For MySQL their namespace needs the same label: whoever
- * makes pods can label those, but not the namespace. `application`: the pods that `gateway.clients`
- * names.
+ * Clients that are not holdfast workloads.
+ * - `anyone`: clients outside the cluster.
+ * - `node`: the pod's own node, which no NetworkPolicy can block.
+ * - `mysql-client`, `metrics-client`: pods whose {@link CLIENT_LABEL} is `mysql` or `metrics`. For
+ * MySQL their namespace needs the same label, because a user who can create pods can label those
+ * pods, but not the namespace.
+ * - `application`: the pods that `gateway.clients` selects.
  */
 type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'application';
 
-/** Servers that are no workload. They may run outside of any pod, so only their port is known. */
+/**
+ * Servers that are not holdfast workloads. They may not run in a pod, so policies match only their
+ * port.
+ */
 type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider';
 
 /** The label of pods, and namespaces, that may use MySQL or the metrics. */
@@ -108,7 +113,7 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'node', to: 'gateway', port: PORTS.gatewayMetrics, why: 'probe' },
 ];
 
-/** More of them, with backups. */
+/** The additional connections that are allowed when backups are enabled. */
 export const BACKUP_CONNECTIONS: readonly Connection[] = [
   {
     from: 'backup',
@@ -127,7 +132,10 @@ const HTTPS_CONNECTION: Connection = {
   why: 'HTTPS clients',
 };
 
-/** Token services have HTTPS. The credential agents on the nodes of EKS and GKE have the others. */
+/**
+ * Cloud token services use port 443. The credential agents on EKS and GKE nodes use the other
+ * ports.
+ */
 const IDENTITY_PORTS = [443, 80, 988];
 
 function toRepository(
@@ -171,7 +179,9 @@ function portIn(repository: string): number {
   return protocol === 'http:' ? 80 : 443;
 }
 
-/** The API server drops an empty list, so every apply would report a change. */
+/**
+ * Omits an empty list. The API server would drop it, and every apply would then report a change.
+ */
 const unlessEmpty = (key: string, list: readonly unknown[]): object =>
   list.length === 0 ? {} : { [key]: list };
 

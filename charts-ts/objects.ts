@@ -18,7 +18,7 @@ import {
 } from '../common/deployment/kubernetes.ts';
 import { GROW_TO_ANNOTATION } from '../common/deployment/volumes.ts';
 
-/** An object of Kubernetes. Its chart adds the namespace, and the label that every object has. */
+/** A Kubernetes object. The chart adds the namespace and the label that all objects share. */
 export type Manifest = ApiObjectProps;
 
 /** The name and the label of an object that belongs to a workload. */
@@ -27,7 +27,9 @@ export const metaOf = (workload: Workload, name: string = workload): ApiObjectMe
   labels: { [LABELS.component]: workload },
 });
 
-/** The labels by which the pods of a workload are selected. They can never be changed. */
+/**
+ * The selector labels of a workload's pods. Selectors are immutable, so these must never change.
+ */
 export const selectorOf = (workload: Workload): Record<string, string> => ({
   [LABELS.name]: APP,
   [LABELS.component]: workload,
@@ -80,10 +82,12 @@ export const podService = (workload: Workload, pod: string, ports: V1ServicePort
     publishNotReadyAddresses: true,
   });
 
-/** Of a headless Service: each pod gets a DNS name, also while it is not ready. */
+/**
+ * The spec fields of a headless Service that gives each pod a DNS name, even while it is not ready.
+ */
 export const HEADLESS = { clusterIP: 'None', publishNotReadyAddresses: true } as const;
 
-/** When nodes are drained, pods of a workload are moved one after the other. */
+/** A PodDisruptionBudget that lets a node drain evict only one pod of the workload at a time. */
 export const disruptionBudget = (workload: Workload): Manifest =>
   ({
     apiVersion: 'policy/v1',
@@ -92,15 +96,16 @@ export const disruptionBudget = (workload: Workload): Manifest =>
     spec: {
       maxUnavailable: 1,
       selector: { matchLabels: selectorOf(workload) },
-      // A pod that is not ready may be moved. But a member that recovers may hold the last copy of
-      // something.
+      // Unready pods may always be evicted, except for MySQL: a recovering member may hold the only
+      // copy of a transaction.
       unhealthyPodEvictionPolicy: workload === 'mysql' ? 'IfHealthyBudget' : 'AlwaysAllow',
     },
   }) satisfies V1PodDisruptionBudget;
 
 /**
- * The metadata of a workload that an administrator may scale. Its count is an annotation, which the
- * operator follows when it changes. In `spec.replicas`, each `kubectl apply` would reset the count.
+ * The metadata of a workload that an administrator may scale. The replica count is an annotation,
+ * which the operator applies whenever it changes. If the count were in `spec.replicas`, each
+ * `kubectl apply` would undo manual scaling.
  */
 export const scaledMetaOf = (workload: ScaledWorkload, replicas: number): ApiObjectMetadata => ({
   ...metaOf(workload),
@@ -113,15 +118,15 @@ export const expandableMetaOf = (workload: Workload, growTo: string): ApiObjectM
   ...(growTo === '' ? {} : { annotations: { [GROW_TO_ANNOTATION]: growTo } }),
 });
 
-/** What {@link scaledDeployment} needs. */
-interface ScaledParts {
-  /** The count in the settings. */
+/** The options of {@link scaledDeployment}. */
+interface ScaledDeploymentOptions {
+  /** The replica count from the settings. */
   readonly replicas: number;
-  /** How many new pods a rollout may start before old ones end. */
+  /** How many new pods a rollout may start before it terminates old ones. */
   readonly maxSurge: number | string;
-  /** How long a new pod must be ready before a rollout ends an old one. */
+  /** How long a new pod must be ready before a rollout terminates an old one. */
   readonly minReadySeconds?: number;
-  /** Of the pods. */
+  /** Annotations for the pod template. */
   readonly annotations?: Record<string, string>;
   readonly pod: V1PodSpec;
 }
@@ -129,7 +134,7 @@ interface ScaledParts {
 /** A Deployment that an administrator may scale: see {@link scaledMetaOf}. */
 export const scaledDeployment = (
   workload: 'web' | 'edge',
-  { replicas, maxSurge, minReadySeconds = 2, annotations, pod }: ScaledParts,
+  { replicas, maxSurge, minReadySeconds = 2, annotations, pod }: ScaledDeploymentOptions,
 ): Manifest =>
   ({
     apiVersion: 'apps/v1',

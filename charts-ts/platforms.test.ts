@@ -8,7 +8,7 @@ import { connectionsFor } from './network.ts';
 import { listening } from './pods.ts';
 import { manifestsOf } from './synth.ts';
 
-/** Every part that the settings can add. */
+/** Settings that enable every optional component. */
 const EVERYTHING = {
   databases: ['shop'],
   backup: { repository: 's3:store/backups' },
@@ -26,15 +26,15 @@ const podsOf = (settings: object): ReadonlyMap<string | undefined, V1PodSpec> =>
     ),
   );
 
-test('another cluster domain leaves no trace of the default one', (t) => {
+test('with a custom cluster domain, no manifest mentions cluster.local', (t) => {
   const objects = objectsOf({ cluster: { domain: 'corp.example' } });
   assert.doesNotMatch(JSON.stringify(objects), /cluster\.local/);
   const containers = objects.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
-  const told = containers.filter(({ env }) =>
+  const withDomain = containers.filter(({ env }) =>
     env?.some(({ name, value }) => name === CLUSTER_DOMAIN_VARIABLE && value === 'corp.example'),
   );
   assert.deepEqual(
-    told.map(({ name }) => name),
+    withDomain.map(({ name }) => name),
     ['operator', 'maintenance'],
   );
   process.env[CLUSTER_DOMAIN_VARIABLE] = 'corp.example';
@@ -70,7 +70,7 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
   }
 });
 
-test('Redis requires no spread, because its claims can pin two pods to one node', () => {
+test('Redis has only soft spread constraints, because its claims can pin two pods to one node', () => {
   const constraints = podsOf({}).get('redis')?.topologySpreadConstraints;
   assert.deepEqual(
     constraints?.map((one) => one.whenUnsatisfiable),
@@ -78,7 +78,7 @@ test('Redis requires no spread, because its claims can pin two pods to one node'
   );
 });
 
-test('required zones apply to all but Redis, and edges on labeled nodes', () => {
+test('required zone spreading exempts Redis, and nginx pods that are pinned to labeled nodes', () => {
   const requiring = (settings: object): string =>
     [...podsOf(settings)]
       .filter(([, pod]) =>
@@ -103,7 +103,7 @@ test('objects that an administrator provides are left out, and nothing refers to
     assert.equal(pod.priorityClassName, 'high', name);
 });
 
-test('where the cluster assigns user IDs, only keepalived names one', () => {
+test('when the cluster assigns user IDs, only the keepalived pod specifies a user ID', () => {
   const naming = [...podsOf({ cluster: { assignsUserIds: true } })].filter(([, pod]) =>
     /"(?:runAsUser|runAsGroup|fsGroup)"/.test(JSON.stringify(pod)),
   );
@@ -113,7 +113,7 @@ test('where the cluster assigns user IDs, only keepalived names one', () => {
   );
 });
 
-test('the policies allow the ports of other clusters, and of cloud identities only where used', () => {
+test('the policies allow alternative API server and DNS ports, and cloud identity ports only when needed', () => {
   const portsTo = (server: string, settings: object): readonly number[] => [
     ...new Set(
       connectionsFor(settingsFrom([EVERYTHING, settings]))
@@ -131,7 +131,7 @@ test('the policies allow the ports of other clusters, and of cloud identities on
   );
 });
 
-test('the members have the ServiceAccount for a restore only while there is one', () => {
+test('the members use the restore ServiceAccount only while a restore is configured', () => {
   const restore = { serviceAccount: 'reader' };
   assert.equal(podsOf({ restore }).get('mysql')?.serviceAccountName, 'reader');
   assert.match(JSON.stringify(objectsOf({ restore })), /"azure.workload.identity\/use":"true"/);

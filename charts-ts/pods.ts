@@ -29,32 +29,35 @@ import { placementOf } from './scheduling.ts';
 /** The directory with settings and scripts in every container. */
 export const SETTINGS_PATH = '/etc/holdfast';
 
-/** The text of one of `scripts/`. */
+/** Reads a file from `scripts/`. */
 export const script = (name: string): string =>
   readFileSync(join(import.meta.dirname, 'scripts', name), 'utf8');
 
-/** A variable with a value. */
+/** An environment variable with a literal value. */
 export const variable = (name: string, value: string | number): V1EnvVar => ({
   name,
   value: String(value),
 });
 
 const LOOKUPS = [
-  // Names are complete: with the default of 5, each would be looked up in three other domains
-  // first.
+  // Our host names are fully qualified. With the default of 5, each would first be tried in three
+  // search domains.
   { name: 'ndots', value: '2' },
-  // Seconds until a lost question is repeated, 5 by default. A Sentinel stands still meanwhile.
+  // Seconds until a lost DNS query is retried (default: 5). A Sentinel blocks while it waits.
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '3' },
 ];
 
 /**
- * Node looks names up in half of these threads, 4 by default. Slow lookups, as of Redis
- * while DNS is down, must not delay that of the primary.
+ * Node uses up to half of libuv's thread pool (default size: 4) for DNS lookups. A larger pool
+ * keeps slow lookups, such as for Redis while DNS is down, from delaying the lookup of the primary.
  */
 export const LOOKUP_THREADS = variable('UV_THREADPOOL_SIZE', 16);
 
-/** Starts a program that keeps little data. With V8's default limits, garbage accumulates. */
+/**
+ * The Node command for programs with a small heap. V8's default limits would let garbage
+ * accumulate.
+ */
 export const SMALL_NODE = [
   'node',
   '--max-semi-space-size=1',
@@ -67,7 +70,10 @@ export const pullSecretsOf = ({
 }: Settings): Pick<V1PodSpec, 'imagePullSecrets'> =>
   names.length === 0 ? {} : { imagePullSecrets: names.map((name) => ({ name })) };
 
-/** What every pod of a workload has. @param user the number of the image's own user */
+/**
+ * The pod spec fields that all workloads share.
+ * @param user the UID of the image's non-root user
+ */
 export const podBasics = (settings: Settings, workload: Workload, user: number) =>
   ({
     enableServiceLinks: false,
@@ -85,10 +91,16 @@ export const podBasics = (settings: Settings, workload: Workload, user: number) 
     },
   }) satisfies Partial<V1PodSpec>;
 
-/** MiB as the API server stores them. Another spelling is a conflict for server-side apply. */
+/**
+ * Formats MiB in the API server's canonical form. Any other form causes a server-side apply
+ * conflict.
+ */
 const quantity = (mib: number): string => (mib % 1024 === 0 ? `${mib / 1024}Gi` : `${mib}Mi`);
 
-/** What every container has. It is locked as the `restricted` standard asks. CPU has no limit. */
+/**
+ * The fields that all containers share. They meet the `restricted` Pod Security Standard, and set
+ * no CPU limit.
+ */
 export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings,
   image: keyof Settings['images'],
@@ -110,7 +122,10 @@ export const containerBasics = (
     },
   }) satisfies Partial<V1Container>;
 
-/** A variable from a Secret. Unless it is `optional`, the pod waits until it is there. */
+/**
+ * An environment variable from a Secret. Unless it is `optional`, the pod waits for the key to
+ * exist.
+ */
 export const fromSecret = (
   variable: string,
   secret: { readonly name: string; readonly key: string },
@@ -120,15 +135,19 @@ export const fromSecret = (
   return { name: variable, valueFrom: { secretKeyRef: { ...secret, ...more } } };
 };
 
-/** A variable with a password. */
+/** An environment variable from the passwords Secret. */
 export const secretVariable = (name: string, key: string, optional?: 'optional'): V1EnvVar =>
   fromSecret(name, { name: SECRET.name, key }, optional);
 
-/** The Secret with a server's certificate. MySQL's may be made by others. */
+/**
+ * The name of the Secret with a server's certificate. For MySQL, the user may supply that Secret.
+ */
 const certificateSecret = (server: CertifiedServer, { tls }: Settings): string =>
   server === 'mysql' && tls.secret !== '' ? tls.secret : CERTIFICATE_SECRET.name;
 
-/** The variable by which programs check a server's certificate, such as `MYSQL_CA`. */
+/**
+ * The environment variable with the CA that verifies a server's certificate, such as `MYSQL_CA`.
+ */
 export function caVariable(
   server: CertifiedServer,
   settings: Settings,
@@ -149,14 +168,17 @@ export function certificateVolume(server: CertifiedServer, settings: Settings): 
   const secretName = certificateSecret(server, settings);
   return { name: 'certificate', secret: { secretName, defaultMode: 0o440, items } };
 }
-/** Where {@link certificateVolume} is. */
+/** The mount of {@link certificateVolume}. */
 export const CERTIFICATE_MOUNT: V1VolumeMount = {
   name: 'certificate',
   mountPath: dirname(TLS_FILES.ca),
   readOnly: true,
 };
 
-/** A variable with a field of the pod. For the explicit default, see {@link claim}. */
+/**
+ * An environment variable from a pod field. The default `apiVersion` is spelled out to avoid apply
+ * conflicts; see {@link claim}.
+ */
 export const podVariable = (
   name: string,
   fieldPath:
@@ -168,8 +190,8 @@ export const podVariable = (
 ): V1EnvVar => ({ name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } });
 
 /**
- * Makes one of our Node programs listen on all addresses. It uses IPv6 only where the pod's first
- * address is one, because a kernel without IPv6 refuses `::`.
+ * Makes one of our Node programs listen on all addresses. It binds `::` only if the pod's primary
+ * address is IPv6, because that fails on a kernel without IPv6.
  */
 export const listening = (
   command: readonly string[],
@@ -186,9 +208,9 @@ export const scratch = (name: string, sizeLimit: string, medium?: 'Memory'): V1V
 });
 
 /**
- * Passwords as files. Scripts read them when they need them, and so know when one was changed; an
- * environment would show them to whoever gets into any process of the container. The pod waits
- * until the operator has made them.
+ * Mounts passwords as files. Scripts read them on each use, and so pick up rotations. Environment
+ * variables would also expose them to an attacker in any process of the container. The pod waits
+ * until the operator has generated the passwords.
  */
 export const passwordsVolume = (keys: readonly string[]): V1Volume => ({
   name: 'passwords',
@@ -198,7 +220,7 @@ export const passwordsVolume = (keys: readonly string[]): V1Volume => ({
     items: keys.map((key) => ({ key, path: key })),
   },
 });
-/** Where {@link passwordsVolume} is. */
+/** The mount of {@link passwordsVolume}. */
 export const PASSWORDS_MOUNT: V1VolumeMount = {
   name: 'passwords',
   mountPath: PASSWORDS_PATH,
@@ -210,14 +232,14 @@ export const settingsVolume = (workload: Workload): V1Volume => ({
   name: 'settings',
   configMap: { name: workload },
 });
-/** Where {@link settingsVolume} is. */
+/** The mount of {@link settingsVolume}. */
 export const SETTINGS_MOUNT: V1VolumeMount = {
   name: 'settings',
   mountPath: SETTINGS_PATH,
   readOnly: true,
 };
 
-/** A probe by HTTP. */
+/** An HTTP GET probe. */
 export const httpProbe = (
   path: string,
   port: string,
@@ -225,15 +247,16 @@ export const httpProbe = (
 ): V1Probe => ({ httpGet: { path, port }, ...timing });
 
 /**
- * Restarts a server that has hung for a minute. A busy machine may make it slow for less, and a
- * start would take half a minute there.
+ * A liveness probe that restarts a server that has hung for a minute. Shorter stalls can be caused
+ * by a busy node, where a restart would take half a minute.
  */
 export const liveness = (port: string): V1Probe =>
   httpProbe('/healthz', port, { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 });
 
 /**
- * The claim of a volume for each pod of a StatefulSet. It spells out the API server's defaults:
- * server-side apply compares it as a whole, and would report a conflict with a client-side apply.
+ * A volume claim template for a StatefulSet. It spells out the API server's defaults, because
+ * server-side apply compares the template as a whole, and would otherwise report a conflict with a
+ * client-side apply.
  */
 export const claim = (
   name: string,
@@ -260,6 +283,6 @@ export const domainOf = ({ namespace, cluster }: Settings): string =>
 export const membersVariable = ({ namespace, cluster }: Settings): V1EnvVar =>
   variable('MYSQL_MEMBERS', membersText(membersIn(namespace, cluster.domain)));
 
-/** For programs that compose the names of Services themselves. */
+/** The cluster domain, for programs that build the DNS names of Services themselves. */
 export const domainVariable = ({ cluster }: Settings): V1EnvVar =>
   variable(CLUSTER_DOMAIN_VARIABLE, cluster.domain);

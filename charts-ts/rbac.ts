@@ -22,7 +22,7 @@ export const rule = (
   verbs,
 });
 
-/** Access to some Secrets. Kubernetes cannot restrict `create` to names. */
+/** Rules that grant access to the named Secrets. Kubernetes cannot restrict `create` by name. */
 export function onSecrets(access: 'read' | 'write', names: string[]): V1PolicyRule[] {
   // A rule without names would cover all Secrets.
   if (names.length === 0) return [];

@@ -9,10 +9,10 @@ import type { Manifest } from './objects.ts';
 /** The ConfigMap from which `holdfast scale` generates the manifests of new shards. */
 export const SETTINGS_CONFIG_MAP = 'holdfast-settings';
 
-/** Its data. */
+/** The data of the settings ConfigMap. */
 export interface RecordedSettings {
   readonly version: string;
-  /** Those that differ from the defaults, by path, as JSON. */
+  /** The settings that differ from the defaults, as a JSON object keyed by path. */
   readonly settings: string;
 }
 

@@ -15,7 +15,7 @@ import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { TestNamespace, until } from './testing/namespace.ts';
 
-/** Redis and its Sentinels as the manifests make them, without the rest. */
+/** Tests the manifests of Redis and Sentinel, without the rest of the installation. */
 const LIMIT = { timeout: 100_000 };
 const PODS = ['redis-0', 'redis-1', 'redis-2'];
 const SENTINELS = ['sentinel-0', 'sentinel-1', 'sentinel-2'];
@@ -24,12 +24,16 @@ const space = new TestNamespace();
 const kubectl = (...args: readonly string[]): string => space.kubectl(args);
 const sh = (pod: string, container: string, script: string): string =>
   kubectl('exec', pod, '-c', container, '--', 'sh', '-c', script);
-const ASK = `REDISCLI_AUTH=$(cat /etc/holdfast-passwords/redis) timeout 2 ${REDIS_CLI}`;
-const redis = (pod: string, command: string): string => sh(pod, 'redis', `${ASK} ${command}`);
+const AUTHENTICATED_CLI = `REDISCLI_AUTH=$(cat /etc/holdfast-passwords/redis) timeout 2 ${REDIS_CLI}`;
+const redis = (pod: string, command: string): string =>
+  sh(pod, 'redis', `${AUTHENTICATED_CLI} ${command}`);
 const roleOf = (pod: string): string => redis(pod, 'ROLE').split('\n')[0] ?? '';
 const host = (pod: string): string => `${pod}.${space.name}.svc.cluster.local`;
 
-/** One line for each server's role, then each Sentinel's master, then the replicas it has seen. */
+/**
+ * Returns one line for each server's role, then for each Sentinel's master, then for each
+ * Sentinel's replicas.
+ */
 function views(): readonly string[] {
   const sentinel = (pod: string): string => `-h ${host(pod)} -p 26379 SENTINEL`;
   const queries = [
@@ -39,14 +43,14 @@ function views(): readonly string[] {
       (pod) => `${sentinel(pod)} REPLICAS holdfast | sed -n '/^\\(flags\\|role-reported\\)$/{n;p}'`,
     ),
   ];
-  // One exec for all: kubectl takes much longer than the queries.
-  const script = queries.map((query) => `echo reply $(${ASK} ${query})`).join('; ');
+  // All queries share one exec, because starting kubectl takes much longer than the queries.
+  const script = queries.map((query) => `echo reply $(${AUTHENTICATED_CLI} ${query})`).join('; ');
   return sh('redis-2', 'redis', script).split('\n');
 }
 
 /**
- * The one master that all Sentinels name, with two replicas that have caught up. A Sentinel that
- * still takes a replica for a stray master would undo its promotion.
+ * Returns the master once all Sentinels agree on it and two replicas have caught up. A Sentinel
+ * that still mistakes a replica for a stray master would undo that replica's promotion.
  */
 function masterIn(replies: readonly string[]): string | undefined {
   const master = PODS.find((_, index) => replies[index]?.startsWith('reply master '));
@@ -78,7 +82,7 @@ before(async () => {
 }, LIMIT);
 after(() => space.remove(), LIMIT);
 
-test('a master whose pod is deleted hands over its data first', LIMIT, async () => {
+test("deleting the master's pod fails over without losing data", LIMIT, async () => {
   const old = await settled();
   redis(old, 'SET kept before');
   kubectl('delete', 'pod', old);
@@ -88,7 +92,7 @@ test('a master whose pod is deleted hands over its data first', LIMIT, async () 
   assert.equal(redis(master, 'GET kept'), 'before');
 });
 
-test("a killed master comes back without deleting the others' data", LIMIT, async () => {
+test("a killed master restarts without wiping the replicas' data", LIMIT, async () => {
   const old = await settled();
   redis(old, 'SET kept still');
   sh(
@@ -123,23 +127,23 @@ test('a master that was demoted by mistake takes its role back', LIMIT, async (t
   assert.equal(redis(master, 'GET kept'), 'again');
 });
 
-test('after the end of all pods there is one master again', LIMIT, async () => {
+test('exactly one master is elected after all pods are deleted', LIMIT, async () => {
   kubectl('delete', 'pod', ...PODS, ...SENTINELS, '--force', '--grace-period=0');
   const master = await settled();
   assert.equal(redis(master, 'SET again works'), 'OK');
 });
 
-test('without TLS nobody is answered', LIMIT, () => {
+test('Redis and Sentinel reject connections without TLS', LIMIT, () => {
   for (const server of ['redis', 'sentinel'] as const) {
     const pod = `${server}-0`;
     const port = PORTS[server];
-    assert.equal(sh(pod, server, `${ASK} -p ${port} PING`), 'PONG');
-    const plain = ASK.replace(REDIS_CLI, 'redis-cli');
+    assert.equal(sh(pod, server, `${AUTHENTICATED_CLI} -p ${port} PING`), 'PONG');
+    const plain = AUTHENTICATED_CLI.replace(REDIS_CLI, 'redis-cli');
     assert.doesNotMatch(sh(pod, server, `${plain} -p ${port} PING 2>&1 || :`), /PONG|NOAUTH/);
   }
 });
 
-test('all use another certificate soon, and no server ends for that', LIMIT, async (t) => {
+test('all servers and Sentinels load a renewed certificate without a restart', LIMIT, async (t) => {
   const kube = new Kube(space.name);
   const forwards = new Forwards(kube);
   t.after(() => forwards.close());
@@ -156,7 +160,7 @@ test('all use another certificate soon, and no server ends for that', LIMIT, asy
   const { 'redis.crt': _, 'sentinel.crt': __, ...rest } = secretValues(data);
   const stringData = planCertificates(rest, certifiedNames(space.name), Date.now());
   kubectl('patch', 'secret', CERTIFICATE_SECRET.name, '-p', JSON.stringify({ stringData }));
-  // Lets kubelet look at the pods' Secrets at once, not within a minute.
+  // Annotating the pods makes the kubelet refresh their Secrets now, instead of within a minute.
   kubectl('annotate', 'pods', ...PODS, ...SENTINELS, `holdfast/test=${Date.now()}`);
   await waitFor(
     'the new certificate',

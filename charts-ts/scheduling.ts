@@ -15,22 +15,29 @@ import {
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 
-/* On which nodes the pods of each workload run. docs/guides/scheduling.md describes it for users. */
+/* Pod placement for each workload. docs/guides/scheduling.md describes it for users. */
 
 const NODE = 'kubernetes.io/hostname';
 
-/** Their pods have no data, and a rollout starts new ones before old ones end. */
+/** The stateless workloads. Their old and new pods can overlap during a rollout. */
 const DEPLOYMENTS: readonly Workload[] = ['web', 'edge', 'operator', 'maintenance'];
 
-/** Each node with a port for clients has an edge of its own, which must not move to another one. */
+/**
+ * Whether the workload is pinned to the edge nodes. Each node that exposes the NodePort needs its
+ * own nginx pod.
+ */
 const isOnEdgeNodes = ({ edge }: Settings, workload: Workload): boolean =>
   workload === 'edge' && edge.service === 'NodePort';
 
-/** At most one topology is required. Both could not be met where zones differ in size. */
+/**
+ * The topology key whose spread is mandatory, if any. Requiring both nodes and zones could be
+ * unsatisfiable where zones differ in size.
+ */
 function requiredTopology(settings: Settings, workload: Workload): string | undefined {
-  // After scaling, unused claims can pin two of its pods to one node. One would stay Pending.
+  // After scaling, unused claims can pin two Redis pods to one node. With a mandatory spread, one
+  // would stay Pending.
   if (workload === 'redis') return undefined;
-  // A required zone excludes all nodes without the label, so it cannot be the default.
+  // A mandatory zone spread excludes all nodes without a zone label, so it cannot be the default.
   const needsZones = settings.scheduling.zones === 'required' && !isOnEdgeNodes(settings, workload);
   return needsZones ? ZONE_LABEL : NODE;
 }
@@ -41,7 +48,7 @@ function spread(settings: Settings, workload: Workload): V1TopologySpreadConstra
     maxSkew: 1,
     topologyKey,
     whenUnsatisfiable: topologyKey === required ? 'DoNotSchedule' : 'ScheduleAnyway',
-    // While its node is cordoned, an edge waits instead of moving to another one for good.
+    // While its node is cordoned, an nginx pod waits instead of moving permanently to another node.
     nodeTaintsPolicy: isOnEdgeNodes(settings, workload) ? 'Ignore' : 'Honor',
     labelSelector: { matchLabels: selectorOf(workload) },
     // In a rollout, old and new pods are spread separately.
@@ -60,13 +67,16 @@ const awayFrom = (
   podAffinityTerm: { topologyKey, labelSelector: { matchLabels } },
 });
 
-/** A gateway hides the loss of a member's node only from another node. The weights add up. */
+/**
+ * Keeps gateways off the members' nodes, because a gateway can only mask the loss of a node that it
+ * does not run on. The weights add up, so the primary's node is avoided most.
+ */
 const AWAY_FROM_MEMBERS = [
   awayFrom(selectorOf('mysql'), NODE),
   awayFrom({ ...selectorOf('mysql'), [LABELS.role]: 'primary' }, NODE),
 ];
 
-/** Only on the nodes that have a port for clients. */
+/** Restricts pods to the edge nodes, which expose the NodePort to clients. */
 export const ON_EDGE_NODES: V1Affinity = {
   nodeAffinity: {
     requiredDuringSchedulingIgnoredDuringExecution: {
@@ -82,8 +92,9 @@ export const ON_EDGE_NODES: V1Affinity = {
 };
 
 /**
- * The scheduler gives a preferred spread 200 points, and free resources and cached images up to 300.
- * Anti-affinity adds 200. Deployments have none, because it would count the pods that they replace.
+ * Adds anti-affinity, because a preferred spread alone is too weak: the scheduler scores it 200
+ * points, against up to 300 for free resources and cached images. Anti-affinity adds 200.
+ * Deployments get none, because it would also count the old pods during a rollout.
  */
 function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'affinity'> {
   if (isOnEdgeNodes(settings, workload)) return { affinity: ON_EDGE_NODES };
@@ -96,19 +107,25 @@ function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'af
   return { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution } } };
 }
 
-/** Pods without data leave a node that does not answer after 10 s, instead of five minutes. */
+/**
+ * Stateless pods are evicted from an unreachable node after 10 s, instead of the default five
+ * minutes.
+ */
 const LEAVE_SOON: V1Toleration[] = [
   'node.kubernetes.io/unreachable',
   'node.kubernetes.io/not-ready',
 ].map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 10 }));
 
-/** Our PriorityClass for a workload. They are cluster-scoped, so they have the namespace's name. */
+/**
+ * The name of a workload's PriorityClass. PriorityClasses are cluster-scoped, so it includes the
+ * namespace.
+ */
 export const priorityOf = (settings: Settings, workload: Workload): string =>
   `${settings.namespace}-${workload === 'mysql' || workload === 'operator' ? 'data' : 'service'}`;
 
 /**
- * What the settings say about the nodes and the priority of a workload's pods.
- * @param own tolerations that come first: Kubernetes uses the first one that matches a taint
+ * The configured node selector, tolerations and priority class of a workload's pods.
+ * @param own tolerations to list first, because Kubernetes uses the first one that matches a taint
  */
 export function nodesFor(
   settings: Settings,
@@ -134,7 +151,7 @@ export function placementOf(
   workload: Workload,
 ): ReturnType<typeof nodesFor> & Pick<V1PodSpec, 'affinity' | 'topologySpreadConstraints'> {
   const nodes = nodesFor(settings, workload, DEPLOYMENTS.includes(workload) ? LEAVE_SOON : []);
-  // These have only one pod.
+  // These workloads have a single pod, so there is nothing to spread.
   if (workload === 'backup' || workload === 'maintenance') return nodes;
   return {
     ...nodes,

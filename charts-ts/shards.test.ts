@@ -37,7 +37,7 @@ test('adding a shard changes no existing MySQL, gateway, Redis, nginx or backup 
   }
 });
 
-test('a further shard has MySQL, an operator and its own backups', () => {
+test('an additional shard has its own MySQL, operator and backups', () => {
   const repository = 's3:https://store/bucket/';
   const objects = objectsOf(three, {
     backup: { repository },
@@ -61,7 +61,7 @@ test('a further shard has MySQL, an operator and its own backups', () => {
   ]);
 });
 
-test("no Role can read all Secrets, and a shard has no rights in the installation's namespace", () => {
+test('no Role can read all Secrets, and a shard has no permissions in the main namespace', () => {
   const objects = objectsOf(three, { imagePullSecrets: ['registry'] });
   const rules = (objects as V1Role[]).flatMap(({ rules: own = [] }) => own);
   for (const { resources, resourceNames = [], verbs } of rules)
@@ -85,7 +85,7 @@ test('the recorded settings generate the same manifests', () => {
   assert.deepEqual(objectsOf(JSON.parse(data?.['settings'] ?? '') as object), objects);
 });
 
-test('several shards are not restored to a GTID', () => {
+test('with several shards, restoring to a GTID is rejected', () => {
   const restore = {
     repository: 's3:https://store/bucket',
     until: `${'1'.repeat(8)}${'-1111'.repeat(3)}-${'1'.repeat(12)}:7`,
@@ -94,7 +94,7 @@ test('several shards are not restored to a GTID', () => {
   settingsFrom([three, { restore: { ...restore, until: '2026-01-02 03:04:05 +01:00' } }]);
 });
 
-test('synth refuses to drop a shard from its directory', async () => {
+test('synth refuses to lower the shard count of existing manifests', async () => {
   const out = temporaryDirectory('holdfast-manifests-');
   const synth = (shards: number) =>
     runCli(['synth', '--out', out, '--set', `mysql.shards=${shards}`]);

@@ -11,7 +11,9 @@ import { USERS } from '../common/names.ts';
 import type { Settings } from '../config/settings.ts';
 import { fromSecret, membersVariable, variable } from './pods.ts';
 
-/** The settings of a further shard: a database-only installation in a namespace of its own. */
+/**
+ * The settings of an additional shard, which is a database-only installation in its own namespace.
+ */
 export function shardSettings(settings: Settings, shard: number): Settings {
   const { namespace, mysql, gateway, monitoring, backup, restore } = settings;
   const own = (repository: string): string => repository && shardRepository(repository, shard);
@@ -34,8 +36,8 @@ export function shardSettings(settings: Settings, shard: number): Settings {
 }
 
 /**
- * The variables with which a container reaches the further shards. It does not start before they
- * are ready, because their Secrets appear only then.
+ * The environment variables that a container needs to connect to the additional shards. The
+ * container does not start until those shards are ready, because their Secrets appear only then.
  */
 export function shardVariables(settings: Settings, account: 'service' | 'operator'): V1EnvVar[] {
   const { shards } = settings.mysql;

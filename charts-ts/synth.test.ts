@@ -26,7 +26,7 @@ const workloads = (settings?: Settings): ReadonlyMap<string, Workload> =>
 const podOf = (workload: Workload | undefined): V1PodSpec =>
   workload?.spec?.template.spec ?? assert.fail('no pod');
 const setting = (path: string, value: unknown): Settings => settingsFrom([{ [path]: value }]);
-/** With every part that the settings can add. */
+/** The pods of an installation with backup and restore enabled. */
 const pods = [
   ...workloads(
     settingsFrom([
@@ -39,7 +39,10 @@ const containers = pods.flatMap(({ initContainers = [], containers: others }) =>
   ...others,
 ]);
 
-/** Scripts are read where they are, and digests say nothing to a reader. */
+/**
+ * Renders the documents for a snapshot, without script bodies and checksums, which would only add
+ * noise.
+ */
 function readable(documents: readonly unknown[]): string {
   const text = documents
     .map((document) => stringify(document, { lineWidth: 0, sortMapEntries: true }))
@@ -57,9 +60,9 @@ test('the manifests match snapshots/ (--test-update-snapshots updates them)', (t
   }
 });
 
-/* What follows must hold whatever the snapshots say. */
+/* The following invariants must hold even when the snapshots are updated. */
 
-test('every container meets the restricted standard', () => {
+test('every container meets the restricted Pod Security Standard', () => {
   for (const { securityContext } of pods) {
     assert.equal(securityContext?.runAsNonRoot, true);
     assert.ok((securityContext.runAsUser ?? 0) > 0);
@@ -75,7 +78,7 @@ test('every container meets the restricted standard', () => {
   }
 });
 
-test('memory is limited and CPU is not, and images are reused', () => {
+test('every container has a memory limit, no CPU limit, and the pull policy IfNotPresent', () => {
   const [reconciler] = podOf(workloads().get('maintenance')).containers;
   assert.equal(reconciler?.resources?.limits?.['memory'], '2304Mi');
   for (const { name, image, resources, imagePullPolicy } of containers) {
@@ -95,7 +98,7 @@ test('MySQL refuses transactions that would exceed a lowered memory limit', () =
   assert.doesNotMatch(JSON.stringify(all()), /max_binlog_cache_size/);
 });
 
-test('only the operator and the reconciler have a token', () => {
+test('only the operator and the reconciler mount a ServiceAccount token', () => {
   const withToken = pods.filter((pod) => pod.automountServiceAccountToken !== false);
   assert.deepEqual(
     withToken.map((pod) => pod.serviceAccountName),
@@ -111,7 +114,7 @@ test('withdrawn-orphan: no workload selects by a label that the operator changes
     ]);
 });
 
-test('an apply does not change the scale that a person chose', () => {
+test('an apply does not undo manual scaling', () => {
   for (const name of ['web', 'edge', 'redis', 'sentinel'])
     assert.equal((workloads().get(name) ?? assert.fail(name)).spec?.replicas, undefined);
 });
@@ -141,7 +144,7 @@ test('every pod that connects to MySQL has the members in its hosts file', () =>
   assert.equal(connecting.length, 6);
 });
 
-test('settings have commands instead of passwords', () => {
+test('the manifests contain commands that read the passwords, never the passwords themselves', () => {
   const passwords = [...JSON.stringify(all()).matchAll(/IDENTIFIED BY '(.*?)'/g)];
   assert.equal(passwords.length, 6);
   for (const [, password = ''] of passwords) {
@@ -183,13 +186,13 @@ test('every object is in its namespace, or named after it', () => {
   assert.doesNotMatch(JSON.stringify(elsewhere), /holdfast\.svc/);
 });
 
-test('behind a load balancer no edge is pinned to a node', () => {
+test('with a LoadBalancer Service, nginx pods have no node affinity', () => {
   assert.ok(podOf(workloads().get('edge')).affinity?.nodeAffinity !== undefined);
   const balanced = workloads(setting('edge.service', 'LoadBalancer'));
   assert.equal(podOf(balanced.get('edge')).affinity, undefined);
 });
 
-test('forbidden changes are named by their settings', () => {
+test('a change to an immutable field is reported with the name of its setting', () => {
   const changes = (path: string, value: unknown, more: object = {}): readonly string[] =>
     forbiddenChanges(all(), all(settingsFrom([{ [path]: value }, more])));
   assert.deepEqual(changes('mysql.storage.size', '4Gi'), [
@@ -202,7 +205,7 @@ test('forbidden changes are named by their settings', () => {
   assert.deepEqual(changes('mysql.storage.size', '4Gi', { namespace: 'elsewhere' }), []);
 });
 
-test('kind publishes the port of two nodes on this machine', () => {
+test('kind-config.yaml publishes the NodePort of two nodes on the host', () => {
   interface Node {
     readonly role: string;
     readonly labels?: Readonly<Record<string, string>>;

@@ -24,20 +24,20 @@ import { recordedSettings } from './recorded-settings.ts';
 import { priorityOf } from './scheduling.ts';
 import { shardSettings } from './shards.ts';
 
-/** Every installation has one of them as its first file. */
+/** The first manifest file of every installation has one of these names. */
 export const FIRST_FILES: readonly string[] = ['00-namespace.yaml', '10-accounts.yaml'];
 
 const CLUSTER_SCOPED = new Set(['Namespace', 'PriorityClass', 'ClusterRole', 'ClusterRoleBinding']);
 
 type Files = Readonly<Record<string, readonly Manifest[]>>;
 
-/** The file with all objects of a further shard, but for those of `monitoring`. */
+/** The name of the file with all objects of an additional shard, except its monitoring objects. */
 export const shardFile = (shard: number): string => `35-shard-${shard}`;
 
 /**
  * The objects of one namespace, by file.
- * @param shard the number of its MySQL cluster
- * @param isSharded whether that cluster shares the API's rows with others
+ * @param shard the shard number of the namespace's MySQL cluster
+ * @param isSharded whether the API's rows are spread over several shards
  */
 const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files => ({
   '00-namespace': [namespace(settings, shard > 0), ...priorities(settings)],
@@ -52,13 +52,14 @@ const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files =
     memberHostsConfig(settings),
     ...(shard > 0 ? [] : [recordedSettings(settings)]),
   ],
-  // Before any pod looks the members up: DNS also caches that a name does not exist.
+  // The members' Services must exist before any pod resolves them, because DNS caches negative
+  // results.
   '30-network': [
     ...policiesFor(connectionsInUse(settings), settings.gateway.clients),
     ...memberServices(),
   ],
-  // Before the others: it creates the Secrets that they wait for. No manifest names those, so
-  // that no apply can change them.
+  // The operator precedes the other workloads, because it creates the Secrets that they wait for.
+  // Those Secrets are not in any manifest, so no apply can change them.
   '40-operator': [
     ...operator(settings, isSharded ? shard : undefined),
     ...(shard > 0 ? [] : [maintenance(settings)]),
@@ -71,11 +72,11 @@ const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files =
   ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
     ? { '90-virtual-ip': virtualIp(settings) }
     : {}),
-  // Last: without the Prometheus Operator, kubectl rejects its kinds.
+  // Applied last, because kubectl rejects these kinds if the Prometheus Operator is not installed.
   '95-monitoring': monitoring(settings),
 });
 
-/** The kinds of object that a setting below `create` leaves out. */
+/** The kinds of object that can be omitted, each with its setting under `create`. */
 const OPTIONAL_KINDS: Readonly<Record<string, keyof Settings['create']>> = {
   Namespace: 'namespace',
   PriorityClass: 'priorityClasses',
@@ -87,7 +88,7 @@ function isWanted({ create, databaseOnly }: Settings, manifest: Manifest): boole
   return (setting === undefined || create[setting]) && !(databaseOnly && isForApi(manifest));
 }
 
-/** Leaves out the objects that the settings do not want, and gives the others namespace and labels. */
+/** Omits the objects that the settings disable, and adds the namespace and labels to the rest. */
 const complete = (
   settings: Settings,
   manifests: readonly Manifest[],
@@ -134,7 +135,8 @@ export function addObjects(settings: Settings, scopeOf: (file: string) => Constr
     const scope = scopeOf(file);
     for (const manifest of manifests) {
       const object = new ApiObject(scope, `${manifest.kind}-${manifest.metadata?.name}`, manifest);
-      // Left unset, the namespace would be that of the user's chart.
+      // Removes the namespace with a patch. If it were only left unset, cdk8s would fill in the
+      // chart's namespace.
       if (CLUSTER_SCOPED.has(manifest.kind)) {
         object.addJsonPatch(JsonPatch.remove('/metadata/namespace'));
       }
@@ -168,7 +170,7 @@ const NEVER_PRUNED = {
   'kustomize.toolkit.fluxcd.io/prune': 'disabled',
 };
 
-/** The namespace. It admits no pod that asks for rights on its node. */
+/** The Namespace. It enforces the `restricted` Pod Security Standard. */
 function namespace({ namespace: name }: Settings, isFurtherShard: boolean): Manifest {
   const labels = Object.fromEntries(
     ['enforce', 'audit', 'warn'].map((mode) => [
@@ -180,7 +182,7 @@ function namespace({ namespace: name }: Settings, isFurtherShard: boolean): Mani
   return { apiVersion: 'v1', kind: 'Namespace', metadata } satisfies V1Namespace;
 }
 
-/** On a full node, pods with a higher priority replace others. */
+/** The PriorityClasses. On a full node, pods with a higher priority preempt others. */
 const priorities = (settings: Settings): readonly Manifest[] =>
   [
     {

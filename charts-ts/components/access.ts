@@ -4,13 +4,14 @@ import { variable } from '../pods.ts';
 
 const MOUNT = { name: 'tokens', mountPath: '/etc/holdfast-tokens', readOnly: true };
 
-/** The client's types are classes, but our objects are plain. */
+/** Turns a class type of the Kubernetes client into a plain object type. */
 export type Plain<T> = Pick<T, keyof T>;
 
 /** Adds the token file to a web pod, if the API needs tokens. */
 export function withTokens({ api }: Settings, pod: Plain<V1PodSpec>): V1PodSpec {
   if (api.auth === 'none') return pod;
-  // Optional, so that deleting the Secret revokes its tokens: else kubelet keeps the last content.
+  // The Secret is optional, so that deleting it revokes its tokens. Otherwise the kubelet would
+  // keep the last content mounted.
   const secret = { secretName: api.tokensSecret, defaultMode: 0o440, optional: true };
   const guarded = (web: Plain<V1Container>): V1Container => ({
     ...web,

@@ -41,18 +41,20 @@ import {
 } from '../pods.ts';
 
 /*
- * Backups need MySQL, restic and Node together. No image has them all, and none has to be made:
- * containers that end at once copy Node, our code and restic into a directory of the pod, and a
- * container of MySQL's image runs them there.
+ * Backups need MySQL, restic and Node in one container, and no image has all three. To avoid
+ * building one, init containers copy Node, our code and restic to a shared volume, and a container
+ * of the MySQL image runs them from there.
  */
 
-/** MySQL's own user in its image. */
+/** The UID of the mysql user in the MySQL image. */
 const USER = 999;
-/** Where the copied programs are. Our image has its code there, too. */
+/** The directory with the copied programs. The holdfast image has its code at the same path. */
 const TOOLS = '/holdfast';
 const TOOLS_MOUNT: V1VolumeMount = { name: 'tools', mountPath: TOOLS };
 const TMP_MOUNT: V1VolumeMount = { name: 'tmp', mountPath: '/tmp' };
-/** Files that are not yet written back count against the limit, and Node alone has 120 MB. */
+/**
+ * Dirty pages of copied files count against the memory limit, and the Node binary alone is 120 MB.
+ */
 const FOR_COPYING = { cpu: '10m', memory: '512Mi' };
 
 const CREDENTIALS: V1Volume = {
@@ -65,7 +67,10 @@ const CREDENTIALS_MOUNT: V1VolumeMount = {
   readOnly: true,
 };
 
-/** What gives a pod the cloud identity of a ServiceAccount. Only Azure needs the label. */
+/**
+ * The pod fields and labels that give a pod the cloud workload identity of a ServiceAccount. Only
+ * Azure needs the label.
+ */
 export function identityOf({ repository, serviceAccount }: Settings['backup' | 'restore']): {
   readonly spec: Pick<V1PodSpec, 'serviceAccountName'>;
   readonly labels: Record<string, string>;
@@ -77,7 +82,7 @@ export function identityOf({ repository, serviceAccount }: Settings['backup' | '
   };
 }
 
-/** The containers that fill the programs' directory. */
+/** The init containers that copy Node, our code and restic to the tools volume. */
 export function toolContainers(settings: Settings): V1Container[] {
   const copying = (name: string, image: 'holdfast' | 'restic', files: string): V1Container => ({
     ...containerBasics(settings, image, FOR_COPYING),
@@ -86,7 +91,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     volumeMounts: [{ name: 'tools', mountPath: '/tools' }],
   });
   return [
-    // From the directory with our code, where the image's commands run.
+    // Relative paths start at the image's working directory, which contains our code.
     copying(
       'copy-node',
       'holdfast',
@@ -129,7 +134,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'backup', USER),
   ...identityOf(settings.backup).spec,
-  // The last changes are uploaded before it ends.
+  // Leaves time to upload the last binary log events before the process exits.
   terminationGracePeriodSeconds: 30,
   initContainers: toolContainers(settings),
   containers: [
@@ -145,7 +150,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS],
 });
 
-/** The pod that makes backups, where the settings name a repository. */
+/** The backup StatefulSet and its Service, if a backup repository is configured. */
 export function backup(settings: Settings): readonly Manifest[] {
   if (settings.backup.repository === '') return [];
   const set = {
@@ -166,12 +171,12 @@ export function backup(settings: Settings): readonly Manifest[] {
   return [service('backup', [servicePort('backup', PORTS.backup)], HEADLESS), set];
 }
 
-/** Where the mark is that the cluster has had data. */
+/** The mount path of the state ConfigMap, which records whether the cluster has ever had data. */
 const STATE_PATH = '/etc/holdfast-state';
 
 /**
- * What fills the volume of a new installation's first MySQL pod from a backup, before MySQL starts
- * there. Once there has been data it does nothing any more.
+ * The init containers and volumes that restore a backup into the first MySQL pod of a new
+ * installation, before mysqld starts. They do nothing once the cluster has had data.
  */
 export function restoring(
   settings: Settings,

@@ -29,27 +29,29 @@ import {
 } from '../pods.ts';
 import { httpsPorts, tlsOf, withHttps } from './https.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 101;
 const RUN = '/run/nginx';
 
 /**
- * Seconds between the moment when a stopping edge calls itself unhealthy and the moment when it
- * closes its socket. Until then it gets new connections, and a closing socket resets them. Needed
- * for three probes, a second apart, and for the endpoints and kube-proxy.
+ * Seconds for which a stopping nginx keeps listening after it starts to report itself unhealthy.
+ * New connections still arrive in this time, and closing the socket would reset them. It covers
+ * three failed probes, one second apart, and the update of the endpoints and kube-proxy.
  */
 const LEAVING_S = 8;
 
 /**
- * Seconds before that in which a terminating edge stays ready. A load balancer needs them to remove
- * it, and kube-proxy sends traffic to a terminating pod only while it is ready.
+ * Seconds for which a terminating nginx stays ready, before `LEAVING_S` begins. A load balancer
+ * needs this time to deregister the pod, and kube-proxy sends traffic to a terminating pod only
+ * while it is ready.
  */
 const drainSeconds = ({ edge }: Settings): number =>
   edge.service === 'LoadBalancer' ? edge.drainSeconds : 0;
 
 /**
- * Seconds by which the new edge of one node may start later than that of another. For the first
- * available pod, a rollout ends an old one on any node, also where its successor is not yet ready.
+ * The tolerated difference, in seconds, between the start times of new nginx pods on different
+ * nodes. As soon as one new pod is available, a rollout terminates an old pod on any node, even a
+ * node whose new pod is not ready yet.
  */
 const START_SKEW_S = 20;
 
@@ -70,7 +72,7 @@ const conf = (settings: Settings): string =>
     },
   });
 
-/** nginx's settings. */
+/** The start script and the configuration file of nginx. */
 export const edgeFiles = (settings: Settings): Record<string, string> => ({
   'edge.sh': script('edge.sh'),
   'nginx.conf': conf(settings),
@@ -87,12 +89,14 @@ const containerOf = (settings: Settings): V1Container => ({
   ],
   readinessProbe: httpProbe('/healthz', 'health', {
     periodSeconds: 1,
-    // On busy nodes all pods are slow at once. The operator withdraws a silent one sooner.
+    // The timeout is long, because on busy nodes all pods are slow at once. The operator takes an
+    // unresponsive pod out of service sooner than this probe does.
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),
   livenessProbe: liveness('health'),
-  // New connections come for a while. Then nginx finishes its requests, which SIGTERM would cut.
+  // The hook waits until no new connections arrive, and then stops nginx gracefully. SIGTERM would
+  // abort the requests in flight.
   lifecycle: {
     preStop: {
       exec: {
@@ -121,7 +125,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   volumes: [settingsVolume('edge'), scratch('run', '512Mi'), scratch('nothing', '1Mi')],
 });
 
-/** The edges, and the Service for clients outside of the cluster. */
+/** The nginx Deployment, and the Service for clients outside the cluster. */
 export function edge(settings: Settings): readonly Manifest[] {
   const { replicas, service: type, nodePort, serviceAnnotations: annotations } = settings.edge;
   const port: V1ServicePort = {
@@ -139,7 +143,7 @@ export function edge(settings: Settings): readonly Manifest[] {
       externalTrafficPolicy: 'Local',
     }),
     disruptionBudget('edge'),
-    // All new ones first, so that each node always has one.
+    // A rollout starts all new pods first, so that no node is left without an nginx pod.
     scaledDeployment('edge', {
       replicas,
       maxSurge: '100%',

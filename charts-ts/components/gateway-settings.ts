@@ -16,8 +16,8 @@ import { configMap, type Manifest } from '../objects.ts';
 import { SETTINGS_MOUNT } from '../pods.ts';
 
 /*
- * What a running gateway follows. It names every shard that can exist, so adding one changes no pod:
- * the gateway uses a shard once its Secret appears.
+ * The settings that a running gateway reloads from its volume. They list every possible shard, so
+ * adding a shard changes no pod spec: the gateway uses a shard once its Secret appears.
  */
 
 const POSSIBLE_SHARDS = furtherShards(MAX_SHARDS);

@@ -39,13 +39,13 @@ test("only the init container has the operator's password", () => {
   );
 });
 
-test('a terminating pod outlasts the grace period and the hold time', () => {
+test("terminationGracePeriodSeconds covers the gateway's grace period and hold time", () => {
   const pod = podOf({ holdSeconds: 100, graceSeconds: 1000 });
   const drain = pod.containers[0]?.env?.find(({ name }) => name === 'GATEWAY_DRAIN_SECONDS');
   assert.deepEqual([drain?.value, pod.terminationGracePeriodSeconds], ['110', 1125]);
 });
 
-test('settings that a running gateway follows change only its ConfigMap', () => {
+test('changing a reloadable gateway setting changes only the ConfigMap', () => {
   const changed = {
     logLevel: 'warn',
     gateway: { staleReadSeconds: 7, flowControlSeconds: 0 },
@@ -75,7 +75,7 @@ test("gateway.tls.secret replaces the operator's certificate", () => {
   assert.deepEqual([secretOf({}), secretOf({ tls: { secret: 'own' } })], ['holdfast-tls', 'own']);
 });
 
-test('any pod may connect, unless gateway.clients names some', () => {
+test('any pod may connect to the gateway, unless gateway.clients restricts access', () => {
   const ruleOf = (clients: object) =>
     (objectOf('NetworkPolicy', { clients }) as V1NetworkPolicy).spec?.ingress?.[0];
   const ports = [3306, 3307].map((port) => ({ port, protocol: 'TCP' }));
@@ -94,7 +94,7 @@ test('any pod may connect, unless gateway.clients names some', () => {
   assert.throws(() => ruleOf({ namespaces: ['*'] }), /gateway\.clients\.namespaces/);
 });
 
-test("with several shards, the operator's pods install the procedures of each", () => {
+test("with several shards, the operator's pods install the stored procedures on every shard", () => {
   const settings = settingsFrom([{ mysql: { shards: 2 } }]);
   const all = (Object.values(manifestsOf(settings)).flat() as V1StatefulSet[]).filter(
     ({ metadata }) => metadata?.namespace !== 'holdfast-shard-1',

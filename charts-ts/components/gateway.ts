@@ -36,19 +36,22 @@ import {
 import { shardVariables } from '../shards.ts';
 import { GATEWAY_SETTINGS_VOLUME, gatewayConfigMap } from './gateway-settings.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 1000;
 
 /**
- * Seconds in which a terminating pod still serves: kube-proxy removes it from the Service, and
- * connections that last for one request end by themselves.
+ * Seconds for which a terminating pod keeps serving. Meanwhile kube-proxy removes it from the
+ * Service, and short-lived connections finish.
  */
 const PRE_STOP_S = 5;
 
-/** A drained node may also hold the primary, so a transaction may first have to wait for the next. */
+/**
+ * The node being drained may also run the primary, so a transaction may have to wait for a new
+ * primary before it can finish.
+ */
 const drainSeconds = ({ gateway }: Settings): number => gateway.holdSeconds + 10;
 
-/** The label with a pod's ordinal needs Kubernetes 1.28. */
+/** Takes the ordinal from the pod's name, because the pod-index label requires Kubernetes 1.28. */
 const START =
   'export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts';
 
@@ -65,8 +68,9 @@ const installerVariables = (settings: Settings): V1EnvVar[] => [
 ];
 
 /**
- * With several shards, the operator's pods create the stored procedures, and then idle. In the
- * gateway's pod, a shard that is down would keep the gateway from serving the others.
+ * With several shards, a container in the operator's pods creates the stored procedures and then
+ * idles. If this ran in the gateway's pod, one shard that is down would keep the gateway from
+ * serving the others.
  */
 export function procedureContainers(settings: Settings): V1Container[] {
   if (settings.mysql.shards === 1) return [];
@@ -86,7 +90,10 @@ export function procedureContainers(settings: Settings): V1Container[] {
   ];
 }
 
-/** Creates them on shard 0. It has ended, with its password, before any client connects. */
+/**
+ * The init container that creates the stored procedures on shard 0. It holds the operator's
+ * password, and exits before any client connects.
+ */
 const installerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.gateway.resources),
   name: 'procedures',
@@ -120,7 +127,7 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'mysql-read', containerPort: PORTS.gatewayRead },
     { name: 'metrics', containerPort: PORTS.gatewayMetrics },
   ],
-  // Independent of MySQL: during a failover, new clients must be held rather than refused.
+  // Readiness does not depend on MySQL: during a failover, new clients must be held, not refused.
   readinessProbe: httpProbe('/healthz', 'metrics', {
     periodSeconds: 1,
     timeoutSeconds: 3,

@@ -5,12 +5,15 @@ import type { TlsSettings } from '../../servers/nginx/tls.ts';
 import { containerBasics, scratch } from '../pods.ts';
 import type { Plain } from './access.ts';
 
-/* HTTPS of the edge pods. A second container validates the Secret, and copies it for nginx. */
+/*
+ * HTTPS for the nginx pods. A sidecar validates the certificate in the Secret and copies it for
+ * nginx.
+ */
 
 const SOURCE = { name: 'https-secret', mountPath: '/etc/holdfast-https', readOnly: true };
 const STORE = { name: 'https', mountPath: '/run/https' };
 
-/** Undefined: HTTPS is off. */
+/** The TLS settings of nginx, or undefined if HTTPS is off. */
 export const tlsOf = ({ edge }: Settings): TlsSettings | undefined =>
   edge.tls.secret === ''
     ? undefined

@@ -27,7 +27,7 @@ import {
 } from '../pods.ts';
 import { onSecrets, rule } from '../rbac.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 1000;
 
 /** The user's Secrets that the pods of a shard need in their own namespace. */
@@ -40,7 +40,7 @@ const caSecret = ({ tls }: Settings): string => tls.secret || CERTIFICATE_SECRET
 
 /** The reconciler's permissions in the namespace of each shard: see docs/reference/rbac.md. */
 export const shardRules = (settings: Settings): V1PolicyRule[] => [
-  // The pods of Deployments have generated names.
+  // These rules cannot list resource names, because the pods of Deployments have generated names.
   rule('', 'pods', ['list', 'patch']),
   rule('', 'pods/exec', ['get', 'create']),
   rule('', 'pods', ['delete'], [...podNames('mysql')]),
@@ -56,7 +56,7 @@ const declaredSecrets = ({ databases, accounts }: Settings): string[] => [
   ...accounts.map(({ name }) => secretNameOf(accountKey(name))),
 ];
 
-/** Its permissions in the installation's own namespace. */
+/** The reconciler's permissions in the installation's main namespace. */
 export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
   ...shardRules(settings),
   rule('', 'configmaps', ['create']),
@@ -73,7 +73,10 @@ export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
   ...onSecrets('write', declaredSecrets(settings)),
 ];
 
-/** It has no passwords: the reconciler reads them from the Secrets, so a rotation does not restart it. */
+/**
+ * The environment contains no passwords. The reconciler reads them from the Secrets, so a rotation
+ * does not restart it.
+ */
 function environmentOf(settings: Settings): V1EnvVar[] {
   const { databases, accounts, gateway, mysql, backup, databaseOnly } = settings;
   return [
@@ -94,7 +97,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'maintenance', USER),
   serviceAccountName: WORKLOADS.maintenance,
   automountServiceAccountToken: true,
-  // As process 1, Node would ignore SIGTERM while it starts.
+  // As PID 1, Node would ignore SIGTERM during startup.
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: 10,
   containers: [
@@ -122,7 +125,7 @@ export const maintenance = (settings: Settings): Manifest =>
     spec: {
       replicas: 1,
       selector: { matchLabels: selectorOf('maintenance') },
-      // Recreate would wait indefinitely for a pod on a lost node.
+      // The Recreate strategy would wait indefinitely for a pod on a lost node.
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
       template: {
         metadata: { labels: selectorOf('maintenance') },

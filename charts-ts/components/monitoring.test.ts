@@ -50,7 +50,7 @@ function scraped(all: readonly Manifest[]): readonly string[] {
   });
 }
 
-/** What the policies open to Prometheus's namespace, in the same form. */
+/** The ports that the NetworkPolicies open to Prometheus's namespace, as `WORKLOAD:PORT`. */
 const admitted = (all: readonly Manifest[]): readonly string[] =>
   all
     .filter(({ kind }) => kind === 'NetworkPolicy')
@@ -90,7 +90,7 @@ for (const [what, layer, expected] of [
   });
 }
 
-test('the objects that Prometheus and Grafana select have the labels', () => {
+test('monitoring.labels is set on the objects that Prometheus and Grafana select', () => {
   const labeled = objects().filter(
     ({ metadata }) => metadata?.labels?.['release'] === 'prometheus',
   );
@@ -110,7 +110,7 @@ test("the rules select the installation's own namespace", () => {
   assert.deepEqual(new Set(selectors), new Set([String.raw`namespace=\"shop`]));
 });
 
-test('each shard has rules that name it, and only shard 0 has the dashboard', () => {
+test("each shard's rules carry its shard label, and only shard 0 has the Grafana dashboard", () => {
   const settings = settingsFrom([ON, { namespace: 'shop', mysql: { shards: 2 } }]);
   const described = [settings, shardSettings(settings, 1)].map(monitoring).map((all) => {
     const file = all.find(({ kind }) => kind === 'PrometheusRule')?.['spec'] as RuleFile;

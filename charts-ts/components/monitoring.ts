@@ -9,7 +9,7 @@ import { metaOf, selectorOf, type Manifest } from '../objects.ts';
 
 const apiVersion = 'monitoring.coreos.com/v1';
 
-/** Policies add up: these admit the pods of Prometheus's namespace as metrics clients. */
+/** Additional NetworkPolicies that let pods in Prometheus's namespace reach the metrics ports. */
 function policies(settings: Settings): readonly Manifest[] {
   const matchLabels = { 'kubernetes.io/metadata.name': settings.monitoring.prometheusNamespace };
   const connections = connectionsInUse(settings).filter(({ from }) => from === 'metrics-client');
@@ -61,7 +61,7 @@ export function monitoring(settings: Settings): readonly Manifest[] {
   };
   return [
     ...(prometheusNamespace === '' ? [] : policies(settings)),
-    // That of shard 0 shows all shards.
+    // Only shard 0 gets the Grafana dashboard, which shows all shards.
     ...(settings.monitoring.grafanaDashboard && shard === undefined ? [dashboard] : []),
     ...(podMonitor
       ? [{ apiVersion, kind: 'PodMonitor', metadata, spec: podMonitorSpec(settings) }]

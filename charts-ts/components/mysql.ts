@@ -56,14 +56,17 @@ import {
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
 
-/** The image's own user. */
+/** The UID of the mysql user in the MySQL image. */
 const USER = 999;
 
 const keyOf = (account: Account): string => (account === 'root' ? SECRET.root : USERS[account]);
 
 const ACCOUNTS: readonly Account[] = [...(Object.keys(USERS) as (keyof typeof USERS)[]), 'root'];
 
-/** The shell inserts the passwords. They have no characters that need quoting. */
+/**
+ * A script that prints the SQL to create the accounts. The shell substitutes the passwords, which
+ * contain no characters that need quoting.
+ */
 function accountsScript(): string {
   const variables = Object.fromEntries(
     ACCOUNTS.map((account) => [account, `$(password ${keyOf(account)})`]),
@@ -85,20 +88,23 @@ no_accounts="${NO_ACCOUNTS}"
 const MEMORY_PER_BYTE = 3.25;
 const LARGEST_COMPRESSED_MIB = 1024;
 
-/** Refuses transactions that could get every replica OOM-killed, again after each restart. */
+/**
+ * The option that rejects transactions large enough to get every replica OOM-killed, which would
+ * recur after each restart.
+ */
 function transactionLimit({ mysql }: Settings): string {
   const largestMiB = Math.floor(mysql.burstMemoryMiB / MEMORY_PER_BYTE);
   return largestMiB >= LARGEST_COMPRESSED_MIB ? '' : `max_binlog_cache_size = ${largestMiB}M\n`;
 }
 
-/** mysql.sh copies it to the pod's log, and limits its size. */
+/** mysql.sh copies the slow query log to the pod's log, and limits the file's size. */
 const SLOW_LOG = '/tmp/slow.log';
 
 const sharedOf = ({ mysql, web }: Settings): string =>
   sharedSettings({
     ...mysql,
     memoryMiB: mebibytes(mysql.resources.memory),
-    // Not the expanded size, since an expansion can fail.
+    // Uses the initial size instead of `growTo`, because a volume expansion can fail.
     volumeMiB: mebibytes(mysql.storage.size),
     members: COUNTS.mysql,
     webProcesses: web.replicas,
@@ -121,7 +127,7 @@ loose_container_aware = ON
 ${transactionLimit(settings)}${sharedOf(settings)}!include /run/mysqld/options.cnf
 `;
 
-/** A script that the local stack uses too. */
+/** Reads a script that is shared with the local stack. */
 const shared = (name: string): string => readFileSync(join(ROOT, 'servers/mysql', name), 'utf8');
 
 /** MySQL's settings and scripts. */
@@ -176,12 +182,13 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'mysql', containerPort: PORTS.mysql },
     { name: 'mysql-admin', containerPort: PORTS.mysqlAdmin },
   ],
-  // No liveness probe: it would kill a member that recovers, or whose data is being replaced.
+  // No liveness probe: it would kill a member during crash recovery or a re-seed.
   readinessProbe: {
     exec: { command: ['sh', `${SETTINGS_PATH}/mysql-ready.sh`] },
     initialDelaySeconds: 2,
     periodSeconds: 3,
-    // The operator withdraws a silent pod much sooner. A slow primary must stay in its Service.
+    // The timeout is long, because a slow primary must stay in its Service. The operator takes an
+    // unresponsive pod out of service much sooner.
     timeoutSeconds: 10,
     failureThreshold: 2,
   },
@@ -203,7 +210,8 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
   return {
     ...podBasics(settings, 'mysql', USER),
     ...identityOf(settings.restore).spec,
-    // 20 s for another primary, 2 to close the clients, 20 for mysqld, and some more.
+    // Covers 20 s for a switchover, 2 s to close client connections, 20 s to stop mysqld, and a
+    // margin.
     terminationGracePeriodSeconds: 120,
     ...(initContainers.length === 0 ? {} : { initContainers }),
     containers: [containerOf(settings)],
@@ -226,7 +234,7 @@ const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
     spec: {
       replicas: COUNTS.mysql,
       serviceName: 'mysql',
-      // Not one after the other: the first member waits for the second.
+      // An ordered start would deadlock, because the first member waits for the second.
       podManagementPolicy: 'Parallel',
       updateStrategy: { type: 'RollingUpdate' },
       selector: { matchLabels: selectorOf('mysql') },
@@ -249,13 +257,14 @@ const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
     },
   }) satisfies V1StatefulSet;
 
-/** The members, and the Services for primary and replicas. */
+/** The MySQL StatefulSet, and the Services for the primary and the replicas. */
 export function mysql(settings: Settings, isFurtherShard = false): readonly Manifest[] {
   const sql = servicePort('mysql', PORTS.mysql);
   const inRole = (role: string) => ({ [LABELS.role]: role, [LABELS.inService]: 'yes' });
   return [
     service('mysql', [sql, servicePort('mysql-admin', PORTS.mysqlAdmin)], HEADLESS),
-    // The operator sets the label once the primary is ready. The probe would be later.
+    // This Service ignores readiness. The operator sets the role label as soon as the primary is
+    // ready, which is earlier than the probe would report it.
     service('mysql', [sql], {
       name: ROLE_SERVICES.primary,
       selector: inRole('primary'),

@@ -46,12 +46,12 @@ import {
 import { rule } from '../rbac.ts';
 import { procedureContainers } from './gateway.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 1000;
 
 /**
- * The operator's rights in its namespace; docs/reference/rbac.md has the reasons. `create` cannot be
- * limited to a name.
+ * The operator's RBAC permissions in its namespace; docs/reference/rbac.md has the reasons.
+ * Kubernetes cannot restrict `create` to a resource name.
  */
 export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('', 'pods', ['list', 'watch', 'patch', 'delete']),
@@ -71,7 +71,8 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
     [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.backup],
   ),
   rule('apps', 'deployments', ['get'], [WORKLOADS.web, WORKLOADS.edge]),
-  // Who may patch a workload can run any image, with any Secret of the namespace.
+  // Only the scale subresource is granted. Permission to patch a workload would allow running any
+  // image with any Secret of the namespace.
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
   rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
 ];
@@ -88,8 +89,8 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('OPERATOR_PORT', PORTS.operator),
   variable('LOG_LEVEL', settings.logLevel),
   membersVariable(settings),
-  // Missing at the first start, when the operator makes them. Later it starts without the API
-  // server.
+  // Optional, because the operator generates these passwords at its first start. Later, having them
+  // in the environment lets it start without the API server.
   secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator, 'optional'),
   secretVariable('MYSQL_REPLICATION_PASSWORD', USERS.replication, 'optional'),
   ...(settings.tls.secret === ''
@@ -111,15 +112,17 @@ const containerOf = (settings: Settings): V1Container => ({
 const migrationScript = ({ databaseOnly }: Settings, shard?: number): string =>
   [
     ...(databaseOnly && shard === undefined ? [] : ['node service/migrate.ts']),
-    // In an upgrade it fails until the primary is updated, which must not restart the container.
+    // During an upgrade, loading the time zones fails until the primary is updated. The loop keeps
+    // that from restarting the container.
     'until node servers/mysql/time-zones-process.ts; do sleep 10; done',
     'exec env -i sleep infinity',
   ].join(' && ');
 
 /**
- * Updates the schema and the time zones whenever a version starts, and then does nothing: an idle
- * shell command holds no memory and no password. It is here, and not with the service, since no
- * client reaches this pod. A Job would have to be deleted before each change of its image.
+ * The container that migrates the schema and loads the time zones at each start. It then sleeps,
+ * holding almost no memory and no password. It runs in the operator's pod instead of the API's,
+ * because no client can reach this pod. A Job would have to be deleted before each change of its
+ * image.
  */
 const migrationsOf = (settings: Settings, shard?: number): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),
@@ -140,7 +143,7 @@ const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
   serviceAccountName: 'operator',
   automountServiceAccountToken: true,
   shareProcessNamespace: true,
-  // A switchover that has begun is finished first.
+  // Leaves time to finish a switchover in progress.
   terminationGracePeriodSeconds: 45,
   containers: [
     containerOf(settings),
@@ -151,8 +154,8 @@ const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
 });
 
 /**
- * Two operators, of which one acts.
- * @param shard the share of the API's rows that their cluster has, if there are several
+ * The operator's Deployment and Service. Only the leader among the replicas acts.
+ * @param shard the shard that these operators manage, if there are several shards
  */
 export const operator = (settings: Settings, shard?: number): readonly Manifest[] => [
   service('operator', [servicePort('operator', PORTS.operator)], HEADLESS),

@@ -53,7 +53,7 @@ import {
   variable,
 } from '../pods.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 999;
 
 const redisConf = (settings: Settings): string => `bind * -::*
@@ -61,7 +61,7 @@ protected-mode no
 dir /run/redis
 ${listening({ port: PORTS.redis, tls: TLS_FILES })}${sharedRedis(settings.redis)}`;
 
-/** What all Sentinels have in common. `sentinel-conf.sh` adds the master and the peers. */
+/** The configuration shared by all Sentinels. `sentinel-conf.sh` adds the master and the peers. */
 const SENTINEL_CONF = `bind * -::*
 ${listening({ port: PORTS.sentinel, tls: TLS_FILES })}protected-mode no
 daemonize no
@@ -73,7 +73,10 @@ sentinel announce-hostnames yes
 sentinel announce-port ${PORTS.sentinel}
 `;
 
-/** How to ask a server, and who may do what. The shell inserts the passwords. */
+/**
+ * Shell functions that run redis-cli and print the ACL settings. The shell substitutes the
+ * passwords.
+ */
 function accessScript(): string {
   const passwords = {
     password: `$(password ${SECRET.redis})`,
@@ -88,7 +91,8 @@ redis_cli() {
   REDISCLI_AUTH=$(password ${SECRET.redis}) timeout 2 ${REDIS_CLI} "$@" 2>/dev/null
 }\n`,
     `certificate=${TLS_FILES.certificate}\ncertificate_key=${TLS_FILES.key}\n`,
-    // Not in the environment: during an upgrade, pods of an earlier release run these scripts.
+    // These values are not environment variables, because during an upgrade the pods of an earlier
+    // release also run these scripts.
     `# The first pods, whatever the counts are. A starting pod finds the master through them.
 first_servers='${podNames('redis').join(' ')}'
 first_sentinels='${podNames('sentinel').join(' ')}'
@@ -107,7 +111,7 @@ service_user=${USERS.service}\n`,
 
 type Server = 'redis' | 'sentinel';
 
-/** The files that the pods of each workload read. None depends on a count. */
+/** The files that the pods of each workload read. None depends on the number of replicas. */
 const filesOf = (server: Server, settings: Settings): Record<string, string> => ({
   'access.sh': accessScript(),
   'redis-group.sh': script('redis-group.sh'),
@@ -146,8 +150,8 @@ const redisContainer = (settings: Settings): V1Container => ({
   command: ['sh', `${SETTINGS_PATH}/redis.sh`],
   env: [variable('CACHE', settings.redis.layer), ...environmentOf(settings)],
   ports: [{ name: 'redis', containerPort: PORTS.redis }],
-  // Asks until Redis has answered once. A probe that only opens a connection would make it log a
-  // failed TLS handshake each time.
+  // Sends PING until Redis has responded once. A TCP probe would make Redis log a failed TLS
+  // handshake each time.
   startupProbe: {
     exec: { command: ['sh', '-c', `. ${SETTINGS_PATH}/access.sh; redis_cli PING`] },
     periodSeconds: 3,
@@ -174,7 +178,7 @@ const sentinelContainer = (settings: Settings): V1Container => ({
 
 const podOf = (server: Server, settings: Settings): V1PodSpec => ({
   ...podBasics(settings, server, USER),
-  // So that no server is process 1, which ignores signals without a handler.
+  // Keeps the server from running as PID 1, which ignores signals that have no handler.
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: 30,
   containers: [server === 'redis' ? redisContainer(settings) : sentinelContainer(settings)],
@@ -184,7 +188,7 @@ const podOf = (server: Server, settings: Settings): V1PodSpec => ({
     certificateVolume(server, settings),
     ...(server === 'redis'
       ? [scratch('run', '16Mi', 'Memory'), scratch('nothing', '16Mi')]
-      : // Deleted with the pod, so that a Sentinel that is added again has no stale state.
+      : // This volume is deleted with the pod, so a Sentinel that is added again has no stale state.
         [scratch('state', '16Mi')]),
   ],
 });
@@ -203,8 +207,8 @@ const statefulSet = (
       podManagementPolicy: 'Parallel',
       updateStrategy: { type: 'RollingUpdate' },
       selector: { matchLabels: selectorOf(server) },
-      // A new server copies the master's data, and a new Sentinel finds its peers, before the next
-      // one is stopped.
+      // Gives a new server time to sync from the master, and a new Sentinel time to find its peers,
+      // before the rollout stops the next pod.
       minReadySeconds: 5,
       template: {
         metadata: { labels: selectorOf(server), annotations: checksum(filesOf(server, settings)) },
@@ -230,10 +234,11 @@ export const redis = (settings: Settings): readonly Manifest[] => [
   disruptionBudget('redis'),
   disruptionBudget('sentinel'),
   statefulSet('redis', settings, {
-    // Nothing uses these claims. Releases up to 0.2.0 did, and the template is immutable.
+    // These claims are unused, but releases up to 0.2.0 created them and the template is immutable.
     volumeClaimTemplates: [claim('sentinel', 'redis', settings.redis.storage)],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Delete' },
   }),
-  // Also without Sentinels: `kubectl apply` deletes nothing when the topology changes.
+  // A topology without Sentinels gets zero replicas, because `kubectl apply` would not delete an
+  // omitted StatefulSet.
   statefulSet('sentinel', settings, settings.redis.layer === 'sentinel' ? {} : { replicas: 0 }),
 ];

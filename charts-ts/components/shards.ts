@@ -11,7 +11,10 @@ import type { Manifest } from '../objects.ts';
 import { boundRole, onSecrets, rule } from '../rbac.ts';
 import { shardRules, sharedSecrets } from './maintenance.ts';
 
-/* What connects an installation with the namespaces of its further shards. */
+/*
+ * The Roles and NetworkPolicies that connect an installation to the namespaces of its additional
+ * shards.
+ */
 
 function roles(settings: Settings, shard: number): readonly Manifest[] {
   const { namespace } = settings;
@@ -40,7 +43,10 @@ const peer = (namespace: string, workloads: readonly Workload[]): object => ({
   podSelector: pods(workloads),
 });
 
-/** From the installation to a shard. The backup process is asked for its first verified backup. */
+/**
+ * Connections from the main namespace to a shard. The reconciler polls the shard's backup process
+ * for its first verified backup.
+ */
 const CONNECTIONS = [
   { from: ['web', 'gateway', 'operator', 'maintenance'], to: 'mysql' },
   { from: ['maintenance'], to: 'operator' },

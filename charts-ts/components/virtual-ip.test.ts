@@ -19,7 +19,7 @@ const withoutRecord = (files: object) =>
     ({ metadata }) => metadata?.name !== SETTINGS_CONFIG_MAP,
   );
 
-test('the virtual IP adds one file, and changes only the record of the settings', () => {
+test('enabling the virtual IP adds one file, and otherwise changes only the settings ConfigMap', () => {
   const { [FILE]: added, ...others } = filesWith({ virtualIp });
   assert.notEqual(added, undefined);
   assert.deepEqual(withoutRecord(others), withoutRecord(filesWith({})));

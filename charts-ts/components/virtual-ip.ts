@@ -26,7 +26,7 @@ const RESOURCES = { cpu: '100m', memory: '256Mi' } as const;
 const SELECTOR = { [LABELS.name]: APP, [LABELS.component]: KEEPALIVED } as const;
 const RBAC = 'rbac.authorization.k8s.io';
 
-/** The NodePorts are included, so that they also survive a move of the address. */
+/** The NodePorts are forwarded too, so that they keep working when the virtual IP moves. */
 const forwardedPorts = ({ edge }: Settings): AgentSettings['ports'] => [
   { port: VIRTUAL_PORTS.http, target: PORTS.edge },
   { port: edge.nodePort, target: PORTS.edge },
@@ -62,7 +62,8 @@ function containerOf(settings: Settings): V1Container {
     terminationMessagePolicy: 'FallbackToLogsOnError',
     securityContext: {
       ...basics.securityContext,
-      // The address and nftables; VRRP and ARP packets; advertisements on time on a busy node.
+      // NET_ADMIN is for the address and nftables, and NET_RAW for VRRP and ARP packets. SYS_NICE
+      // keeps VRRP advertisements on time on a busy node.
       capabilities: { drop: ['ALL'], add: ['NET_ADMIN', 'NET_RAW', 'SYS_NICE'] },
     },
     volumeMounts: [{ name: 'run', mountPath: KEEPALIVED_DIRECTORY }],
@@ -95,7 +96,7 @@ const daemonSet = (settings: Settings): Manifest =>
     spec: {
       selector: { matchLabels: SELECTOR },
       updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } },
-      // A new pod finishes its preemption before the next one stops.
+      // Lets a new pod finish VRRP preemption before the rollout stops the next pod.
       minReadySeconds: 5,
       template: {
         metadata: {
@@ -112,8 +113,8 @@ const daemonSet = (settings: Settings): Manifest =>
 
 /**
  * A role for the agent, with its binding.
- * @param account the namespace of its ServiceAccount
- * @param namespace undefined: the whole cluster
+ * @param account the namespace of the agent's ServiceAccount
+ * @param namespace the namespace of the Role, or undefined for a ClusterRole
  */
 function grant(
   account: string,

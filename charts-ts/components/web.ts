@@ -38,22 +38,26 @@ import {
 import { shardVariables } from '../shards.ts';
 import { withTokens } from './access.ts';
 
-/** The image's own user. */
+/** The UID of the image's non-root user. */
 const USER = 1000;
 
-/** Seconds that a process may wait for the database: a restart would not help. */
+/**
+ * Seconds that a starting process may wait for the database. It is long, because a restart would
+ * not help.
+ */
 const WAIT_FOR_DATA_S = 3600;
 
 /** Where the operator's current list of Sentinels or Redis servers is mounted. */
 const DISCOVERY_PATH = '/etc/holdfast-redis';
 
-/** The workload that the service connects to first. */
+/** The workload that the API connects to in order to discover Redis. */
 const discovered = ({ redis }: Settings): 'redis' | 'sentinel' =>
   redis.layer === 'sentinel' ? 'sentinel' : 'redis';
 
 /**
- * Settings of the cache. They contain no count from the settings, or scaling would restart the pods.
- * The topology's default list applies until the operator has written the file.
+ * The cache's environment variables. They must not depend on the configured replica counts, or
+ * scaling Redis would restart the web pods. The topology's default address list applies until the
+ * operator has written the discovery file.
  */
 function cacheOf(settings: Settings): V1EnvVar[] {
   const { layer } = settings.redis;
@@ -101,8 +105,8 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },
   ],
-  // Ready once it has answered from the database: a rollout waits for that. A list would fail while
-  // any shard is down.
+  // A rollout waits until the new pod has served a response from the database. With shards, the
+  // probe uses /startupz, because a list request fails while any shard is down.
   startupProbe: httpProbe(
     settings.api.auth === 'all' || settings.mysql.shards > 1 ? '/startupz' : `${API_PATH}?limit=1`,
     'web',
@@ -114,12 +118,13 @@ const containerOf = (settings: Settings): V1Container => ({
   ),
   readinessProbe: httpProbe('/readyz', 'web', {
     periodSeconds: 1,
-    // On busy nodes all pods are slow at once. The operator withdraws a silent one sooner.
+    // The timeout is long, because on busy nodes all pods are slow at once. The operator takes an
+    // unresponsive pod out of service sooner than this probe does.
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),
   livenessProbe: liveness('web'),
-  // It serves until kube-proxy on every node has removed it from its Service.
+  // The pod keeps serving until kube-proxy on every node has removed it from the Service.
   lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } },
   volumeMounts: [
     { name: 'tmp', mountPath: '/tmp' },
@@ -130,15 +135,15 @@ const containerOf = (settings: Settings): V1Container => ({
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'web', USER),
   shareProcessNamespace: true,
-  // The service ends within ten seconds.
+  // The API itself shuts down within ten seconds.
   terminationGracePeriodSeconds: 30,
   containers: [containerOf(settings)],
   volumes: [scratch('tmp', '64Mi'), discoveryVolume(settings)],
 });
 
 /**
- * The Koa processes. Edges use the ClusterIP of the ready ones. When that fails they try each pod
- * that the headless Service lists, ready or not.
+ * The Koa Deployment and its two Services. nginx uses the ClusterIP Service, which has the ready
+ * pods. If that fails, nginx tries each pod of the headless Service, ready or not.
  */
 export const web = (settings: Settings): readonly Manifest[] => [
   service('web', [servicePort('web', PORTS.web)], {

@@ -9,10 +9,10 @@ import {
 } from './targets.ts';
 
 /*
- * All alerts, each with a section in docs/guides/monitoring.md.
+ * All Prometheus alerts. Each has a section in docs/guides/monitoring.md.
  *
- * Without a quorum of members no operator is active. So the alerts for outages take `min` over all
- * operators: they fire when all agree, and not when a standby alone is cut off.
+ * Without a quorum of members no operator is active, so the outage alerts take `min` over all
+ * operators. They fire when all operators agree, but not when only a standby is partitioned.
  */
 
 /** An alert of one installation. */
@@ -21,13 +21,13 @@ export interface Alert {
   /** `critical`: clients are affected, or an outage would not end by itself. */
   readonly severity: 'critical' | 'warning';
   readonly expr: string;
-  /** How long the expression must hold, seconds. */
+  /** How long the expression must be true before the alert fires, in seconds. */
   readonly forSeconds: number;
-  /** A template of Prometheus. */
+  /** The alert's summary, as a Prometheus template. */
   readonly summary: string;
 }
 
-/** What the expressions depend on. */
+/** The inputs from which the alert expressions are built. */
 export interface Scope {
   readonly settings: Settings;
   /** The `namespace` label of the installation's targets. */
@@ -40,7 +40,8 @@ export interface Scope {
 function operatorAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const own = selector(namespace);
   const rowLocks = `holdfast_operator_blockers${selector(namespace, 'kind="row-lock"')}`;
-  // A failover that is refused after fencing is not in the gauge. It is retried every few seconds.
+  // The needs_administrator gauge misses a failover that is refused after fencing. Such a failover
+  // is retried every few seconds, which increments this counter.
   const refusals = `holdfast_operator_refusals_total${selector(namespace, 'situation="failover"')}`;
   return [
     {
@@ -89,7 +90,7 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const active = (metric: string): string =>
     `max by (member) (${ofActiveOperator(metric, namespace)})`;
   const stopped = `${active('holdfast_operator_replication_stopped')} == 1`;
-  // `leaving` is the planned change before a pod is deleted.
+  // Excludes `leaving`, the planned primary change before a pod is deleted.
   const failovers = `holdfast_operator_failovers_total${selector(namespace, 'situation!="leaving"')}`;
   return [
     {
@@ -140,7 +141,7 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
 function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
   const jobs = components.map(jobOf);
   const endpoints = jobs.filter((job) => job === jobOf('gateway') || job === jobOf('web'));
-  // Pods that are pending or deleted are no targets, so their `up` is absent rather than 0.
+  // Pending or deleted pods are not scrape targets, so their `up` series is absent instead of 0.
   const allDown = (job: string): string =>
     `label_replace(absent(up${selector(namespace, `job="${job}"`)} == 1), "job", "${job}", "", "")`;
   const up = `up${selector(namespace, `job=~"${jobs.join('|')}"`)}`;
@@ -156,7 +157,8 @@ function processAlerts({ components, namespace, minutes }: Scope): readonly Aler
     {
       name: 'HoldfastInstanceDown',
       severity: 'warning',
-      // A crash loop has successful scrapes, which would reset `up == 0`. `and` drops deleted pods.
+      // Uses an average, because a crash loop has some successful scrapes, which would reset an
+      // alert on `up == 0`. The `and` drops deleted pods.
       expr: `max by (job, instance) (avg_over_time(${up}[${minutes(3)}s]) and ${up}) < 0.5`,
       forSeconds: minutes(4),
       summary: '{{ $labels.instance }} is down, keeps restarting, or cannot be scraped.',
@@ -172,7 +174,7 @@ function apiAlerts({ namespace, minutes }: Scope): readonly Alert[] {
       name: 'HoldfastApiErrors',
       severity: 'warning',
       expr: `${requests('status=~"5.."')} / ${requests()} > 0.01`,
-      // Longer than the window, so that a single burst does not fire it.
+      // Longer than the rate window, so that a single burst of errors does not fire the alert.
       forSeconds: minutes(6),
       summary: '{{ $value | humanizePercentage }} of API requests fail with a server error.',
     },
@@ -186,7 +188,7 @@ function apiAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   ];
 }
 
-/** Both fire when the backup process is absent, too. */
+/** The backup alerts. Both also fire when the backup process is not running. */
 function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[] {
   const own = selector(namespace);
   const staleSeconds = settings.backup.uploadSeconds + minutes(5);
@@ -214,7 +216,8 @@ function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const metric = (name: string): string => `holdfast_migration_${name}${selector(namespace)}`;
   const broken = `max(${metric('broken')}) == 1`;
   const stalls = [
-    // A retry loop has moments without an error, which would reset `== 1`.
+    // Uses an average, because a retry loop has moments without an error, which would reset an
+    // alert on `== 1`.
     `avg_over_time(${metric('waiting')}[${minutes(3)}s]) > 0.5`,
     `${metric('lag_seconds')} > ${minutes(5)}`,
     `${metric('copied_bytes')} == ${metric('copied_bytes')} offset ${minutes(30)}s`,

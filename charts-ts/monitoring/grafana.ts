@@ -48,7 +48,7 @@ const panelOf = ({ title, unit, queries, stat }: Panel): object => ({
     datasource: DATASOURCE,
     expr,
     legendFormat,
-    // With a range, a stat would also show former primaries.
+    // Stat panels use instant queries, because a range query would also show former primaries.
     instant: stat !== undefined,
     range: stat === undefined,
   })),
@@ -72,9 +72,9 @@ function allPanels(rows: typeof ROWS): readonly object[] {
 }
 
 /**
- * The JSON model of the Grafana dashboard. One serves all installations and each of their shards,
+ * The JSON model of the Grafana dashboard. The same dashboard serves all installations and shards,
  * which a variable selects.
- * @param shards with several, a first row compares them
+ * @param shards the number of shards. With more than one, an extra first row compares them.
  */
 export function grafanaDashboard(shards = 1): string {
   const variables = [
@@ -85,7 +85,7 @@ export function grafanaDashboard(shards = 1): string {
       type: 'query',
       datasource: DATASOURCE,
       query: `label_values(up{job="${jobOf('operator')}"}, namespace)`,
-      // On each change of the time range.
+      // The value 2 refreshes the variable whenever the time range changes.
       refresh: 2,
     },
   ];

@@ -1,19 +1,22 @@
 import { jobOf, NO_PROBES, ofActiveOperator, selector, writablePrimary } from './targets.ts';
 
-/* The content of the Grafana dashboard. grafana.ts has its format. */
+/*
+ * The panels and queries of the Grafana dashboard. grafana.ts converts them to Grafana's JSON
+ * model.
+ */
 
 /** A panel with its queries. */
 export interface Panel {
   readonly title: string;
   /** One of Grafana's units; default: a plain number. */
   readonly unit?: 's' | 'reqps' | 'decbytes';
-  /** PromQL by legend. */
+  /** PromQL queries, keyed by legend format. */
   readonly queries: Readonly<Record<string, string>>;
-  /** Set for a current value; other panels are graphs. */
+  /** Makes this a stat panel, which shows the current value instead of a graph. */
   readonly stat?: {
-    /** What to show for the values 0 and 1. */
+    /** The labels to show for the values 0 and 1. */
     readonly words?: readonly [string, string];
-    /** The value from which it is green rather than red. */
+    /** Values at or above this threshold are green, and lower values are red. */
     readonly goodFrom?: number;
     /** Shows the legend in place of the value. */
     readonly showsName?: true;
@@ -176,7 +179,7 @@ const ALL_SHARDS = `namespace=~"${NAMESPACE}(-shard-[0-9]+)?"`;
 const ofShards = (metric: string, more = ''): string => `holdfast_${metric}{${ALL_SHARDS}${more}}`;
 const ACTING = `${ofShards('operator_acting')} == 1`;
 
-/** Compares the shards of an installation, each by its `namespace`. */
+/** Panels that compare the shards of an installation, identified by their `namespace` label. */
 export const SHARDS: readonly Panel[] = [
   {
     title: 'Writes are available',

@@ -14,7 +14,7 @@ import { ruleFile } from './rules.ts';
 import { dashboardQueries } from './testing/dashboard.ts';
 import { HEALTHY, SCENARIOS, type Scenario } from './testing/scenarios.ts';
 
-/* The rules with their real durations, in promtool. */
+/* Tests the alerting rules with promtool, using their production durations. */
 
 const { promtool: program } = await findPrometheus({
   cacheDir: CACHE_DIR,
@@ -50,7 +50,10 @@ const seriesOf = (namespace: string, series: Scenario['series']): readonly objec
     .filter(([, values]) => values !== '')
     .map(([name, values]) => ({ series: name.replace('{', `{namespace="${namespace}",`), values }));
 
-/** Compares all firing alerts, so that each scenario also rules out every other one. */
+/**
+ * Checks the complete set of firing alerts, so each scenario also verifies that no other alert
+ * fires.
+ */
 const checksOf = ({ firing }: Pick<Scenario, 'firing'>, namespace = 'shop'): readonly object[] =>
   Object.entries(firing).map(([time, alerts]) => ({
     expr: 'sum without (alertstate, severity) (ALERTS{alertstate="firing"})',
@@ -64,7 +67,7 @@ const checksOf = ({ firing }: Pick<Scenario, 'firing'>, namespace = 'shop'): rea
 
 for (const scenario of SCENARIOS) {
   test(scenario.name, async () => {
-    // A healthy installation in the same Prometheus must neither hide an alert nor share it.
+    // A healthy installation in the same Prometheus must neither mask an alert nor fire it too.
     const rules = [
       write('shop.yml', ruleFile(settingsFrom([scenario.settings ?? WITH_BACKUPS]), 'shop')),
       write('blog.yml', ruleFile(settingsFrom([WITH_BACKUPS]), 'blog')),
@@ -87,24 +90,30 @@ const sharded = (given: object): Settings => {
   return { ...settings, mysql: { ...settings.mysql, shards: 3 } };
 };
 const NAMESPACES = ['shop', 'shop-shard-1', 'shop-shard-2'];
-/** Matches the series and the alerts of components that no further shard has. */
+/** Matches the series and alerts of components that run only in shard 0's namespace. */
 const SHARED = /gateway|web|ApiErrors|CacheUnavailable|[Mm]igration/;
 
-/** The series of three shards, of which one has the scenario. */
-const shardSeries = ({ series }: Pick<Scenario, 'series'>, sick: number): readonly object[] =>
+/** The series of three shards. The scenario applies to one shard, and the others are healthy. */
+const shardSeries = (
+  { series }: Pick<Scenario, 'series'>,
+  faultyShard: number,
+): readonly object[] =>
   NAMESPACES.flatMap((namespace, shard) => {
-    const all = Object.entries({ ...HEALTHY, ...(shard === sick && series) });
+    const all = Object.entries({ ...HEALTHY, ...(shard === faultyShard && series) });
     const own = all.filter(([name]) => shard === 0 || !SHARED.test(name));
     return seriesOf(namespace, Object.fromEntries(own));
   });
 
-function shardChecks({ firing }: Scenario, sick: number): readonly object[] {
+function shardChecks({ firing }: Scenario, faultyShard: number): readonly object[] {
   const labeled = (alert: string): readonly string[] => {
-    if (!SHARED.test(alert)) return [`${alert} shard="${sick}"`];
-    return sick === 0 ? [alert] : [];
+    if (!SHARED.test(alert)) return [`${alert} shard="${faultyShard}"`];
+    return faultyShard === 0 ? [alert] : [];
   };
   const entries = Object.entries(firing).map(([time, alerts]) => [time, alerts.flatMap(labeled)]);
-  return checksOf({ firing: Object.fromEntries(entries) as Scenario['firing'] }, NAMESPACES[sick]);
+  return checksOf(
+    { firing: Object.fromEntries(entries) as Scenario['firing'] },
+    NAMESPACES[faultyShard],
+  );
 }
 
 for (const [settings, scenarios] of Map.groupBy(
@@ -112,13 +121,13 @@ for (const [settings, scenarios] of Map.groupBy(
   (scenario) => scenario.settings ?? WITH_BACKUPS,
 )) {
   const names = scenarios.length === 1 ? scenarios[0]?.name : `${scenarios.length} stories`;
-  slowTest(`with three shards, only the one that is sick alerts: ${names}`, {}, async () => {
+  slowTest(`with three shards, only the affected shard alerts: ${names}`, {}, async () => {
     const tests = scenarios.flatMap((scenario) =>
-      [0, 2].map((sick) => ({
-        name: `${scenario.name}, on shard ${sick}`,
+      [0, 2].map((faultyShard) => ({
+        name: `${scenario.name}, on shard ${faultyShard}`,
         interval: '1m',
-        input_series: shardSeries(scenario, sick),
-        promql_expr_test: shardChecks(scenario, sick),
+        input_series: shardSeries(scenario, faultyShard),
+        promql_expr_test: shardChecks(scenario, faultyShard),
       })),
     );
     const rules = write('shards.yml', ruleFile(sharded(settings), 'shop'));
@@ -128,7 +137,7 @@ for (const [settings, scenarios] of Map.groupBy(
   });
 }
 
-test('a summary and the dashboard name the shard without a primary', async () => {
+test('the alert summary and the dashboard identify the shard that has no primary', async () => {
   const scenario = SCENARIOS.find(({ name }) => name.startsWith('a lost quorum'));
   assert.ok(scenario);
   const alert = {
@@ -164,7 +173,7 @@ test('a summary and the dashboard name the shard without a primary', async () =>
   await promtool('test', 'rules', file);
 });
 
-test('a summary names the member and its lag', async () => {
+test("the replication lag alert's summary names the member and its lag", async () => {
   const lag = 'holdfast_operator_replication_lag_seconds{instance="a",member="mysql-1"}';
   const expected = {
     exp_labels: { namespace: 'shop', severity: 'warning', member: 'mysql-1' },

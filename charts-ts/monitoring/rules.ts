@@ -12,7 +12,7 @@ interface Rule {
   readonly annotations: { readonly summary: string; readonly runbook: string };
 }
 
-/** A rule file of Prometheus, and equally the `spec` of a PrometheusRule. */
+/** A Prometheus rule file. The `spec` of a PrometheusRule has the same shape. */
 export interface RuleFile {
   readonly groups: readonly { readonly name: string; readonly rules: readonly Rule[] }[];
 }
@@ -28,7 +28,7 @@ interface Group {
   readonly shard?: number;
 }
 
-/** Each shard has rules of its own, so a healthy one cannot hide the problem of another. */
+/** Each shard gets its own rule group, so a healthy shard cannot mask another shard's problem. */
 function groupsOf(settings: Settings, namespace: string): readonly Group[] {
   const whole = { name: namespace, namespace, components: componentsOf(settings) };
   if (settings.mysql.shards === 1) return [whole];
@@ -60,16 +60,17 @@ function rulesOf(settings: Settings, group: Group, speedup: number): RuleFile['g
 
 /**
  * The alerting rules of one installation, with all its shards.
- * @param namespace the label of its targets
- * @param speedup divides all durations, windows and time thresholds, for drills; a divisor of 60
+ * @param namespace the `namespace` label of the installation's targets
+ * @param speedup lets drills shorten all durations, windows and time thresholds by this factor,
+ * which must divide 60
  */
 export const ruleFile = (settings: Settings, namespace: string, speedup = 1): RuleFile => ({
   groups: groupsOf(settings, namespace).map((group) => rulesOf(settings, group, speedup)),
 });
 
 /**
- * The rules for the pods in the namespace of the settings. Each further shard has its own.
- * @param shard set when the settings are those of a further shard
+ * The rules for the pods in `settings.namespace` only. Each additional shard has its own rules.
+ * @param shard the shard number, if `settings` belongs to an additional shard
  */
 export const namespaceRules = (settings: Settings, shard?: number): RuleFile => ({
   groups: groupsOf(settings, settings.namespace)

@@ -9,7 +9,7 @@ const page = readFileSync(join(import.meta.dirname, '../../docs/guides/monitorin
 const settings = settingsFrom([{ backup: { repository: 's3:https://store.example/backups' } }]);
 const rules = ruleFile(settings, 'shop').groups.flatMap((group) => group.rules);
 
-test('the runbook has a section for each alert, and for no other', () => {
+test("the runbook's sections match the alerts exactly", () => {
   assert.deepEqual(
     page.match(/(?<=^### )Holdfast\w+$/gm),
     rules.map(({ alert }) => alert),

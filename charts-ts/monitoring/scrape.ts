@@ -2,11 +2,13 @@ import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { componentsOf, jobOf, PORT_NAMES, SCRAPE_SECONDS, shardsOf } from './targets.ts';
 
-/** The name under which Prometheus's service discovery offers a label of a pod. */
+/** The meta label under which Prometheus's service discovery exposes a pod label. */
 const podLabel = (key: string): string =>
   `__meta_kubernetes_pod_label_${key.replaceAll(/\W/g, '_')}`;
 
-/** How a pod gets the labels of targets.ts, with the field names of a PodMonitor. */
+/**
+ * The relabelings that give a pod the target labels described in targets.ts, in PodMonitor syntax.
+ */
 export const POD_RELABELINGS: readonly {
   readonly sourceLabels: readonly string[];
   readonly targetLabel: string;

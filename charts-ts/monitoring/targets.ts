@@ -3,9 +3,9 @@ import { shardNamespace } from '../../common/deployment/shards.ts';
 import type { Settings } from '../../config/settings.ts';
 
 /*
- * Every scrape configuration gives a target three labels, on which alerts and dashboard rely:
- * `namespace` names the installation, `job` the component, and `instance` the pod or process.
- * On both platforms, a further shard has a `namespace` of its own.
+ * Every scrape configuration gives a target three labels, which the alerts and the dashboard rely
+ * on: `namespace` names the installation, `job` the component, and `instance` the pod or process.
+ * On both platforms, each additional shard has its own `namespace`.
  */
 
 /** A workload that serves metrics. */
@@ -25,13 +25,19 @@ export const SCRAPE_SECONDS = 15;
 /** The `job` label of a component's targets. */
 export const jobOf = (component: string): string => `${APP}-${component}`;
 
-/** The number of the further shard whose settings these are; see ../shards.ts. */
+/**
+ * The shard number if the settings belong to an additional shard, otherwise undefined. See
+ * ../shards.ts.
+ */
 export function furtherShard({ namespace, databaseOnly, gateway }: Settings): number | undefined {
   const [, shard] = /-shard-([1-9]\d*)$/.exec(namespace) ?? [];
   return shard !== undefined && databaseOnly && gateway.replicas === 0 ? Number(shard) : undefined;
 }
 
-/** The components that an installation runs. Locally, the supervisor is `maintenance`. */
+/**
+ * The components that an installation runs. In a local stack, the supervisor serves the
+ * `maintenance` metrics.
+ */
 export const componentsOf = (settings: Settings): readonly Component[] => [
   'operator',
   ...(settings.gateway.replicas === 0 ? [] : (['gateway'] as const)),
@@ -40,7 +46,7 @@ export const componentsOf = (settings: Settings): readonly Component[] => [
   ...(furtherShard(settings) === undefined ? (['maintenance'] as const) : []),
 ];
 
-/** Whether each shard runs the component for itself. */
+/** Whether each shard runs its own instance of the component. */
 export const isPerShard = (component: Component): boolean =>
   component === 'operator' || component === 'backup';
 
@@ -64,13 +70,16 @@ export const selector = (namespace: string, ...more: readonly string[]): string 
   `{${[`namespace="${namespace}"`, ...more].join(', ')}}`;
 
 /**
- * Restricts a metric of the operators to the active one. A standby may be cut off from the members,
- * and its values are then stale.
+ * Restricts an operator metric to the active operator. A standby may be partitioned from the
+ * members, and its values are then stale.
  */
 export const ofActiveOperator = (metric: string, namespace: string): string =>
   `${metric}${selector(namespace)} and on (instance) holdfast_operator_acting${selector(namespace)} == 1`;
 
-/** The primary, from each operator that sees nothing but row locks blocking its writes. */
+/**
+ * A PromQL expression with one series for each operator that sees a writable primary. Row locks do
+ * not count as blocking writes.
+ */
 export const writablePrimary = (namespace: string): string =>
   `holdfast_operator_primary${selector(namespace)} == 1 unless on (instance, member) ` +
   `holdfast_operator_blockers${selector(namespace, 'kind!="row-lock"')} > 0`;

@@ -37,7 +37,7 @@ for (const shell of SHELLS) {
     lines.filter((line) => line.startsWith('sentinel known-'));
 
   suite(`with ${shell}`, LIMIT, () => {
-    test('names the peers of the default counts, but not itself or the master', () => {
+    test('lists the default Sentinels and replicas as known peers, excluding itself and the master', () => {
       const lines = made('sentinel-1', 'redis-0.svc');
       for (const line of [
         `sentinel myid ${sentinelId('sentinel-1')}`,
@@ -80,7 +80,7 @@ for (const shell of SHELLS) {
   });
 }
 
-test('every count that the settings allow has its Services', () => {
+test('there are per-pod Services for the maximum number of Redis servers and Sentinels', () => {
   const { redis, sentinel } = MAX_COUNTS.kubernetes;
   assert.deepEqual([redis, sentinel], [MAX_REDIS_PODS, MAX_REDIS_PODS]);
 });

@@ -21,14 +21,14 @@ const WEB_PORT = 8090;
 const AAAA = 28;
 const HEADER_BYTES = 12;
 
-/** A name server that has fd00:1::a2b for every name, and no IPv4 address. */
+/** Starts a DNS server that resolves every name to fd00:1::a2b, and has no A records. */
 async function startNameServer(): Promise<void> {
   const socket = createSocket('udp6');
   socket.on('message', (query, { address, port }) => {
     const end = query.indexOf(0, HEADER_BYTES) + 5;
-    const hasResponse = query.readUInt16BE(end - 4) === AAAA;
-    const header = `${query.toString('hex', 0, 2)}81800001000${hasResponse ? 1 : 0}00000000`;
-    const answer = hasResponse ? 'c00c001c0001000000050010fd000001000000000000000000000a2b' : '';
+    const isAaaaQuery = query.readUInt16BE(end - 4) === AAAA;
+    const header = `${query.toString('hex', 0, 2)}81800001000${isAaaaQuery ? 1 : 0}00000000`;
+    const answer = isAaaaQuery ? 'c00c001c0001000000050010fd000001000000000000000000000a2b' : '';
     const response = header + query.toString('hex', HEADER_BYTES, end) + answer;
     socket.send(Buffer.from(response, 'hex'), port, address);
   });
@@ -48,13 +48,19 @@ function startWeb(): void {
   start(command, Object.fromEntries(env.map(({ name, value }) => [name, value])));
 }
 
-/** An nginx that is older than the pods' resolves its upstreams only at its start. */
+/**
+ * Adapts the configuration to an nginx older than the image's, which resolves upstreams only at
+ * startup.
+ */
 const forThisNginx = (text: string): string =>
   nginxVersion.localeCompare('1.27.4', 'en', { numeric: true }) >= 0
     ? text
     : text.replaceAll(' resolve ', ' ').replace(/keepalive_min_timeout .*/, '');
 
-/** Only paths differ from the pod's, and the port of Koa, which shares the address here. */
+/**
+ * Starts nginx with the pod's configuration. Only the paths differ, and Koa's port, because both
+ * share one address here.
+ */
 function startEdge(): void {
   mkdirSync(join(directory, 'run'));
   for (const [name, text] of Object.entries(edgeFiles(DEFAULTS))) {
@@ -95,5 +101,5 @@ const results = {
   health: await get(8081, '/healthz'),
   proxied: await get(8080, '/api/property'),
 };
-// This is process 1 of its namespace, so the servers end with it.
+// This process is PID 1 of its namespace, so its exit also kills the servers.
 process.stdout.write(JSON.stringify(results), () => process.exit(0));

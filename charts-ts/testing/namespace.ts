@@ -21,10 +21,10 @@ export class TestNamespace {
   readonly #files = manifestsOf(settingsFrom([{ namespace: this.name }]));
 
   /**
-   * Makes the namespace, with all settings, passwords and certificates, and with the objects of one
+   * Creates the namespace with all settings, passwords and certificates, and applies one manifest
    * file.
    * @param file such as `50-mysql.yaml`
-   * @param replicas of each StatefulSet, since no operator applies the counts
+   * @param replicas the replica count of each StatefulSet, because no operator runs to set it
    */
   install(file: string, replicas = 3): void {
     const change = (manifest: object): object => {
@@ -55,21 +55,21 @@ export class TestNamespace {
     );
   }
 
-  /** Removes everything; does not wait for it. */
+  /** Deletes the namespace, without waiting for completion. */
   remove(): void {
     removeNamespace(this.name);
   }
 
   /**
    * Runs kubectl in this namespace.
-   * @returns what it wrote
+   * @returns its standard output
    * @throws AssertionError when it fails
    */
   kubectl(args: readonly string[], objects?: readonly unknown[]): string {
     return kubectl(['--namespace', this.name, ...args], objects).out.trim();
   }
 
-  /** Runs statements as root, who needs no port. */
+  /** Runs SQL statements as root, over the Unix socket. */
   sql(pod: string, text: string): string {
     const script = `MYSQL_PWD=$(cat /etc/holdfast-passwords/root) \
       exec mysql -uroot -S /run/mysqld/mysqld.sock -N -e "$1"`;
@@ -81,7 +81,7 @@ export class TestNamespace {
   }
 }
 
-/** What kubectl wrote. */
+/** The standard output and standard error of kubectl. */
 export interface Said {
   readonly out: string;
   readonly error: string;
@@ -89,7 +89,7 @@ export interface Said {
 
 /**
  * Runs kubectl.
- * @param objects for its standard input
+ * @param objects manifests to pass on standard input
  * @throws AssertionError when it fails
  */
 export function kubectl(args: readonly string[], objects?: readonly unknown[]): Said {
@@ -112,13 +112,16 @@ export function kubectl(args: readonly string[], objects?: readonly unknown[]): 
  */
 export function removeNamespace(name: string): void {
   const remove = ['delete', '--ignore-not-found', '--wait=false'];
-  // First, so that no new pod is admitted.
+  // The namespace is deleted first, so that no new pod is admitted.
   kubectl([...remove, 'namespace', name]);
   kubectl([...remove, '-n', name, 'pods', '--all', '--force', '--grace-period=0']);
   kubectl([...remove, 'priorityclass', `${name}-data`, `${name}-service`]);
 }
 
-/** Creates a ServiceAccount with the ClusterRole `view`. With `env`, the CLI acts as it. */
+/**
+ * Creates a ServiceAccount with the ClusterRole `view`. The returned `env` makes the CLI use that
+ * account.
+ */
 export function viewerIn(namespace: string) {
   const create = (...args: string[]): string => kubectl(['-n', namespace, 'create', ...args]).out;
   const subject = `--serviceaccount=${namespace}:viewer`;
@@ -137,9 +140,9 @@ export function viewerIn(namespace: string) {
 }
 
 /**
- * Waits for something that kubectl tells.
- * @param holds may throw as well, as long as it does not hold
- * @throws Error with what it threw last, after a minute
+ * Polls a synchronous condition, such as a kubectl query.
+ * @param holds the condition. An exception counts as false.
+ * @throws Error after one minute, with the last exception
  */
 export const until = (what: string, holds: () => boolean): Promise<void> =>
   waitFor(what, () => Promise.resolve(holds()), 60_000, 250);

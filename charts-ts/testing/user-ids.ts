@@ -1,10 +1,13 @@
 import type { TestContext } from 'node:test';
 import { kubectl, until } from './namespace.ts';
 
-/** From a range that OpenShift might give a namespace. No image has a passwd entry for it. */
+/**
+ * A UID from a range that OpenShift might assign to a namespace. No image has a passwd entry for
+ * it.
+ */
 export const ASSIGNED_ID = 1_000_680_000;
 
-/** The settings of somebody who administers only one project of OpenShift. */
+/** The settings for a user who administers only one OpenShift project. */
 export const ONE_PROJECT = [
   'cluster.assignsUserIds=true',
   'create.namespace=false',
@@ -19,7 +22,9 @@ export const whyNoAssignedIds = (): string | undefined =>
     ? undefined
     : 'needs MutatingAdmissionPolicy (Kubernetes 1.36)';
 
-/** The IDs of a pod that names none, as OpenShift's `restricted-v2` sets them. */
+/**
+ * Sets the user and group IDs of a pod that specifies none, as OpenShift's `restricted-v2` does.
+ */
 const ASSIGN = `Object{spec: Object.spec{securityContext: Object.spec.securityContext{
   runAsUser: ${ASSIGNED_ID}, runAsGroup: 0, fsGroup: ${ASSIGNED_ID}}}}`;
 const NAMES_NONE = ['runAsUser', 'runAsGroup', 'fsGroup']

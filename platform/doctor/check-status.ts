@@ -5,7 +5,7 @@ import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { StatusView } from '../status/view.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
-/* Findings from what `holdfast status` knows, on either platform. */
+/* Doctor checks that are derived from the data of `holdfast status`, on either platform. */
 
 const DETAILS =
   'npx holdfast status shows each member, and npx holdfast logs operator the history.';
@@ -17,7 +17,7 @@ function judgeSeries(members: OperatorView['members']): readonly Finding[] {
   return [warning('mysql', cause, 'Run npx holdfast upgrade-mysql to continue it.')];
 }
 
-/** The operator's own diagnosis. */
+/** Turns the operator's own diagnosis into findings. */
 export function judgeOperator(operator: OperatorView | null): readonly Finding[] {
   if (operator === null) {
     const remedy = 'Fix the other findings first. Otherwise read npx holdfast logs operator.';
@@ -37,7 +37,7 @@ export function judgeOperator(operator: OperatorView | null): readonly Finding[]
     ...judgeSeries(members),
     ...members.flatMap(({ name, blockers = [], problem }) => [
       ...blockers
-        // The decision quotes the first blocker.
+        // Avoids a duplicate: the operator's decision already quotes the first blocker.
         .filter((blocker) => !cause.includes(blocker.reason))
         .map((blocker) => warning('mysql', sentence(`${name}: ${blocker.reason}`), blocker.remedy)),
       ...(typeof problem === 'string'
@@ -65,7 +65,7 @@ function judgeMigration({ migration }: StatusView): readonly Finding[] {
   return [(isBroken ? error : warning)('migration', cause, problem)];
 }
 
-/** The other checks cover shard 0. */
+/** Checks the additional shards. The other checks cover shard 0. */
 const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
   shards.slice(1).map(({ shard, joined, situation, paused, primary, problems }) => {
     const faults = [
@@ -84,7 +84,9 @@ const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
       : warning('shards', `Adding shard ${shard} is incomplete.`, remedy);
   });
 
-/** Processes that do not run. Pods have a check of their own, which knows more. */
+/**
+ * Reports local processes that are down or unresponsive. Pods have a separate, more detailed check.
+ */
 export const judgeProcesses = ({ processes }: StatusView): readonly Finding[] =>
   orOk(
     processes

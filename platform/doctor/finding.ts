@@ -3,12 +3,15 @@ export type Result = 'ok' | 'warning' | 'error' | 'unknown';
 
 /** One line of `holdfast doctor`. */
 export interface Finding {
-  /** Stable across releases, unlike the texts. A check can have several findings. */
+  /**
+   * The check's ID, which is stable across releases, unlike the messages. A check can have several
+   * findings.
+   */
   readonly check: string;
   readonly result: Result;
-  /** What was found. */
+  /** A description of the finding. */
   readonly cause: string;
-  /** Null for `ok`. */
+  /** How to fix the problem. Null if the result is `ok`. */
   readonly remedy: string | null;
 }
 
@@ -29,7 +32,7 @@ export const warning = withRemedy('warning');
 export const error = withRemedy('error');
 export const unknown = withRemedy('unknown');
 
-/** Warnings pass. */
+/** Whether all checks passed. A warning counts as a pass. */
 export const passes = (findings: readonly Finding[]): boolean =>
   findings.every(({ result }) => result === 'ok' || result === 'warning');
 
@@ -40,10 +43,10 @@ export const orOk = (
   text: string,
 ): readonly Finding[] => (problems.length > 0 ? problems : [ok(check, text)]);
 
-/** Something that was read, or why it could not be. */
+/** An observed value, or the reason why it could not be read. */
 export type Observed<T> = { readonly value: T } | { readonly failure: string };
 
-/** Never rejects. */
+/** Calls `read`, and captures its value or its error message. Never rejects. */
 export async function observe<T>(read: () => T | Promise<T>): Promise<Observed<T>> {
   try {
     return { value: await read() };
@@ -58,7 +61,10 @@ export function both<A, B>(a: Observed<A>, b: Observed<B>): Observed<readonly [A
   return 'failure' in b ? b : { value: [a.value, b.value] };
 }
 
-/** For details that only add to a finding. */
+/**
+ * The observed value, or `fallback` if reading it failed. Use it only for optional details of a
+ * finding.
+ */
 export const valueOr = <T>(observed: Observed<T>, fallback: T): T =>
   'value' in observed ? observed.value : fallback;
 
@@ -67,7 +73,10 @@ const remedyFor = (failure: string): string =>
     ? 'Ask for this RBAC permission, or have an administrator run this command.'
     : 'Fix that, and run this command again.';
 
-/** Judges an observation, or reports that the check could not run. */
+/**
+ * Runs a check on an observed value. If the observation failed, reports that the check could not
+ * run.
+ */
 export const judged = <T>(
   check: string,
   observed: Observed<T>,
@@ -86,7 +95,10 @@ export const judged = <T>(
 /** Ends a text with a period. */
 export const sentence = (text: string): string => text.trim().replace(/[.\s]*$/, '.');
 
-/** Splits the message of a Problem, which gives its remedy after its first sentence. */
+/**
+ * Turns a Problem's message into an error finding. The first sentence is the cause, and the rest is
+ * the remedy.
+ */
 export function errorFrom(check: string, message: string): Finding {
   const [, cause = message, remedy = 'Fix that, and run this command again.'] =
     /^(.*?\.) (?=[A-Z])(.+)$/s.exec(message) ?? [];

@@ -8,7 +8,7 @@ export interface KindHost {
   readonly inotify: Observed<Readonly<Record<keyof typeof INOTIFY, number>>>;
 }
 
-/** What kind's documentation recommends for several nodes. */
+/** The inotify limits that kind's documentation recommends for a multi-node cluster. */
 const INOTIFY = { max_user_instances: 512, max_user_watches: 524_288 } as const;
 const PROFILES = '/etc/apparmor.d';
 const PROFILE = 'usr.sbin.mysqld';
@@ -28,7 +28,7 @@ function confinesMysqld(): boolean {
 const limit = (name: keyof typeof INOTIFY): number =>
   Number(readFileSync(`/proc/sys/fs/inotify/${name}`, 'utf8'));
 
-/** @returns undefined where kind runs in a virtual machine */
+/** @returns undefined on systems other than Linux, where kind runs in a virtual machine */
 export async function observeKindHost(): Promise<KindHost | undefined> {
   if (process.platform !== 'linux') return undefined;
   return {

@@ -2,11 +2,14 @@ import { styleText } from 'node:util';
 import { printable } from '../../common/terminal/printable.ts';
 import type { Finding, Result } from './finding.ts';
 
-/** What `holdfast doctor` has found. */
+/** The result of `holdfast doctor`. */
 export interface Report {
-  /** What was checked, in words. */
+  /** A description of the checked target, used as the report's heading. */
   readonly subject: string;
-  /** Whether it is a running stack or an installation, rather than a place for one. */
+  /**
+   * True if a running stack or an installation was checked, and false if only the prerequisites
+   * were.
+   */
   readonly installed: boolean;
   readonly findings: readonly Finding[];
 }
@@ -14,7 +17,9 @@ export interface Report {
 const COLORS = { ok: 'green', warning: 'yellow', error: 'red', unknown: 'red' } as const;
 const RESULT_WIDTH = 'warning'.length;
 
-/** The report for people. Texts can come from logs and events, so they are escaped. */
+/**
+ * Formats the report for a terminal. Messages can come from logs and events, so they are escaped.
+ */
 export function reportLines({ subject, findings }: Report): readonly string[] {
   const width = Math.max(...findings.map(({ check }) => check.length));
   const indent = ' '.repeat(RESULT_WIDTH + width + 4);

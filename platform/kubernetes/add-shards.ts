@@ -17,8 +17,9 @@ const APPLY_MS = 600_000;
 type Manifest = Pick<V1Deployment, 'kind' | 'metadata' | 'spec'>;
 
 /**
- * Applies what `mysql.shards` adds to the manifests. It creates namespaces, so the command does it
- * instead of the reconciler. New pods wait for the shards' Secrets, while the old ones serve.
+ * Applies the manifest changes for a higher `mysql.shards`. This creates namespaces, so the CLI
+ * does it instead of the reconciler. New pods wait for the shards' Secrets, while the old pods keep
+ * serving.
  * @throws Problem
  */
 export async function applyShards(
@@ -46,7 +47,10 @@ export async function applyShards(
   }
 }
 
-/** The settings of the last apply, with the images that run: `upgrade-mysql` changes one of them. */
+/**
+ * The last applied settings, but with the images that are running now, because `upgrade-mysql`
+ * changes the MySQL image.
+ */
 async function installedSettings(kube: Kube, shards: number): Promise<Settings> {
   const recorded = await kube.find('configMaps', SETTINGS_CONFIG_MAP);
   const { version, settings = '{}' }: Partial<RecordedSettings> = recorded?.data ?? {};
@@ -68,8 +72,8 @@ async function installedSettings(kube: Kube, shards: number): Promise<Settings> 
 }
 
 /**
- * Server-side, so that `kubectl apply --prune` of older manifests does not delete them. By kubectl,
- * so that the user's next apply owns the same fields.
+ * Creates objects with server-side apply, so that `kubectl apply --prune` of older manifests does
+ * not delete them. It runs kubectl, so that the user's next apply has the same field manager.
  */
 async function create(items: readonly unknown[]): Promise<void> {
   const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
@@ -88,7 +92,7 @@ const workloadIn = (files: ReturnType<typeof manifestsOf>, name: string): Manife
       metadata?.name === name && spec?.template && !metadata.labels?.[SHARD_OF_LABEL],
   );
 
-/** The fields of a container that differ, and of its variables only those that differ. */
+/** A patch with only the changed fields and environment variables of a container. */
 function changesOf(before: V1Container | undefined, after: V1Container): readonly object[] {
   if (before === undefined) return [after];
   const isNew = ([key, value]: [string, unknown]): boolean =>
@@ -99,13 +103,17 @@ function changesOf(before: V1Container | undefined, after: V1Container): readonl
   return [{ name: after.name, ...Object.fromEntries(changed), env: env ?? [] }];
 }
 
-/** A strategic merge patch that leaves everything else as the user has it. */
+/**
+ * A strategic merge patch with the container changes from `before` to `after`. It preserves the
+ * user's other edits.
+ */
 function additionsTo(before: Manifest, after: Manifest): object {
   const lists = (['containers', 'initContainers'] as const).flatMap((key) => {
     const [were = [], are = []] = [before, after].map(({ spec }) => spec?.template.spec?.[key]);
     const old = new Map(were.map((one) => [one.name, one]));
     const changed = are.flatMap((one) => changesOf(old.get(one.name), one));
-    // Without an order, new containers would come first, and so be the default for kubectl exec.
+    // Without an explicit order, a new container would come first and become the default for
+    // kubectl exec.
     const order = are.map(({ name }) => ({ name }));
     return changed.length === 0
       ? []

@@ -18,13 +18,14 @@ export const changes = (options: Where & Record<'from' | 'to', number>): Promise
   runBackupCommand(options, 'changes', { from: options.from, to: options.to });
 
 /**
- * Runs a command about backups on this terminal, for each shard or for that of `--shard`.
- * @param order one of backup/in-pod.ts
+ * Runs a backup command with its output on this terminal, for every shard or only the one in
+ * `--shard`.
+ * @param command a command of backup/in-pod.ts
  * @returns the exit code
  */
 async function runBackupCommand(
   { namespace, shard: selected }: Where,
-  order: string,
+  command: string,
   options: Readonly<Record<string, unknown>> = {},
 ): Promise<number> {
   const kube = new Kube(namespace);
@@ -38,7 +39,7 @@ async function runBackupCommand(
   }
   const length = selected === undefined ? shardsIn(pods) : 1;
   const shards = Array.from({ length }, (_, shard) => kube.in(shardNamespace(namespace, shard)));
-  const argv = backupArgv(order, options);
+  const argv = backupArgv(command, options);
   const { pod, container } = BACKUP_CONTAINER;
   if (length === 1 || options['json'] !== true)
     return await onEachShard(shards, (one) =>

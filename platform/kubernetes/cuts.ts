@@ -3,15 +3,19 @@ import { until } from '../../common/async/wait.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Pod } from './objects.ts';
 
-/** Where the pods that cut others off run: most clusters allow privileged ones there. */
+/**
+ * The namespace of the helper pods that create network partitions. Most clusters allow privileged
+ * pods there.
+ */
 const NAMESPACE = 'kube-system';
 const WAIT = { timeoutMs: 20_000, everyMs: 100 };
-/** Nobody is cut off for longer, even if this program was killed meanwhile. */
+/** The maximum duration of a partition, in seconds. It applies even if this program is killed. */
 const LONGEST_S = 600;
 
 /**
- * Runs with the node's own programs: drops all packets of a pod until it is told to end. Every
- * container of a pod mounts its termination log from the pod's directory on the node.
+ * A script that drops all packets of a pod until it gets SIGTERM, using the node's own binaries. It
+ * finds a process of the pod by its termination log, which every container mounts from the pod's
+ * directory on the node.
  */
 const scriptFor = (uid: string): string => `
 mount='${uid}/containers/[^ ]* /dev/termination-log '
@@ -28,7 +32,7 @@ sleep ${LONGEST_S} &
 wait
 each -D`;
 
-/** A pod on the same node that cuts another pod off as long as it lives. */
+/** A helper pod on the victim's node. The victim is isolated for as long as the helper runs. */
 const cutterOf = (name: string, { node, image, uid }: Victim): V1Pod => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -55,9 +59,9 @@ const cutterOf = (name: string, { node, image, uid }: Victim): V1Pod => ({
 
 interface Victim {
   readonly node: string;
-  /** An image that the node has. */
+  /** An image that is already present on the node. */
   readonly image: string;
-  /** Of the pod. */
+  /** The UID of the pod to isolate. */
   readonly uid: string;
 }
 
@@ -71,7 +75,7 @@ function victimIn({ metadata, spec, status }: Pod): Victim {
 
 const nameFor = ({ metadata }: Pod): string => `holdfast-cut-${metadata.uid}`;
 
-/** Cuts pods off from everything, for people who may run privileged pods. */
+/** Isolates pods from the network. The user needs permission to run privileged pods. */
 export class Cuts {
   readonly #kube: Kube;
   readonly #cut = new Map<string, Pod>();
@@ -80,7 +84,7 @@ export class Cuts {
     this.#kube = kube.in(NAMESPACE);
   }
 
-  /** Whether the user may do it, according to a dry run. */
+  /** Whether the user may create the privileged helper pod, according to a dry run. */
   async isAllowed(): Promise<boolean> {
     const victim = { node: 'any', image: 'any', uid: 'any' };
     const pod = cutterOf('holdfast-cut-try', victim);
@@ -94,7 +98,7 @@ export class Cuts {
     return this.#cut.has(metadata.uid);
   }
 
-  /** @throws Error when it could not be done */
+  /** @throws Error if the pod could not be isolated */
   async cut(pod: Pod, signal: AbortSignal): Promise<void> {
     const name = nameFor(pod);
     const cutter = cutterOf(name, victimIn(pod));
@@ -124,7 +128,7 @@ export class Cuts {
     this.#cut.delete(pod.metadata.uid);
   }
 
-  /** Joins all again. */
+  /** Reconnects all isolated pods. */
   async close(): Promise<void> {
     const signal = AbortSignal.timeout(WAIT.timeoutMs);
     await Promise.all([...this.#cut.values()].map((pod) => this.mend(pod, signal)));

@@ -12,9 +12,11 @@ import {
   type Secret,
 } from '../../maintenance/databases/secret.ts';
 
-/** On a Secret: the namespaces that have a copy, separated by commas. */
+/** The annotation on a Secret that lists the namespaces with a copy of it, separated by commas. */
 const COPIES = 'holdfast/copies';
-/** On a copy: the namespace of the installation that updates it. */
+/**
+ * The annotation on a copied Secret that names the namespace of the installation that updates it.
+ */
 const COPY_OF = 'holdfast/copy-of';
 
 const getSecret = (kube: Kube, key: string): Promise<Secret | undefined> =>
@@ -26,7 +28,7 @@ async function putSecret(
   secret: Secret | undefined,
 ): Promise<void> {
   if (secret === undefined) return;
-  // Where this annotation exists, it has a copy of the old values.
+  // Removes the last-applied annotation, which would still contain the old credentials.
   const annotations = { ...secret.metadata.annotations, [LAST_APPLIED]: null };
   const metadata = { ...secret.metadata, annotations };
   if (found === undefined) await kube.create('secrets', secret);
@@ -37,11 +39,11 @@ const copiesOf = (secret: Secret | undefined): readonly string[] =>
   secret?.metadata.annotations?.[COPIES]?.split(',').filter((name) => name !== '') ?? [];
 
 /**
- * The Secrets of an installation's databases.
- * @param shard that of the databases
- * @param copies only for the CLI, since it needs permissions in other namespaces. A write then also
- *   updates the copies there, except those that were deleted or that another installation has taken
- *   over, and adds one in the namespace `to`.
+ * Stores the credentials of an installation's databases in Secrets.
+ * @param shard the shard that holds the databases
+ * @param copies if set, a write also creates a copy in the namespace `to` and updates the existing
+ * copies, except those that were deleted or that another installation has taken over. Only the CLI
+ * sets it, because it requires permissions in other namespaces.
  */
 export function secretStore(
   kube: Kube,
@@ -60,7 +62,7 @@ export function secretStore(
       const key = keyOf(credentials);
       const found = await getSecret(kube, key);
       const namespaces = [...new Set([...copiesOf(found), ...added])];
-      // Listed before it exists, so that no rotation can miss a copy.
+      // A copy is listed before it is created, so that no rotation can miss it.
       const listed = namespaces.length === 0 ? {} : { [COPIES]: namespaces.join(',') };
       const annotations = { ...listed, ...shardAnnotations(shard) };
       await putSecret(kube, found, updatedSecret(found, credentials, address, annotations));

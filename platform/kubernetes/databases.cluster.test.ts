@@ -16,8 +16,8 @@ import { slowTest } from '../../testing/tiers.ts';
 import { secretValues } from './objects.ts';
 
 /*
- * An installation with the gateway, then its restore without one, and an application in a third
- * namespace.
+ * Tests declared databases with three namespaces: an installation with the gateway, a restore of it
+ * without the gateway, and an application.
  */
 
 const LIMIT = { timeout: 900_000 };
@@ -78,7 +78,10 @@ const CLIENT = `const [sql, uri = fs.readFileSync('/database/url', 'utf8')] = pr
     .then(([rows]) => JSON.stringify(rows), (error) => error.code)
     .then((result) => process.stdout.write(result, () => process.exit()));`;
 
-/** Runs SQL in the application; without a URL, with the mounted one. @returns rows or an error code */
+/**
+ * Runs SQL in the application's pod. The URL defaults to the one in the mounted Secret.
+ * @returns the rows, or an error code
+ */
 const run = (sql: string, ...url: readonly string[]) =>
   new Kubectl(APP).run(['exec', 'app', '--', 'node', '-e', CLIENT, sql, ...url], {
     timeoutMs: 90_000,
@@ -101,7 +104,7 @@ const untilDeclared = (installation: Installation) =>
 let newest = '';
 
 slowTest(
-  'an application mounts a declared database, through a failover and a rotation',
+  "an application that mounts a declared database's Secret works through a failover and a password rotation",
   LIMIT,
   async () => {
     await old.install();
@@ -129,12 +132,14 @@ slowTest(
     await holdfast(old, 'database', 'rotate', 'shop', '--discard-old');
     assert.deepEqual([await read(url), await read(newest)], [DENIED, ROWS]);
 
-    // This lock stops the reconciler between a new Secret and its database.
+    // This lock blocks the reconciler after it has created a new Secret, but before it creates the
+    // database.
     old.start('mysql', '-e', 'LOCK INSTANCE FOR BACKUP; DO SLEEP(900)');
     const holder = () =>
       old.query("SELECT id FROM performance_schema.processlist WHERE info = 'DO SLEEP(900)'");
     await old.until('The lock', async () => (await holder()) !== '');
-    // Another declaration: the pods run again, and leave the rotated password and the data alone.
+    // Declaring another database restarts the reconciler, which must not change the rotated
+    // password or the data.
     await old.change(`databases={${SHOP}, wiki: }`, 'accounts={ops: {role: admin}}');
     await until('the new Secret', () =>
       Promise.resolve(secretIn(OLD, 'database-wiki')['user'] === 'wiki'),

@@ -22,8 +22,8 @@ import { secretValues } from './objects.ts';
 const PRIMARY = `${LABELS.component}=${WORKLOADS.mysql},${LABELS.role}=primary`;
 
 /**
- * The databases on one shard of an installation, for the CLI. It logs in as the
- * operator, because root is restricted to the socket.
+ * The CLI's access to the databases on one shard. It logs in with the operator's account, because
+ * root can only use the Unix socket.
  * @param copyTo a namespace that gets a copy of each Secret that is written
  */
 export function kubernetesDatabases(

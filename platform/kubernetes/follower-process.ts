@@ -1,3 +1,7 @@
+/*
+ * Runs the follower of a migration (migrate/) as a child process of the active reconciler. It reads
+ * its assignment from standard input, and rereads the cluster's password for each connection.
+ */
 import { json } from 'node:stream/consumers';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
@@ -6,10 +10,9 @@ import { serveFollower } from '../../migrate/process/serve.ts';
 import type { Assignment } from '../../migrate/state.ts';
 import { inClusterDatabases } from './installation/databases.ts';
 
-/* A child of the active reconciler. It reads the cluster's password for each connection. */
-
 const assignment = (await json(process.stdin)) as Assignment;
-// Loading it later would count against the timeout of the first connection.
+// Loads the Kubernetes client library now, so that this does not count against the first
+// connection's timeout.
 library();
 const kube = new Kube(process.env['POD_NAMESPACE'] ?? '');
 await serveFollower(assignment, inClusterDatabases(kube, assignment.shard).primary, PORTS.follower);

@@ -9,7 +9,10 @@ interface Named {
   readonly metadata: { readonly name: string };
 }
 
-/** Loopback ports that lead to pods. Each connection is forwarded separately, so none goes stale. */
+/**
+ * Port forwarding from loopback to pods. Each connection gets its own tunnel, so no tunnel goes
+ * stale.
+ */
 export class Forwards {
   readonly #kube: Kube;
   readonly #ports = new Map<string, Promise<number>>();
@@ -20,11 +23,15 @@ export class Forwards {
     setMaxListeners(0, this.#closed.signal);
   }
 
-  /** The local port that leads to a pod's port. @throws ApiError when forwarding is refused */
+  /**
+   * Returns a local port that forwards to a pod's port.
+   * @throws ApiError when forwarding is refused
+   */
   async to(pod: Named, port: number): Promise<number> {
     const key = `${pod.metadata.name}:${port}`;
     if (!this.#ports.has(key)) {
-      // A client would see a refusal only as a closed connection. 400 asks for the WebSocket.
+      // Checks access first, because a client would see a refusal only as a closed connection.
+      // Status 400 means that access is allowed, and only the WebSocket upgrade is missing.
       const path = `${this.#kube.paths.pods(pod.metadata.name)}/portforward`;
       await this.#kube
         .call({ verb: 'create', path }, { signal: this.#closed.signal, timeoutMs: 10_000 })
@@ -37,7 +44,10 @@ export class Forwards {
     return await local;
   }
 
-  /** Opens a local port whose connections lead to the pod that `current` returns at the time. */
+  /**
+   * Opens a local port that forwards each connection to the pod that `current` returns at that
+   * time.
+   */
   async relay(current: () => Named | undefined, port: number): Promise<number> {
     const { signal } = this.#closed;
     const server = createServer({ noDelay: true }, (socket) => {
@@ -50,7 +60,7 @@ export class Forwards {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Closes the ports and their connections, for good. */
+  /** Permanently closes all ports and their connections. */
   close(): void {
     this.#closed.abort();
   }

@@ -10,7 +10,7 @@ const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
 /** Dropping a large staging database takes a while. */
 const ROOT_TIMEOUT_MS = 3_600_000;
 
-/** The members of an installation, through exec and port forwarding. */
+/** Gives an import access to the installation's primary, through exec and port forwarding. */
 export function kubernetesCluster(kube: Kube): Cluster {
   const forwards = new Forwards(kube);
   return {

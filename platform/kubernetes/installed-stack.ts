@@ -21,10 +21,10 @@ import {
 } from './objects.ts';
 
 const STATUS_TIMEOUT_MS = 1500;
-/** These requests are polls, which the caller repeats. */
+/** Request options with a short timeout, for polls that the caller repeats anyway. */
 const polling = (signal: AbortSignal) => ({ signal, timeoutMs: 5000 });
 
-/** What an installation is reached with. */
+/** The client and the credentials for accessing an installation. */
 export interface Access {
   readonly kube: Kube;
   readonly passwords: Readonly<Record<string, string>>;
@@ -47,7 +47,10 @@ export async function findStack(kube: Kube, signal: AbortSignal): Promise<Access
   return { kube, passwords: secretValues(secret.data), edgeNodes };
 }
 
-/** An installation as the dashboard and the drills poll it, with the user's RBAC permissions. */
+/**
+ * The view of an installation that the dashboard and the drills poll, with the user's RBAC
+ * permissions.
+ */
 export class InstalledStack {
   readonly kube: Kube;
   readonly forwards: Forwards;
@@ -96,12 +99,14 @@ export class InstalledStack {
     return this.kube.list('pods', `${LABELS.name}=${APP}${only}`, polling(signal));
   }
 
-  /** Without the control plane. */
+  /** The worker nodes, excluding the control plane. */
   nodes(signal: AbortSignal): Promise<readonly Node[]> {
     return this.kube.list('nodes', '!node-role.kubernetes.io/control-plane', polling(signal));
   }
 
-  /** Addresses that lead to one nginx each, by the name of its node; none without a NodePort. */
+  /**
+   * The URL of each edge node's nginx, keyed by node name. Empty if the Service has no NodePort.
+   */
   async edgeAddresses(signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
     const { spec } = await this.kube.get('services', WORKLOADS.edge, polling(signal));
     const port = spec.ports?.[0]?.nodePort;
@@ -118,12 +123,12 @@ export class InstalledStack {
     );
   }
 
-  /** @throws Error when there is none of this name */
+  /** @throws Error if no pod has this name */
   pod(name: string, signal: AbortSignal): Promise<Pod> {
     return this.kube.get('pods', name, polling(signal));
   }
 
-  /** The operator that acts; null while none says so. */
+  /** The active operator, or null if no operator reports that it is active. */
   async leader(signal: AbortSignal): Promise<{
     readonly pod: Pod;
     readonly status: OperatorView;
@@ -135,7 +140,7 @@ export class InstalledStack {
         throw new Error(`The operator pod ${pod.metadata.name} is a standby, not the leader.`);
       return { pod, status };
     });
-    // The first response counts: an operator on a lost node does not respond at all.
+    // Does not wait for the other operators, because one on a lost node never responds.
     return await Promise.any(acting).catch(() => null);
   }
 

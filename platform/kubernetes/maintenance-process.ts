@@ -1,3 +1,10 @@
+/*
+ * The main program of the `maintenance` Deployment. It is safe to kill at any time.
+ *
+ * While it holds the Lease (installation/lease.ts), it runs the reconciler (maintenance/) with the
+ * Kubernetes adapter (installation/), reconciles the Secrets of shards and databases
+ * (installation/keep.ts), and supervises the follower of a migration (migrate/).
+ */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
@@ -14,8 +21,6 @@ import { keepDatabases, keepShards } from './installation/keep.ts';
 import { Leadership } from './installation/lease.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 
-/* The program of the Deployment `maintenance`. It may be killed at any time. */
-
 const { namespace } = readConfig(
   { namespace: { variable: 'POD_NAMESPACE', parse: text, meaning: 'namespace of this pod' } },
   process.env,
@@ -24,7 +29,8 @@ const { namespace } = readConfig(
 const follower = new FollowerKeeper(loginStore(new Kube(namespace)), PORTS.follower);
 
 async function respond({ url, socket }: IncomingMessage, response: ServerResponse): Promise<void> {
-  // An error in the status can quote the source's SQL, which is not for clients of the metrics.
+  // /status is served only inside the pod: its errors can quote SQL from the migration source,
+  // which metrics clients must not see.
   const isInPod = socket.remoteAddress === socket.localAddress;
   if (url === '/metrics') await sendMetrics(response, await follower.report());
   else if (url === '/status' && isInPod)

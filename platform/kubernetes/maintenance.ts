@@ -10,7 +10,7 @@ import { upgradeIn, whyNotBegin, type Members } from './installation/releases.ts
 import { recordStore } from './installation/stores.ts';
 import { probeImage } from './mysql-probe.ts';
 
-/* A command's side of maintenance, with the permissions of its user. */
+/* The CLI's side of maintenance operations. It runs with the user's RBAC permissions. */
 
 async function membersIn(kube: Kube): Promise<Members> {
   const set = await kube.find('statefulSets', WORKLOADS.mysql);
@@ -36,7 +36,10 @@ async function requireReconciler(kube: Kube): Promise<void> {
   );
 }
 
-/** The operation record. Reading it fails where no reconciler would carry out a request. */
+/**
+ * The store of the operation record. Reading fails if the namespace has no reconciler to carry out
+ * requests.
+ */
 export function kubernetesRecord(namespace: string): RecordStore {
   const kube = new Kube(namespace);
   const { read, write } = recordStore(kube);
@@ -47,7 +50,10 @@ export function kubernetesRecord(namespace: string): RecordStore {
 export const pendingUpgrade = async (namespace: string): Promise<Upgrade | undefined> =>
   upgradeIn(await membersIn(new Kube(namespace)));
 
-/** Runs an image without data. The reconciler may not create pods, so the command does this. */
+/**
+ * Finds a MySQL image's version and any obstacles to the upgrade, by running it in a pod without
+ * data. The reconciler may not create pods, so the CLI does this.
+ */
 export async function inspectRelease(
   namespace: string,
   image = DEFAULTS.images.mysql,

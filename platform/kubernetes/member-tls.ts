@@ -9,7 +9,7 @@ import type { TlsPeer } from '../../mysql-client/encryption.ts';
 import { secretValues } from './objects.ts';
 
 /**
- * What verifies a member behind a forwarded port, according to the Kubernetes API.
+ * Reads the CA certificate and the server name that verify a member behind a forwarded port.
  * @returns undefined for release 0.1.0, whose members mount no certificate
  * @throws Problem
  */

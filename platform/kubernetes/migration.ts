@@ -10,15 +10,19 @@ import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { loginStore } from './installation/stores.ts';
 
-/* A command's side of a migration, with the permissions of its user. */
+/* The CLI's side of a migration. It runs with the user's RBAC permissions. */
 
-/** Lets the reconciler's pod connect to a port. Kubernetes deletes the policy with the Secret. */
+/**
+ * Creates a NetworkPolicy that lets the reconciler reach the source's port. It is garbage-collected
+ * with the migration Secret.
+ */
 async function allowSource(kube: Kube, sourcePort: number): Promise<void> {
   const existing = await kube.find('networkPolicies', WORKLOADS.maintenance);
-  // As the pod's only policy, ours would block its other connections.
+  // If the pod has no NetworkPolicy yet, adding this one would block all its other connections.
   if (existing?.spec.podSelector === undefined) return;
   const { name, uid } = (await kube.get('secrets', MIGRATION_SECRET)).metadata;
-  // Behind a Service, a policy sees the port of the pod.
+  // Also allows MySQL's default port: if the source is behind a Service, policies see the pod's
+  // port.
   const ports = [...new Set([sourcePort, PORTS.mysql])].map((port) => ({ port }));
   await kube.create('networkPolicies', {
     metadata: {
@@ -30,7 +34,10 @@ async function allowSource(kube: Kube, sourcePort: number): Promise<void> {
   });
 }
 
-/** The logins of a migration. Writing an offer also makes its source reachable. */
+/**
+ * Stores the logins of a migration. Writing an `offer` also opens the network path to its source
+ * server.
+ */
 export function kubernetesLogins(namespace: string): Store<Logins> {
   const kube = new Kube(namespace);
   const { read, write } = loginStore(kube);

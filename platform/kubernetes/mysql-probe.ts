@@ -9,7 +9,7 @@ import { versionOf } from '../../servers/programs/version.ts';
 const POD = 'mysql-upgrade-check';
 const PROBE_LABEL = `holdfast/${POD}`;
 const LOG_LINES = 10_000;
-/** The image may have to be pulled. */
+/** The timeout is long, because the image may have to be pulled. */
 const TIMEOUT_MS = 600_000;
 const NO_IMAGE = new Set(['ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName']);
 
@@ -52,15 +52,16 @@ function podOf({ spec }: V1StatefulSet, image: string): object {
 }
 
 /**
- * Runs an image in a pod of its own, to learn its version and what it says to `mysql.config`.
- * @throws Problem when it cannot be pulled, or has no MySQL
+ * Runs an image in a temporary pod, to read its MySQL version and validate `mysql.config` with it.
+ * @throws Problem if the image cannot be pulled, or contains no MySQL
  */
 export async function probeImage(
   kube: Kube,
   members: V1StatefulSet,
   image: string,
 ): Promise<{ readonly version: string; readonly problems: readonly string[] }> {
-  // Left by a command that was killed. A newer pod may be that of a concurrent command.
+  // Deletes old probe pods that a killed command left behind. A recent pod may belong to a
+  // concurrent command.
   for (const { metadata } of await kube.list('pods', PROBE_LABEL)) {
     const ageMs = Date.now() - new Date(metadata.creationTimestamp ?? 0).getTime();
     if (ageMs > TIMEOUT_MS) await kube.delete('pods', metadata.name);

@@ -6,42 +6,45 @@ export type { Pod };
 export type Node = Stored<V1Node>;
 export type WorkloadObject = Stored<V1Deployment> | Stored<V1StatefulSet>;
 
-/** What the `scheduling` settings add to a pod. */
+/** The pod fields that the `scheduling` settings control. */
 export type NodeChoice = Pick<V1PodSpec, 'nodeSelector' | 'tolerations'>;
 
-/** What a drill sees of a cluster at one time. */
+/** The state of a cluster at one point in time, as a drill observes it. */
 export interface Snapshot {
-  /** Of the namespace. */
+  /** The pods in the installation's namespace. */
   readonly pods: readonly Pod[];
   readonly workloads: readonly WorkloadObject[];
   readonly nodes: readonly Node[];
 }
 
-/** Whether a condition holds. */
+/** Whether a pod or node has the given status condition set to True. */
 export const has = ({ status }: Pick<Pod | Node, 'status'>, type: string): boolean =>
   status.conditions?.some((one) => one.type === type && one.status === 'True') ?? false;
 
 export const componentOf = ({ metadata }: Pod): string => metadata.labels?.[LABELS.component] ?? '';
 
-/** Whether it is no more than a record of something that has ended. */
+/** Whether the pod is in a terminal phase. */
 export const isOver = ({ status }: Pod): boolean =>
   status.phase === 'Succeeded' || status.phase === 'Failed';
 
 export const isEnding = ({ metadata }: Pod): boolean => metadata.deletionTimestamp !== undefined;
 
-/** What can be said of a pod in a word. */
+/** A one-word summary of the pod's state. */
 export const stateOf = (pod: Pod): string => {
   if (isEnding(pod)) return 'ending';
   return has(pod, 'Ready') ? 'running' : 'starting';
 };
 
-/** Pods of one component that are there and not ending, by name. */
+/** The pods of one component that are neither terminating nor terminated, sorted by name. */
 export const podsOf = (pods: readonly Pod[], component: string): readonly Pod[] =>
   pods
     .filter((pod) => componentOf(pod) === component && !isOver(pod) && !isEnding(pod))
     .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name));
 
-/** Ids and restarts of a pod's containers: another text when one was started again. */
+/**
+ * A fingerprint of a pod's container IDs and restart counts. It changes whenever a container
+ * restarts.
+ */
 export const startsOf = ({ metadata, status }: Pod): string =>
   [
     metadata.uid,

@@ -43,7 +43,7 @@ const warningsOf = (nodes: readonly (string | undefined)[], zones: Record<string
     new Map(Object.entries(zones)),
   ).map(({ code, reason }) => `${code}: ${reason}`);
 
-test('warns of members that share a node, and not again of its zone', () => {
+test("warns about members that share a node, without a second warning for that node's zone", () => {
   assert.deepEqual(warningsOf(['a', 'b', 'a'], { a: 'east', b: 'west' }), [
     'MEMBERS_SHARE_NODE: mysql-0 and mysql-2 share the node a, whose loss stops writes.',
   ]);

@@ -3,14 +3,14 @@ import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { PlacementWarning } from '../status/view.ts';
 import { has, podsOf, type Node, type NodeChoice, type Pod } from './objects.ts';
 
-/* Which nodes can run a pod, and which members fail together. */
+/* Determines which nodes can run a pod, and which members share a failure domain. */
 
 const tolerates = ({ key, operator, value = '', effect }: V1Toleration, taint: V1Taint): boolean =>
   (effect ?? taint.effect) === taint.effect &&
   (key ?? taint.key) === taint.key &&
   (operator === 'Exists' || value === (taint.value ?? ''));
 
-/** The first of a node's taints that keeps a pod away. */
+/** The first taint of a node that prevents the pod from being scheduled there. */
 export const blockingTaint = (
   taints: readonly V1Taint[] | undefined,
   { tolerations = [] }: NodeChoice,
@@ -30,7 +30,7 @@ export const usableFor = (pod: NodeChoice, nodes: readonly Node[]): readonly Nod
       ),
   );
 
-/** The members that have the same value, by that value. */
+/** Groups the members by `valueOf`, and returns the groups with more than one member. */
 const sharing = (
   members: readonly Pod[],
   valueOf: (pod: Pod) => string | undefined,
@@ -40,9 +40,9 @@ const sharing = (
   );
 
 /**
- * Warns of MySQL members that share a node or a zone. Members of one node are not also reported for
- * its zone.
- * @param zones by node name, without nodes whose zone is unknown
+ * Warns about MySQL members that share a node or a zone. Members that share a node are not reported
+ * again for its zone.
+ * @param zones the zone of each node, keyed by node name. Nodes with an unknown zone are omitted.
  */
 export function placementWarnings(
   pods: readonly Pod[],

@@ -9,7 +9,7 @@ import { delayedKillScript, findScript, killScript } from './processes.ts';
 
 const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };
 
-/** A process whose command line begins with a word of its own. */
+/** Starts a process with `word` as its argv[0]. */
 async function victim(t: TestContext, word: string): Promise<ChildProcess> {
   const child = spawn('sleep', ['60'], { argv0: word, stdio: 'ignore' });
   t.after(() => child.kill('SIGKILL'));
@@ -27,7 +27,7 @@ test('a server is found by the first word of its command line only', LIMIT, asyn
   assert.throws(() => sh(findScript('holdfast-test-nobody')), /No such process runs here\./);
 });
 
-test('a server is killed, at once or later', LIMIT, async (t) => {
+test('the kill scripts kill a server immediately or after a delay', LIMIT, async (t) => {
   const now = await victim(t, 'holdfast-test-now');
   const later = await victim(t, 'holdfast-test-later');
   const ended = [now, later].map((child) => once(child, 'exit'));

@@ -3,7 +3,7 @@ import type { Kube } from '../../common/kubernetes-client/client.ts';
 /** A server in a pod. */
 export interface Server {
   readonly container: string;
-  /** A shell pattern for the first word of its command line. */
+  /** A shell pattern that matches argv[0] of the server's process. */
   readonly process: string;
 }
 
@@ -19,8 +19,8 @@ export const SERVERS = {
 } as const satisfies Readonly<Record<string, Server>>;
 
 /**
- * For containers without ps and pkill: collects in $found the processes whose command line begins
- * as the pattern says.
+ * A script that collects in $found the PIDs whose argv[0] matches the pattern. The containers have
+ * no ps or pkill.
  */
 const find = (pattern: string): string => `found=
 for one in /proc/[0-9]*; do
@@ -30,10 +30,10 @@ done
 [ -n "$found" ] || { echo 'No such process runs here.' >&2; exit 1; }
 `;
 
-/** Prints the processes. */
+/** A script that prints the PIDs of the matching processes. */
 export const findScript = (pattern: string): string => `${find(pattern)}echo $found`;
 
-/** Sends them a signal, and prints when: milliseconds since 1970. */
+/** A script that signals the matching processes, and prints the Unix time in milliseconds. */
 export const signalScript = (pattern: string, signal: 'KILL' | 'STOP' | 'CONT'): string =>
   `${find(pattern)}date +%s%3N; kill -${signal} $found`;
 
@@ -50,9 +50,12 @@ export async function signalServer(
   });
 }
 
-/** Kills them. */
+/** A script that kills the matching processes. */
 export const killScript = (pattern: string): string => signalScript(pattern, 'KILL');
 
-/** Kills them later. kubectl does not wait for it: it may be cut off by then. */
+/**
+ * A script that kills the matching processes after a delay. It returns immediately, because kubectl
+ * may have lost its connection by then.
+ */
 export const delayedKillScript = (pattern: string, afterS: number): string =>
   `${find(pattern)}(sleep ${afterS}; kill -9 $found) </dev/null >/dev/null 2>&1 &`;

@@ -39,7 +39,7 @@ import { observeVirtualIp } from './virtual-ip.ts';
 const LOG_LINES = '100';
 const STATUS_TIMEOUT = { timeoutMs: 20_000 } as const;
 
-/** How a pod of each workload is shown, and what it does unless something else is known of it. */
+/** The kind and the default role that the status table shows for the pods of each workload. */
 const SHOWN = {
   [WORKLOADS.edge]: { kind: 'nginx', role: 'edge' },
   [WORKLOADS.web]: { kind: 'web', role: 'serves' },
@@ -126,7 +126,10 @@ async function backupStatus(
 /** Why a member's mysqld fails: see charts-ts/scripts/mysql.sh. */
 const READ_PROBLEM = 'cat /run/mysqld/problem';
 const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
-/** A second Node.js process would count against the container's memory limit. */
+/**
+ * A script for an HTTP GET in bash. A second Node.js process would count against the container's
+ * memory limit.
+ */
 const httpGet = (
   port: number,
   path: string,
@@ -134,7 +137,10 @@ const httpGet = (
   printf "GET ${path} HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3'`;
 const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave: 'replica' };
 
-/** What a script prints in each pod of a workload, by name; empty where it fails. */
+/**
+ * Runs a script in each pod of a workload. Returns the outputs by pod name, with an empty string
+ * for a failure.
+ */
 async function outputs(
   kube: Kube,
   pods: readonly Pod[],
@@ -165,7 +171,7 @@ async function migrationStatus(kube: Kube, pods: readonly Pod[]): Promise<Status
   return logins?.value.assignment === undefined ? undefined : null;
 }
 
-/** The zones of the nodes that have one. None for a user who may not list nodes. */
+/** The zone of each node that has one. Empty if the user may not list nodes. */
 async function zonesIn(kube: Kube): Promise<ReadonlyMap<string, string>> {
   const nodes = await kube.list('nodes', ZONE_LABEL, STATUS_TIMEOUT).catch(() => []);
   return new Map(nodes.map(({ metadata: { name, labels } }) => [name, labels?.[ZONE_LABEL] ?? '']));
@@ -212,7 +218,7 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
       timeoutMs: STATUS_TIMEOUT.timeoutMs,
     }).catch(() => null),
     leaderIn(kube),
-    // Its namespace may be closed to this user.
+    // The user may lack access to the virtual IP's namespace.
     observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
   ]);
   const started = pods
@@ -238,7 +244,7 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
   };
 }
 
-/** A pod as a row of the table; nothing for a pod of no workload of ours. */
+/** Converts a pod to a row of the status table. Pods of unknown workloads get no row. */
 function rowOf(pod: Pod, operator: OperatorView | null, leader: string): readonly TableRow[] {
   const { name, labels } = pod.metadata;
   const workload = componentOf(pod);

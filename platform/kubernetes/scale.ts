@@ -13,9 +13,9 @@ import type { Node } from './objects.ts';
 import { usableFor } from './placement.ts';
 import { installedShards } from './shards.ts';
 
-/* What `holdfast scale` does with the permissions of its user. */
+/* The CLI's side of `holdfast scale`. It runs with the user's RBAC permissions. */
 
-/** The number of pods that each tier is meant to have, and of shards if there are several. */
+/** The desired replica count of each tier, and the number of shards if there are several. */
 export async function currentCounts(kube: Kube): Promise<Counts & WantedCounts> {
   const shards = await installedShards(kube);
   const found = await Promise.all(TIERS.map((tier) => kube.find(resourceOf(tier), tier)));
@@ -30,14 +30,17 @@ export async function currentCounts(kube: Kube): Promise<Counts & WantedCounts> 
   return { ...(Object.fromEntries(tiers) as Counts), ...(shards > 1 && { shards }) };
 }
 
-/** Requests counts, and waits until the installation has them. @throws Problem */
+/**
+ * Requests new counts from the reconciler, and waits until they are reached.
+ * @throws Problem
+ */
 export async function scale(
   kube: Kube,
   { shards, ...counts }: WantedCounts,
   report: (step: string) => void,
 ): Promise<void> {
   const store = kubernetesRecord(kube.namespace);
-  // Fails without a reconciler.
+  // This read fails early if the installation has no reconciler.
   await store.read();
   await checkCounts(kube, counts);
   await requestCounts(store, counts, report);
@@ -49,7 +52,8 @@ export async function scale(
 }
 
 /**
- * Refuses a count before it is tried. The reconciler may not list nodes, and finds out by trying.
+ * Rejects counts that the nodes cannot support. The reconciler may not list nodes, so it would only
+ * find out by trying.
  * @throws Problem
  */
 async function checkCounts(kube: Kube, counts: Partial<Counts>): Promise<void> {

@@ -14,7 +14,10 @@ import { shardHealth } from '../status/shard-health.ts';
 import type { ShardView, StatusView } from '../status/view.ts';
 import type { Pod } from './objects.ts';
 
-/** The most that any pod knows: after an apply of older manifests, the old web pods stay. */
+/**
+ * The highest shard count that any pod is configured with. The old web pods keep running after
+ * manifests with fewer shards are applied.
+ */
 export const shardsIn = (pods: readonly Pod[]): number =>
   Math.max(1, ...pods.map(({ spec }) => shardsKnownTo(spec)));
 
@@ -22,7 +25,10 @@ export const shardsIn = (pods: readonly Pod[]): number =>
 export const installedShards = async (kube: Kube): Promise<number> =>
   shardsIn(await kube.list('pods', `${LABELS.name}=${APP}`));
 
-/** The namespace of the installation, if this is that of a further shard; otherwise empty. */
+/**
+ * For an additional shard's namespace, returns the installation's main namespace. Otherwise returns
+ * an empty string.
+ */
 export const parentOf = async (kube: Kube): Promise<string> =>
   (await kube.find('deployments', WORKLOADS.operator))?.metadata.labels?.[SHARD_OF_LABEL] ?? '';
 
@@ -42,7 +48,7 @@ const healthOf = (status: StatusView | Error): ReturnType<typeof shardHealth> =>
   return status instanceof NotRunningError ? stopped : { ...stopped, problems: [status.message] };
 };
 
-/** @param statuses of each shard's namespace, or why it could not be read */
+/** @param statuses the status of each shard's namespace, or the error from reading it */
 export async function shardViews(
   kube: Kube,
   statuses: readonly (StatusView | Error)[],
@@ -54,7 +60,8 @@ export async function shardViews(
   }));
   return statuses.map((status, shard) => {
     const { problems, ...health } = healthOf(status);
-    // It can be about any shard, and names that one.
+    // The pending message is shown only once. It can concern any shard, and names that shard
+    // itself.
     const own = shard === Math.min(joined, count - 1) && pending !== '' ? [pending] : [];
     const namespace = shardNamespace(kube.namespace, shard);
     return { shard, namespace, joined: shard < joined, ...health, problems: [...problems, ...own] };

@@ -1,3 +1,7 @@
+/*
+ * The program of the `databases` and `shards` sidecars in the manifests of release 0.3.0, which
+ * have no reconciler. It runs the loops of installation/keep.ts, and adds shards inline.
+ */
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { print } from '../../common/terminal/command.ts';
 import { runInline } from '../../maintenance/inline.ts';
@@ -5,8 +9,6 @@ import { addShards } from '../../maintenance/shards/operation.ts';
 import { DECLARED } from './installation/declared.ts';
 import { kubernetesInstallation } from './installation/index.ts';
 import { keepDatabases, keepShards, repeat } from './installation/keep.ts';
-
-/* The containers `databases` and `shards` in the manifests of release 0.3.0, which have no reconciler. */
 
 const kube = new Kube(process.env['POD_NAMESPACE'] ?? '');
 const installation = kubernetesInstallation(kube);

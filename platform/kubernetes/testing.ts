@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import tls from 'node:tls';
 import type { Forwards } from './forwards.ts';
 
-/** The digest of the certificate that a server in a pod shows to new clients. */
+/** The SHA-256 fingerprint of the certificate that a server in a pod presents to new clients. */
 export async function servedCertificate(
   forwards: Forwards,
   { pod, port }: { readonly pod: string; readonly port: number },

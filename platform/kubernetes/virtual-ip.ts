@@ -17,13 +17,16 @@ import {
 } from '../../servers/keepalived/status.ts';
 import { isOver, podsOf, type Pod } from './objects.ts';
 
-/** The `virtualIp` of the status. */
+/** The `virtualIp` field of the status on Kubernetes. */
 export interface VirtualIpOnNodes extends VirtualIpView {
-  /** By descending priority. `name` is the node's edge pod, or the node while it has none. */
+  /**
+   * The nodes, by descending priority. `name` is the node's edge pod, or the node's own name if it
+   * has no such pod.
+   */
   readonly nodes: readonly (VirtualIpView['nodes'][number] & { readonly node: string })[];
 }
 
-/** An agent on a lost node never responds. */
+/** The timeout for querying an agent. An agent on a lost node never responds. */
 const AGENT_MS = 1000;
 
 const keepalivedIn = (kube: Kube): Kube => kube.in(virtualIpNamespace(kube.namespace));
@@ -34,7 +37,7 @@ async function keepalivedPods(kube: Kube, signal?: AbortSignal): Promise<readonl
   return pods.filter((pod) => !isOver(pod) && pod.spec.nodeName !== undefined);
 }
 
-/** @returns null when it does not respond */
+/** @returns the agent's status, or null if it does not respond */
 function queryAgent(
   kube: Kube,
   { metadata, spec }: Pod,
@@ -46,7 +49,10 @@ function queryAgent(
   return kube.call<AgentStatus>({ verb: 'get', path }, { signal }).catch(() => null);
 }
 
-/** The priority of a node whose agent does not respond; 0 when that is unknown too. */
+/**
+ * A node's priority according to the configuration, for when its agent does not respond. Returns 0
+ * if unknown.
+ */
 async function configuredPriority(kube: Kube, { metadata, spec }: Pod): Promise<number> {
   const priorities = (metadata.annotations?.[PRIORITIES_ANNOTATION] ?? '').split(',').map(Number);
   const { items } = await kube.api
@@ -59,8 +65,8 @@ const eventsOf = (agents: readonly (AgentStatus | null)[]): readonly VirtualIpEv
   agents.flatMap((agent) => agent?.events ?? []).toSorted((a, b) => a.at.localeCompare(b.at));
 
 /**
- * Asks the agent on each edge node who holds the virtual IP, and for its events.
- * @param pods of the installation
+ * Queries the agent on each edge node for the holder of the virtual IP, and for its events.
+ * @param pods the installation's pods
  * @returns undefined when the installation has no virtual IP
  */
 export async function observeVirtualIp(

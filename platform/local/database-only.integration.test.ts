@@ -17,73 +17,85 @@ import { pathsIn } from './stack/layout.ts';
 
 const PARIS = "SELECT CONVERT_TZ('2024-07-01 12:00:00', 'UTC', 'Europe/Paris')";
 
-slowTest('a database-only stack suits applications', { timeout: 280_000 }, async (t) => {
-  const cache = temporaryDirectory('holdfast-cache-');
-  const stack = await TestStack.create({ env: { HOLDFAST_CACHE_DIR: cache } });
-  t.after(stack.kill);
-  const port = stack.config.basePort + 6;
-  mkdirSync(join(cache, 'programs'), { recursive: true });
-  const fetched = join(CACHE_DIR, 'programs/mysql');
-  if (existsSync(fetched)) symlinkSync(fetched, join(cache, 'programs/mysql'));
-  await stack.start(
-    ...set('databaseOnly=true', 'mysql.slowQueryMs=200', 'mysql.performanceSchema=full'),
-  );
-
-  await t.test('it neither fetches nor starts Koa, Redis and nginx', async () => {
-    assert.match(
-      stack.supervisor.output(),
-      new RegExp(`MySQL: 127.0.0.1:${port}.*\n.*holdfast database create`),
+slowTest(
+  'a database-only stack serves MySQL applications without the API',
+  { timeout: 280_000 },
+  async (t) => {
+    const cache = temporaryDirectory('holdfast-cache-');
+    const stack = await TestStack.create({ env: { HOLDFAST_CACHE_DIR: cache } });
+    t.after(stack.kill);
+    const port = stack.config.basePort + 6;
+    mkdirSync(join(cache, 'programs'), { recursive: true });
+    const fetched = join(CACHE_DIR, 'programs/mysql');
+    if (existsSync(fetched)) symlinkSync(fetched, join(cache, 'programs/mysql'));
+    await stack.start(
+      ...set('databaseOnly=true', 'mysql.slowQueryMs=200', 'mysql.performanceSchema=full'),
     );
-    assert.doesNotMatch(readdirSync(join(cache, 'programs')).join(), /redis|nginx/);
-    const { processes } = await stack.healthy();
-    const kinds = new Set(processes.map(({ kind }) => kind));
-    assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator']);
-    assert.equal((await stack.run('status')).code, 0);
-    for (const args of [['scale'], ['scale', 'web=3'], ['seed', '--rows=1']])
-      assert.match((await stack.run(...args)).stderr, /needs the API/);
-  });
 
-  await t.test('an application gets time zones and the default lock wait timeout', async () => {
-    const uri = await stack.output('database', 'create', 'shop');
-    using app = await stack.logIn({ uri, rowsAsArray: true, dateStrings: true });
-    await app.query("SET time_zone = 'America/New_York'");
-    const [rows] = await app.query('SELECT FROM_UNIXTIME(1719835200), @@innodb_lock_wait_timeout');
-    assert.deepEqual(rows, [['2024-07-01 08:00:00', 50]]);
-  });
+    await t.test('Koa, Redis and nginx are neither downloaded nor started', async () => {
+      assert.match(
+        stack.supervisor.output(),
+        new RegExp(`MySQL: 127.0.0.1:${port}.*\n.*holdfast database create`),
+      );
+      assert.doesNotMatch(readdirSync(join(cache, 'programs')).join(), /redis|nginx/);
+      const { processes } = await stack.healthy();
+      const kinds = new Set(processes.map(({ kind }) => kind));
+      assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator']);
+      assert.equal((await stack.run('status')).code, 0);
+      for (const args of [['scale'], ['scale', 'web=3'], ['seed', '--rows=1']])
+        assert.match((await stack.run(...args)).stderr, /needs the API/);
+    });
 
-  await t.test('slow statements are logged and have digests, and the log is rotated', async () => {
-    const query = (sql: string) => stack.query(sql, 'mysql-1');
-    await query('SELECT SLEEP(0.3) AS tortoise');
-    assert.match(await stack.output('logs', 'mysql-1-slow'), /SLEEP\(0.3\) AS tortoise/);
-    const digests = `SELECT COUNT(*) FROM performance_schema.events_statements_summary_by_digest
+    await t.test('an application gets time zones and the default lock wait timeout', async () => {
+      const uri = await stack.output('database', 'create', 'shop');
+      using app = await stack.logIn({ uri, rowsAsArray: true, dateStrings: true });
+      await app.query("SET time_zone = 'America/New_York'");
+      const [rows] = await app.query(
+        'SELECT FROM_UNIXTIME(1719835200), @@innodb_lock_wait_timeout',
+      );
+      assert.deepEqual(rows, [['2024-07-01 08:00:00', 50]]);
+    });
+
+    await t.test(
+      'slow statements are logged and have digests, and the log is rotated',
+      async () => {
+        const query = (sql: string) => stack.query(sql, 'mysql-1');
+        await query('SELECT SLEEP(0.3) AS tortoise');
+        assert.match(await stack.output('logs', 'mysql-1-slow'), /SLEEP\(0.3\) AS tortoise/);
+        const digests = `SELECT COUNT(*) FROM performance_schema.events_statements_summary_by_digest
       WHERE DIGEST_TEXT LIKE '%tortoise%'`;
-    assert.deepEqual(await query(digests), ['1']);
-    const log = pathsIn(stack.dataDir).log('mysql-1-slow');
-    await query(`SELECT SLEEP(0.3), LENGTH('${'x'.repeat(11_000_000)}') AS n`);
-    await stack.until('the rotation', () => existsSync(`${log}.1`) && statSync(log).size < 100_000);
-    await query('SELECT SLEEP(0.3) AS snail');
-    await stack.until('the next entry', () => readFileSync(log, 'utf8').includes('snail'));
-    assert.ok(statSync(log).size < 100_000);
-  });
+        assert.deepEqual(await query(digests), ['1']);
+        const log = pathsIn(stack.dataDir).log('mysql-1-slow');
+        await query(`SELECT SLEEP(0.3), LENGTH('${'x'.repeat(11_000_000)}') AS n`);
+        await stack.until(
+          'the rotation',
+          () => existsSync(`${log}.1`) && statSync(log).size < 100_000,
+        );
+        await query('SELECT SLEEP(0.3) AS snail');
+        await stack.until('the next entry', () => readFileSync(log, 'utf8').includes('snail'));
+        assert.ok(statSync(log).size < 100_000);
+      },
+    );
 
-  await t.test('the time zones survive the loss of the primary and its disk', async () => {
-    await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
-    const old = await stack.primary();
-    stack.signal(old, 'SIGSTOP');
-    rmSync(join(stack.dataDir, old, 'data'), { recursive: true });
-    stack.signal(old, 'SIGKILL');
-    await stack.until('a new primary', ({ operator }) => (operator?.primary ?? old) !== old);
-    await stack.healthy();
-    await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
-  });
+    await t.test('the time zones survive the loss of the primary and its disk', async () => {
+      await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
+      const old = await stack.primary();
+      stack.signal(old, 'SIGSTOP');
+      rmSync(join(stack.dataDir, old, 'data'), { recursive: true });
+      stack.signal(old, 'SIGKILL');
+      await stack.until('a new primary', ({ operator }) => (operator?.primary ?? old) !== old);
+      await stack.healthy();
+      await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
+    });
 
-  await t.test("the API can be added, and a user's time zones are kept", async () => {
-    await stack.query("DELETE FROM mysql.time_zone_name WHERE Name <> 'UTC'");
-    await stack.stop();
-    delete stack.env['HOLDFAST_CACHE_DIR'];
-    await stack.start();
-    assert.equal((await fetch(`${stack.url}/api/property`)).status, 200);
-    await stack.assertEverywhere('SELECT COUNT(*) FROM mysql.time_zone_name', ['1']);
-    await stack.assertEverywhere("SHOW DATABASES LIKE 'shop'", ['shop']);
-  });
-});
+    await t.test("the API can be added, and a user's time zones are kept", async () => {
+      await stack.query("DELETE FROM mysql.time_zone_name WHERE Name <> 'UTC'");
+      await stack.stop();
+      delete stack.env['HOLDFAST_CACHE_DIR'];
+      await stack.start();
+      assert.equal((await fetch(`${stack.url}/api/property`)).status, 200);
+      await stack.assertEverywhere('SELECT COUNT(*) FROM mysql.time_zone_name', ['1']);
+      await stack.assertEverywhere("SHOW DATABASES LIKE 'shop'", ['shop']);
+    });
+  },
+);

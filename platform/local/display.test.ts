@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { StackStatus } from '../status/view.ts';
 import { createDisplay } from './display.ts';
 
-test('npm start goes on when the status cannot be read for a moment', async () => {
+test('the display keeps running after a transient failure to read the status', async () => {
   const stop = new AbortController();
   const events = [
     { at: '2026-01-01T10:00:00.000Z', text: 'mysql-1 promoted to primary after 84 ms' },

@@ -10,13 +10,16 @@ const START_EVERY_MS = 200;
 
 type Shown = Pick<Stack, 'status'>;
 
-/** What `holdfast start` shows. */
+/** The terminal output of `holdfast start`. */
 export interface Display extends ProgressDisplay {
   /** Shows the status until the signal aborts. */
   readonly watch: (stack: Shown, signal: AbortSignal) => Promise<void>;
 }
 
-/** A table that is redrawn in place on a terminal, and a line for each event elsewhere. */
+/**
+ * On a terminal, the display redraws a status table in place. Otherwise it prints a line for each
+ * event.
+ */
 export function createDisplay(output: NodeJS.WriteStream): Display {
   const display = progressDisplay(output);
   const { screen, say } = display;
@@ -50,7 +53,7 @@ const drawStatus = (stack: Shown, screen: Screen, signal: AbortSignal): Promise<
     screen.draw(lines());
   }).finally(() => screen.keep());
 
-/** Shows what a starting stack waits for, until the signal. */
+/** Shows what a starting stack is waiting for, until the signal aborts. */
 export const watchStart = (stack: Shown, progress: Progress, signal: AbortSignal): Promise<void> =>
   repeat(START_EVERY_MS, signal, async () => {
     const status = await stack.status();
@@ -63,7 +66,7 @@ async function repeat(
   action: () => Promise<void>,
 ): Promise<void> {
   while (!signal.aborted) {
-    // What cannot be shown for a moment must not end the stack.
+    // A transient display error must not stop the stack.
     await action().catch(() => undefined);
     await sleep(everyMs, undefined, { signal }).catch(() => undefined);
   }

@@ -37,7 +37,7 @@ async function prepare() {
   return { local, httpsPort, write, writePair };
 }
 
-test('a start is refused for an expired certificate, before any process runs', async () => {
+test('holdfast start rejects an expired certificate before it starts any process', async () => {
   const { local, writePair } = await prepare();
   writePair(issue(-0.5));
   const { code, stderr } = await local.run('start');
@@ -80,7 +80,7 @@ slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) 
       assert.equal((await ask(url, path)).status, 200, path);
   });
   await t.test(
-    'after a reload that opens the API, a rebound website still cannot write',
+    'after a reload disables authentication, a write through DNS rebinding is still rejected',
     async () => {
       await local.output('reload', ...set('api.auth=none', 'api.tokensFile=null'));
       const post = async (headers: Record<string, string>) =>

@@ -14,7 +14,7 @@ import { hold, takenText } from './stack/free-ports.ts';
 /** The directory of the certificate that all nginx processes serve. */
 export const certificateDirectory = (dataDir: string): string => join(dataDir, 'https');
 
-/** Undefined: HTTPS is off. */
+/** The paths of the certificate and its key, or undefined if HTTPS is off. */
 const certificateFiles = ({ edge: { tls } }: Settings): PemFiles | undefined =>
   tls.certificate === ''
     ? undefined
@@ -23,7 +23,10 @@ const certificateFiles = ({ edge: { tls } }: Settings): PemFiles | undefined =>
         key: pathFrom(tls.key === '' ? tls.certificate : tls.key),
       };
 
-/** The variables of a Koa process. Empty ones are set too, so that none is inherited. */
+/**
+ * The access control variables of a Koa process. Empty values are set too, so that none is
+ * inherited.
+ */
 export const accessVariables = ({ api }: Settings): Record<string, string> => ({
   API_AUTH: api.auth,
   API_TOKENS_FILE: api.tokensFile === '' ? '' : pathFrom(api.tokensFile),
@@ -39,7 +42,10 @@ function tokenProblems(file: string): readonly string[] {
   }
 }
 
-/** nginx shares its ports, so it would not notice that another stack has this one. */
+/**
+ * Checks that the HTTPS port is free. nginx binds with SO_REUSEPORT, so it would not notice another
+ * stack on it.
+ */
 async function checkPort(port: number): Promise<void> {
   const server = await hold(port, 'edge.tls.port');
   if (server === undefined)
@@ -50,8 +56,9 @@ async function checkPort(port: number): Promise<void> {
 }
 
 /**
- * Validates the token file, the certificate and its port, and stores the certificate for nginx.
- * @param running at a reload, the settings that are in effect
+ * Validates the token file, the certificate and the HTTPS port, and stores the certificate for
+ * nginx.
+ * @param running during a reload, the settings that are currently in effect
  * @throws ConfigError or Problem, with the cause
  */
 export async function prepareEdge(
@@ -74,8 +81,8 @@ export async function prepareEdge(
 }
 
 /**
- * Serves each valid renewal of the certificate, until the signal aborts.
- * @param settings returns those in effect, which a reload may change
+ * Watches the certificate files and installs each valid renewal, until the signal aborts.
+ * @param settings returns the current settings, which a reload may change
  */
 export const followCertificate = (
   dataDir: string,

@@ -1,8 +1,10 @@
+/*
+ * The supervised process `follower`, which runs the follower of a migration (migrate/). It rereads
+ * the cluster's password for each connection.
+ */
 import { serveFollower } from '../../migrate/process/serve.ts';
 import { localDatabases } from './databases/home.ts';
 import { loginFile } from './stack/file-store.ts';
-
-/* The process `follower`. It reads the cluster's password for each connection. */
 
 const { FOLLOWER_DATA: dataDir = '', FOLLOWER_PORT: port } = process.env;
 const { assignment } = (await loginFile(dataDir).read()).value;

@@ -10,7 +10,7 @@ import { portsFrom } from './stack/layout.ts';
 
 /* The MySQL gateway on one machine. */
 
-/** Undefined: the gateway is off. */
+/** The gateway's address, or undefined if the gateway is disabled. */
 export const gatewayAddress = (settings: Settings): GatewayAddress | undefined =>
   settings.gateway.replicas === 0
     ? undefined
@@ -24,14 +24,18 @@ export const gatewayAddress = (settings: Settings): GatewayAddress | undefined =
 export const gatewayIndexes = ({ gateway }: Settings): readonly number[] =>
   Array.from({ length: gateway.replicas }, (_, index) => index);
 
-/** Stops a gateway without its grace period: when the stack stops, clients have nowhere to go. */
+/**
+ * Stops a gateway without its grace period. When the whole stack stops, clients have no other
+ * gateway to move to.
+ */
 export function interruptGateway(pid: number): Promise<void> {
   signalProcess(pid, 'SIGINT');
   return Promise.resolve();
 }
 
 /**
- * Checks what the gateways need. They share their ports, so they would not notice another stack.
+ * Checks the gateways' certificate and ports. Gateways bind with SO_REUSEPORT, so they would not
+ * notice another stack on the same port.
  * @throws Problem
  */
 export async function checkGateway(settings: Settings): Promise<void> {

@@ -6,12 +6,12 @@ import { findMysql } from './programs/programs.ts';
 import { readSecrets } from './stack/data-directory.ts';
 import { membersFrom, pathsIn } from './stack/layout.ts';
 
-/** The members of the stack that runs on a data directory. */
+/** Gives an import access to the primary of the stack that runs on a data directory. */
 export function localCluster(dataDir: string): Cluster {
   const paths = pathsIn(dataDir);
   const asRoot = async (name: string, input: string, signal: AbortSignal): Promise<string> => {
     const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
-    // The path is relative because that of a socket is limited to about 100 bytes.
+    // The socket path is relative, because it is limited to about 100 bytes.
     const options = ['--no-defaults', '--user=root', '--socket=./mysqld.sock', ...CLIENT_OPTIONS];
     const env = { ...mysql.env, MYSQL_PWD: readSecrets(paths.secrets).mysql.root };
     const cwd = paths.process(name);

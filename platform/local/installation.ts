@@ -21,7 +21,7 @@ import { localReleases } from './upgrade/releases.ts';
 
 const REDIS_MS = 10_000;
 const RESTART_MS = 60_000;
-/** For nginx to notice that a process is back. */
+/** The time that nginx needs to notice that a restarted Koa process is back. */
 const SETTLE_MS = 1000;
 /** The processes of shard 0 that connect to every shard. */
 const SHARED = ['gateway', 'web'];
@@ -31,7 +31,10 @@ const secretsOf = ({ dataDir }: Host): Secrets => readSecrets(pathsIn(dataDir).s
 const processesOf = ({ supervisor }: Host, kinds: readonly string[]) =>
   kinds.flatMap((kind) => supervisor.processes.filter((process) => process.kind === kind));
 
-/** A shard of the installation that this process supervises. */
+/**
+ * The maintenance reconciler's adapter for one shard of the local stack that this process
+ * supervises.
+ */
 export function localInstallation(root: Host, shard = 0): Installation {
   const host = shard === 0 ? root : root.shard(shard);
   if (host === undefined) throw new Error(`Shard ${shard} has not started.`);
@@ -90,7 +93,8 @@ async function asRoot(host: Host, sql: string, timeout: number): Promise<readonl
 }
 
 async function restart({ supervisor, parts, signal }: Host, { name }: Unit): Promise<void> {
-  // A reload that has failed may have left a process that the settings do not have.
+  // Falls back to the supervisor's specs, because a failed reload may have left a process that is
+  // not in the settings.
   const spec = [...stackSpecs(parts()), ...supervisor.specs].find((one) => one.name === name);
   if (spec === undefined) return;
   await supervisor.replace(spec);

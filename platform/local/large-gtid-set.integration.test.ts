@@ -12,7 +12,10 @@ import { MANY_TAGS } from '../../testing/gtids.ts';
 import { connectAsRoot, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
-/* An installation with 25,000 GTID tags, run by the CLI and so with its real heap limits. */
+/*
+ * Tests an installation with 25,000 GTID tags. The CLI starts it, so the production heap limits
+ * apply.
+ */
 
 const BACKUPS = { BACKUP_REPOSITORY: join(temporaryDirectory('holdfast-tags-'), 'backups') };
 const stack = await TestStack.create();
@@ -25,7 +28,9 @@ async function asRoot<T>(member: string, work: (root: Connection) => Promise<T>)
   return await work(root);
 }
 
-/** Commits a transaction under each tag, in several sessions so that they share syncs. */
+/**
+ * Commits one transaction for each tag. Several sessions run at once, to benefit from group commit.
+ */
 async function addTags(member: string): Promise<void> {
   const left = [...MANY_TAGS];
   const commitRest = async (root: Connection): Promise<void> => {
@@ -43,7 +48,7 @@ async function failOver(): Promise<void> {
   await stack.healthy();
 }
 
-/** Gives a replica an errant transaction, and waits until its data is replaced. */
+/** Gives a replica an errant transaction, and waits until it is re-seeded. */
 async function reseed(): Promise<void> {
   const replica = (await primary()) === 'mysql-2' ? 'mysql-1' : 'mysql-2';
   const uuid = await asRoot(replica, async (root) => {
@@ -58,14 +63,19 @@ async function reseed(): Promise<void> {
   await stack.healthy();
 }
 
-/** Members are left out: a kill and a re-seed restart them. */
+/**
+ * Asserts that no process has restarted, except for the members, which the test kills and re-seeds.
+ */
 async function assertNoRestarts(of = stack): Promise<void> {
   const { processes } = await of.healthy();
   const restarted = processes.filter(({ kind, restarts }) => kind !== 'mysql' && restarts > 0);
   assert.deepEqual(restarted, []);
 }
 
-/** Restores and starts a new installation. @returns the addresses in it */
+/**
+ * Restores and starts a new installation.
+ * @returns the `address` values of its rows
+ */
 async function restored(t: TestContext, ...target: readonly string[]): Promise<Set<string>> {
   const copy = await TestStack.create();
   t.after(copy.stop);
@@ -85,7 +95,7 @@ async function restored(t: TestContext, ...target: readonly string[]): Promise<S
 
 const LIMIT = { timeout: 900_000 };
 
-slowTest('with 25,000 GTID tags, it fails over, backs up and restores', LIMIT, async (t) => {
+slowTest('failover, backup and restore work with 25,000 GTID tags', LIMIT, async (t) => {
   t.after(stack.stop);
   const written = new Set<string>();
   async function underLoad(what: string, work: () => Promise<unknown>): Promise<void> {

@@ -41,8 +41,9 @@ export function prepareNginx(nginx: Program, settings: NginxSettings): readonly 
 
 /**
  * Makes a running nginx close each connection after its next response, and waits for that. On
- * SIGHUP and SIGQUIT nginx closes idle keep-alive connections, which fails a request that a client
- * sends at that moment. After this, only clients that have been silent all along have one.
+ * SIGHUP and SIGQUIT nginx closes idle keep-alive connections, which fails any request that is sent
+ * at that moment. After the drain, only clients that were idle throughout still have such a
+ * connection.
  */
 export async function drainNginx(directory: string): Promise<void> {
   try {

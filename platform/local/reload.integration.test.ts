@@ -46,7 +46,7 @@ test('an invalid configuration changes no process', async () => {
 test('a member that does not start with the new options is rolled back', async () => {
   const primary = (await stack.status()).operator?.primary ?? '';
   const running = await pids();
-  // mysqld only resolves this at a real start.
+  // This value passes validation, because mysqld only resolves the time zone when it really starts.
   write('mysql.config.default_time_zone: "+99:00"');
   const { code, stderr } = await holdfast('reload');
   assert.match(stderr, /mysql-\d exited with the new settings. It was rolled back/);
@@ -58,7 +58,7 @@ test('a member that does not start with the new options is rolled back', async (
   await stack.assertEverywhere('SELECT @@max_connections', ['400']);
 });
 
-test('changes are applied under load, the primary last, without a failed request', async (t) => {
+test('a reload under load updates the primary last, and fails no request', async (t) => {
   const { url, operator } = await stack.status();
   const primary = operator?.primary ?? '';
   write(String.raw`logLevel: warn

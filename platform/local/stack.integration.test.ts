@@ -13,12 +13,12 @@ import { TestStack } from '../../testing/stack.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 
-/** Bounds that must hold on two cores that do other things as well. */
+/** The timeout must suffice on two busy cores. */
 const LIMIT = { timeout: 300_000 };
 
 const stack = await TestStack.create();
 const { dataDir, config, url, run: cli, status: statusOf } = stack;
-/** Everything that ever ran, to be looked for at the end. */
+/** Every process that the tests have started, so that the cleanup can kill any survivors. */
 const ever = new Map<string, RecordedProcess>();
 
 after(async () => {
@@ -69,7 +69,7 @@ const pidOf = async (name: string): Promise<number> =>
 const until = (what: string, happened: () => Promise<boolean>): Promise<void> =>
   waitFor(what, happened, 30_000, 100);
 
-test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (context) => {
+test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (context) => {
   const first = await startStack();
   const one = await post('1 First Street');
 
@@ -78,8 +78,8 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     assert.match(await stack.output('mysql', '-e', sql), /2024-07-01 14:00:00/);
   });
 
-  await context.test('the status names every process with its role', async () => {
-    // The first write waits neither for Redis nor for the Sentinels.
+  await context.test('the status lists every process with its role', async () => {
+    // The stack is ready after its first write, when Redis and the Sentinels may still be starting.
     await until('all run, and one Redis is the master', async () => {
       const { processes } = await statusOf();
       return (
@@ -99,7 +99,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   });
 
   await context.test(
-    'nginx caches a page, but not for a client that has just written',
+    'nginx caches a response, but not for a client that has just written',
     async () => {
       const kinds = new Set<string>();
       for (let tries = 0; tries < 100 && !kinds.has('HIT'); tries += 1)
@@ -111,39 +111,43 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     },
   );
 
-  await context.test('a MySQL client runs on the primary, with its own arguments', async () => {
-    const args = ['--skip-column-names', '-e', 'SELECT address FROM property'];
-    const { code, stdout, stderr } = await runCli(['mysql', '--data', dataDir, '--', ...args]);
-    assert.deepEqual([code, stdout, stderr], [0, '1 First Street\n', '']);
-  });
+  await context.test(
+    'holdfast mysql connects to the primary, and passes its arguments to the client',
+    async () => {
+      const args = ['--skip-column-names', '-e', 'SELECT address FROM property'];
+      const { code, stdout, stderr } = await runCli(['mysql', '--data', dataDir, '--', ...args]);
+      assert.deepEqual([code, stdout, stderr], [0, '1 First Street\n', '']);
+    },
+  );
 
-  await context.test('a thief in a Koa process can change rows, and nothing else', async () => {
+  await context.test('an attacker in a Koa process can change rows, but nothing else', async () => {
     const redis = [0, 1, 2].map(portsFrom(config.basePort).redis);
     const servers = redis.map((port) => ({ host: '127.0.0.1', port }));
     await attackFrom(await pidOf('web-0'), 'mysql-0', servers);
   });
 
-  await context.test('an imported dump changes no epoch', () =>
+  await context.test('importing a dump does not change the epoch', () =>
     importDump(dataDir, portsFrom(config.basePort).mysql(0)),
   );
 
-  await context.test('the status for people compares the members', async () => {
-    const isWell =
+  await context.test('holdfast status compares the transactions of the members', async () => {
+    const isHealthy =
       /^healthy since \d\d:\d\d:\d\d: mysql-0 is the primary, and all replicas replicate from it$/m;
     const hasAll =
       /^mysql-1 {2}replica, epoch 1; reachable; receiver on; has every transaction that mysql-0 has$/m;
     let stdout = '';
-    // The replicas may still apply the dump.
+    // The replicas may still be applying the dump.
     await until('mysql-1 to have all rows', async () => {
       ({ stdout } = await cli('status'));
-      return isWell.test(stdout) && hasAll.test(stdout);
+      return isHealthy.test(stdout) && hasAll.test(stdout);
     });
     assert.match(stdout, /^mysql-0 {2}primary, epoch 1; reachable; has \d+ transactions$/m);
     assert.match(stdout, /^\d\d:\d\d:\d\d {2}mysql-0 promoted to primary after \d+ ms$/m);
   });
 
-  await context.test('a person makes another member the primary', async () => {
-    // On a busy machine the named member may be late, and another one is taken.
+  await context.test('holdfast switchover promotes another member', async () => {
+    // On a busy machine the requested member may be too slow, in which case the other replica is
+    // promoted.
     const { stdout } = await cli('switchover', 'mysql-1');
     assert.match(stdout, /^mysql-[12] is now the primary \(previously mysql-0\)\.\n$/);
     await until(
@@ -157,7 +161,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     assert.equal(await addressOf(one), '1 First Street');
   });
 
-  await context.test('a paused operator promotes nobody, and a resumed one does', async () => {
+  await context.test('a paused operator does not fail over until it is resumed', async () => {
     assert.equal((await cli('pause')).code, 0);
     const refused = await cli('switchover');
     assert.equal(refused.code, 1);
@@ -178,42 +182,46 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     assert.equal((await statusOf()).operator?.paused, false);
   });
 
-  await context.test('every password changes under load, also after a crash half-way', () =>
-    changeUnderLoad({ dataDir, url, ...config }),
+  await context.test(
+    'all passwords are rotated under load, even after a crash halfway through',
+    () => changeUnderLoad({ dataDir, url, ...config }),
   );
 
-  await context.test('a failover with loss waits until a person accepts it', async () => {
-    const failover = (...args: readonly string[]): ReturnType<typeof cli> =>
-      cli('failover', '--accept-loss', ...args);
-    await until('all is well', async () => (await statusOf()).operator?.situation === 'healthy');
-    assert.match((await failover('--yes')).stderr, /^A forced failover is not needed, because /);
-    const primary = (await statusOf()).operator?.primary;
-    const left = ['mysql-0', 'mysql-1', 'mysql-2'].find((name) => name !== primary) ?? '';
-    const frozen = await Promise.all(
-      ['mysql-0', 'mysql-1', 'mysql-2'].filter((name) => name !== left).map(pidOf),
-    );
-    try {
-      for (const pid of frozen) process.kill(pid, 'SIGSTOP');
-      await until(
-        'it is refused',
-        async () => (await statusOf()).operator?.decision?.kind === 'refuse',
+  await context.test(
+    'a failover with data loss waits until an administrator accepts the loss',
+    async () => {
+      const failover = (...args: readonly string[]): ReturnType<typeof cli> =>
+        cli('failover', '--accept-loss', ...args);
+      await until('all is well', async () => (await statusOf()).operator?.situation === 'healthy');
+      assert.match((await failover('--yes')).stderr, /^A forced failover is not needed, because /);
+      const primary = (await statusOf()).operator?.primary;
+      const left = ['mysql-0', 'mysql-1', 'mysql-2'].find((name) => name !== primary) ?? '';
+      const frozen = await Promise.all(
+        ['mysql-0', 'mysql-1', 'mysql-2'].filter((name) => name !== left).map(pidOf),
       );
-      const shown = await failover();
-      assert.equal(shown.code, 1);
-      assert.match(shown.stdout, new RegExp(`^${left} would become the primary\\. `));
-      assert.match(shown.stderr, /^Any lost transactions are lost permanently\./);
-      assert.notEqual((await statusOf()).operator?.primary, left);
-      const accepted = await failover('--yes');
-      assert.match(accepted.stdout, new RegExp(`^${left} is the primary of epoch \\d+\\.$`, 'm'));
-    } finally {
-      for (const pid of frozen) process.kill(pid, 'SIGCONT');
-    }
-    await until('all is well', async () => (await statusOf()).operator?.situation === 'healthy');
-    assert.equal((await statusOf()).operator?.primary, left);
-    assert.equal(await addressOf(await post('4 Accepted Avenue')), '4 Accepted Avenue');
-  });
+      try {
+        for (const pid of frozen) process.kill(pid, 'SIGSTOP');
+        await until(
+          'it is refused',
+          async () => (await statusOf()).operator?.decision?.kind === 'refuse',
+        );
+        const shown = await failover();
+        assert.equal(shown.code, 1);
+        assert.match(shown.stdout, new RegExp(`^${left} would become the primary\\. `));
+        assert.match(shown.stderr, /^Any lost transactions are lost permanently\./);
+        assert.notEqual((await statusOf()).operator?.primary, left);
+        const accepted = await failover('--yes');
+        assert.match(accepted.stdout, new RegExp(`^${left} is the primary of epoch \\d+\\.$`, 'm'));
+      } finally {
+        for (const pid of frozen) process.kill(pid, 'SIGCONT');
+      }
+      await until('all is well', async () => (await statusOf()).operator?.situation === 'healthy');
+      assert.equal((await statusOf()).operator?.primary, left);
+      assert.equal(await addressOf(await post('4 Accepted Avenue')), '4 Accepted Avenue');
+    },
+  );
 
-  await context.test('a second start is refused, also a reset', async () => {
+  await context.test('start and reset are refused while the stack is running', async () => {
     const second = await cli('start');
     assert.equal(second.code, 1);
     assert.equal(
@@ -225,7 +233,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     assert.equal((await cli('reset', '--yes')).code, 1);
   });
 
-  await context.test('the service goes on when its supervisor is killed', async () => {
+  await context.test('the API keeps serving when its supervisor is killed', async () => {
     const left = note();
     first.child.kill('SIGKILL');
     await once(first.child, 'exit');
@@ -238,20 +246,23 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     assert.equal(await addressOf(two), '2 Orphan Lane');
   });
 
-  await context.test('npm stop ends all in order, and Ctrl-C changes nothing then', async () => {
-    const last = stack.supervisor;
-    const stopped = cli('stop');
-    await until('it stops', () => Promise.resolve(/^stopping: /m.test(last.output())));
-    last.child.kill('SIGINT');
-    const stop = await stopped;
-    assert.deepEqual([stop.code, stop.stdout], [0, 'All processes have stopped.\n']);
-    const { code, stdout, stderr } = await last.ended;
-    assert.deepEqual([code, stderr], [0, '']);
-    assert.match(stdout, /Shutdown is already in progress/);
-    assert.match(stdout, /stopping: all processes have stopped\n$/);
-    assert.deepEqual(stillRunning(), []);
-    assert.equal(existsSync(join(dataDir, 'supervisor.json')), false);
-    const log = readFileSync(join(dataDir, 'logs', 'supervisor.log'), 'utf8');
-    assert.doesNotMatch(log, /did not stop within/);
-  });
+  await context.test(
+    'holdfast stop stops all processes in order, even if Ctrl-C is pressed meanwhile',
+    async () => {
+      const last = stack.supervisor;
+      const stopped = cli('stop');
+      await until('it stops', () => Promise.resolve(/^stopping: /m.test(last.output())));
+      last.child.kill('SIGINT');
+      const stop = await stopped;
+      assert.deepEqual([stop.code, stop.stdout], [0, 'All processes have stopped.\n']);
+      const { code, stdout, stderr } = await last.ended;
+      assert.deepEqual([code, stderr], [0, '']);
+      assert.match(stdout, /Shutdown is already in progress/);
+      assert.match(stdout, /stopping: all processes have stopped\n$/);
+      assert.deepEqual(stillRunning(), []);
+      assert.equal(existsSync(join(dataDir, 'supervisor.json')), false);
+      const log = readFileSync(join(dataDir, 'logs', 'supervisor.log'), 'utf8');
+      assert.doesNotMatch(log, /did not stop within/);
+    },
+  );
 });

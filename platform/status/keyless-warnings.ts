@@ -17,7 +17,7 @@ const warningsOf = (tables: OperatorView['keylessTables'], where: string): reado
       `table while it runs: ${statement}`,
   }));
 
-/** One for each large table without a primary key, on any shard. */
+/** Returns a warning for each large table without a primary key, on any shard. */
 export const keylessWarnings = (
   operator: OperatorView | null,
   shards: readonly ShardView[] = [],

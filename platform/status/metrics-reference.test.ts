@@ -17,7 +17,9 @@ import { portsFrom } from '../local/stack/layout.ts';
 const PAGE = join(import.meta.dirname, '../../docs/reference/metrics.md');
 const LOCAL = portsFrom(18_000);
 
-/** Only the definitions are read: nothing is scraped. */
+/**
+ * A stub for the metrics' value sources. The test reads only the definitions, and scrapes nothing.
+ */
 const unused = (): never => assert.fail('The reference page needs no values');
 
 const web = service.createMetrics().registry;

@@ -1,4 +1,4 @@
-/** What a process is: decides when it is stopped, and where the status shows it. */
+/** The kind of a process. It determines the stop order and the position in the status table. */
 export type ProcessKind =
   | 'mysql'
   | 'redis'
@@ -12,37 +12,37 @@ export type ProcessKind =
   | 'keepalived'
   | 'relay';
 
-/** `backing-off`: it waits for its next start. */
+/** `backing-off` means that the process has exited and is waiting to be restarted. */
 export type State = 'starting' | 'running' | 'stopped' | 'backing-off';
 
 /** A process in the status. */
 export interface ProcessStatus {
   readonly name: string;
   readonly kind: ProcessKind;
-  /** Null while it does not run. */
+  /** Null while the process is not running. */
   readonly pid: number | null;
   readonly port: number;
   /** Name and version of the program. */
   readonly version?: string;
-  /** `stopping`: it is being removed. */
+  /** `stopping` means that the process is being removed from the stack. */
   readonly state: State | 'stopping';
   readonly restarts: number;
   /** When the current run began, ISO 8601. */
   readonly startedAt: string | null;
   readonly health: 'ok' | 'silent' | 'unknown';
-  /** Why it fails and what to do, to follow its name. */
+  /** Why the process fails and how to fix it, worded to follow its name in a sentence. */
   readonly problem?: string;
 }
 
 /** A process with its role. */
 export interface ProcessView extends ProcessStatus {
-  /** What it does for the stack now, such as `primary`; null: not known. */
+  /** The process's current role, such as `primary`, or null if unknown. */
   readonly role: string | null;
   /** A replica's replication lag; null for all others, and when it is not known. */
   readonly lagSeconds: number | null;
 }
 
-/** A process, or a pod. */
+/** A row of the status table: a local process or a pod. */
 export interface TableRow extends Omit<
   ProcessView,
   'kind' | 'state' | 'pid' | 'port' | 'startedAt' | 'version'
@@ -50,9 +50,9 @@ export interface TableRow extends Omit<
   readonly kind: ProcessKind | 'maintenance';
   /** `running`, or why it does not run. */
   readonly state: string;
-  /** Of a process on this machine; null while it does not run. */
+  /** Set only for a local process, and null while it is not running. */
   readonly pid?: number | null;
   readonly port?: number;
-  /** Of a pod. */
+  /** The Kubernetes node. Set only for a pod. */
   readonly node?: string;
 }

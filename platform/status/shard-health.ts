@@ -1,6 +1,6 @@
 import type { StackStatus, ShardView } from './view.ts';
 
-/** What the status of a shard contributes to its view, on either platform. */
+/** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
 export function shardHealth(
   status?: Pick<StackStatus, 'operator' | 'backup'> & {
     readonly processes: readonly { readonly name: string; readonly state: string }[];

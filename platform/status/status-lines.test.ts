@@ -94,7 +94,7 @@ function linesOf(status: StackStatus, special: Partial<Shown> = {}): readonly st
   );
 }
 
-/** What is said of a member. */
+/** The facts that the status prints for one member. */
 const factsOf = (operator: OperatorView, name: string): readonly string[] | undefined =>
   linesOf({ ...STATUS, operator })
     .find((line) => new RegExp(`^${name}  .*;`).test(line))
@@ -116,7 +116,7 @@ test('the status shows the address, the decision, processes, members and events'
   ]);
 });
 
-test('with backups it says what can be restored and how old the last proof is', () => {
+test('with backups, shows the recovery window and the age of the last verified backup', () => {
   const backup = {
     repository: '/backups',
     copiedAt: null,
@@ -145,12 +145,12 @@ test('with backups it says what can be restored and how old the last proof is', 
   assert.equal(linesOf({ ...STATUS, backup: null })[2], 'backup: not responding');
 });
 
-test('an event takes one line', () => {
+test('a multi-line event is truncated to one line', () => {
   const events = [{ at: '2026-01-01T10:00:01.000Z', text: 'Refused.\nerror: a\nerror: b' }];
   assert.equal(linesOf({ ...STATUS, events }).at(-1), 'hh:mm:ss  Refused. …');
 });
 
-test('a screen shows no members, and as many events as fit', () => {
+test('the member details can be hidden, and the number of events limited', () => {
   assert.deepEqual(linesOf(STATUS, { members: 'hidden', events: 1 }).slice(4), [
     'mysql-1  primary  running  100  18000  -    -        -       0',
     '',
@@ -177,12 +177,12 @@ test('a refusal is shown with its remedy, and so is a paused operator', () => {
   );
 });
 
-test('times are short', () => {
+test('formats durations in seconds, minutes or hours', () => {
   const ages = [999, 119_999, 120_000, 7_199_999, 7_260_000].map(duration);
   assert.deepEqual(ages, ['0 s', '119 s', '2 min', '119 min', '2 h 1 min']);
 });
 
-test('a member is compared with the primary, and the repair is shown', () => {
+test("shows a member's missing and errant transactions, and its repair progress", () => {
   const work = 're-seeded from mysql-2: 45 %, 80 MB/s';
   const operator = operatorView([
     member('mysql-0', {
@@ -217,7 +217,7 @@ test('a member is compared with the primary, and the repair is shown', () => {
   ]);
 });
 
-test('without a primary a member is compared with all members together', () => {
+test("without a primary, compares a member's GTID set with the union of all members' sets", () => {
   const members = [
     member('mysql-0', { executed: `${UUID}:1-20`, missing: null }),
     member('mysql-2', { executed: `${UUID}:1-18,${OTHER}:1`, missing: null }),
@@ -227,7 +227,7 @@ test('without a primary a member is compared with all members together', () => {
   assert.equal(factsOf(operator, 'mysql-2')?.at(-1), `lacks 2 transactions: ${UUID}:19-20`);
 });
 
-test('nothing is said about the data of a member that never answered', () => {
+test('shows no transaction counts for a member that has never responded', () => {
   const problem = 'it fails to start (failed 3 times, next attempt in 8 s)';
   const lost = member('mysql-2', {
     role: 'unreachable',

@@ -18,15 +18,15 @@ import { processLines } from './table.ts';
 import type { StackStatus, StatusView } from './view.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
 
-/** What is shown beside the processes. */
+/** Options for the sections that follow the process table. */
 export interface Shown {
-  /** Most events; the newest are shown. */
+  /** The maximum number of events. The newest are shown. */
   readonly events: number;
-  /** What the operator knows of each member. */
+  /** Whether to show the operator's details about each member. */
   readonly members: 'shown' | 'hidden';
 }
 
-/** The status for people. */
+/** Formats the status for a terminal. */
 export function statusLines(status: StatusView, shown: Shown): readonly string[] {
   const { operator, processes } = status;
   const members = operator === null || shown.members === 'hidden' ? [] : memberLines(operator);
@@ -49,7 +49,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     processLines(processes, operator),
     members,
     shardLines(status.shards),
-    // The outcome of an operation can be a whole report.
+    // Shows only the first line, because an operation's outcome can be a multi-line report.
     events.map((line) => styleText('dim', line.replace(/\n.+/s, ' …'))),
   ];
   return paragraphs.flatMap((lines, index) =>
@@ -101,7 +101,10 @@ function decisionLines(operator: OperatorView | null): readonly string[] {
   return [isBad ? styleText('red', text) : text];
 }
 
-/** Names the members only while they differ, as during a change of the setting. */
+/**
+ * The durability mode. It is listed per member only while the members differ, as during a change of
+ * the setting.
+ */
 function durabilityLines(operator: OperatorView | null): readonly string[] {
   const known = (operator?.members ?? []).filter(({ durability }) => durability);
   const modes = new Set(known.map(({ durability }) => durability));
@@ -111,7 +114,7 @@ function durabilityLines(operator: OperatorView | null): readonly string[] {
   ];
 }
 
-/** Which moments can be restored, and how old the last proven copy is. */
+/** The point-in-time recovery window, and the age of the last verified full backup. */
 function backupLines({ backup }: StatusView): readonly string[] {
   if (backup === undefined) return [];
   if (backup === null) return ['backup: not responding'];
@@ -184,7 +187,10 @@ function factsOf(member: MemberView, operator: OperatorView): readonly string[] 
 const transactions = (many: number): string =>
   `${many} ${many === 1 ? 'transaction' : 'transactions'}`;
 
-/** Compares a member's data with the primary's, or without one with that of all members. */
+/**
+ * Compares a member's GTID set with the primary's or, if there is no primary, with the union of all
+ * members' sets.
+ */
 function dataFacts(member: MemberView, { primary, members }: OperatorView): readonly string[] {
   const { name, executed, missing, errant = '' } = member;
   if (typeof executed !== 'string') return [];
@@ -203,10 +209,10 @@ const lacks = (set: GtidSet, others: string): string =>
     ? `has every transaction that ${others}`
     : `lacks ${transactions(count(set))}: ${listed(set)}`;
 
-/** With blanks, so that a terminal can break it. */
+/** Formats a GTID set with spaces after the commas, so that a terminal can wrap it. */
 const listed = (set: GtidSet): string => abbreviateGtidSet(set).replaceAll(',', ', ');
 
-/** What a starting stack waits for. */
+/** Describes what a starting stack is still waiting for. */
 export function waitsFor({ processes, operator }: StackStatus): string {
   const [problem] = problemsOf(processes);
   if (problem !== undefined) return problem;
@@ -228,7 +234,7 @@ export function waitsFor({ processes, operator }: StackStatus): string {
 /** An event on one line. */
 export const eventLine = ({ at, text }: EventView): string => `${timeOfDay(at)}  ${text}`;
 
-/** The time of day on this machine. */
+/** Formats a timestamp as HH:MM:SS in local time. */
 const timeOfDay = (iso: string): string => new Date(iso).toTimeString().slice(0, 8);
 
 /** An age, such as `2 h 1 min`. */

@@ -15,14 +15,17 @@ const HEADINGS = [
   'ERRANT',
   'RESTARTS',
 ] as const;
-/** Roles whose JSON value is a verb. Programs read those values, so only the table renames them. */
+/**
+ * Display names for the roles whose JSON value is a verb. Programs depend on the JSON values, so
+ * only the table renames them.
+ */
 const ROLE_NAMES: Readonly<Record<string, string>> = {
   acts: 'active',
   archives: 'archiver',
   serves: 'api',
   watches: 'monitor',
 };
-/** In the order in which a request passes them. */
+/** The order of the table's rows, which follows the path of a request. */
 const SHOWN_ORDER = [
   'relay',
   'gateway',
@@ -38,13 +41,16 @@ const SHOWN_ORDER = [
   'backup',
 ];
 
-/** How many transactions a member has that the primary never had; undefined: not known. */
+/** The number of a member's errant transactions, or undefined if unknown. */
 export function errantCount({ errant, missing }: MemberView): number | undefined {
   if (typeof missing !== 'string' || errant === undefined) return undefined;
   return count(parseGtidSet(errant));
 }
 
-/** The mark lasts while there is no primary to compare with. */
+/**
+ * Shows the errant mark as well as the count, because the mark persists while there is no primary
+ * to compare with.
+ */
 function errantCell(member: MemberView): number | string | undefined {
   const many = errantCount(member);
   if (member.markedErrant !== true) return many;
@@ -91,8 +97,8 @@ export function processLines(
     styleText('dim', headings),
     ...lines.map((line, index) => {
       const process = ordered[index];
-      const isWell = process?.state === 'running' && process.health !== 'silent';
-      return isWell ? line : styleText('red', line);
+      const isHealthy = process?.state === 'running' && process.health !== 'silent';
+      return isHealthy ? line : styleText('red', line);
     }),
   ];
 }

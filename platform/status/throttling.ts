@@ -1,7 +1,7 @@
-/** A shard whose writes flow control limits. */
+/** A shard whose writes are throttled by flow control. */
 export interface Throttling {
   readonly shard: number;
-  /** Those that are being delayed, in all gateways. */
+  /** The number of sessions that are being delayed, summed over all gateways. */
   readonly sessions: number;
 }
 

@@ -7,44 +7,52 @@ import type { VirtualIpView } from '../../servers/keepalived/status.ts';
 import type { TableRow, ProcessView } from './process.ts';
 import type { Throttling } from './throttling.ts';
 
-/** Where applications connect. */
+/** The gateway's address for applications. */
 export interface GatewayAddress {
   readonly host: string;
   readonly port: number;
   readonly readPort: number;
-  /** In the status: the path of the CA certificate, unless `gateway.tls` is set. */
+  /**
+   * The path of the generated CA certificate. Set only in the status, and only without
+   * `gateway.tls`.
+   */
   readonly caFile?: string | undefined;
 }
 
 /** A shard in the status of its installation. `status --shard K` has the details. */
 export interface ShardView {
   readonly shard: number;
-  /** Locally. */
+  /** The shard's data directory. Set only for a local stack. */
   readonly dataDir?: string;
-  /** On Kubernetes. */
+  /** The shard's namespace. Set only on Kubernetes. */
   readonly namespace?: string;
   /** False until adding the shard has completed. */
   readonly joined: boolean;
-  /** As its operator reports it; null while that does not respond. */
+  /**
+   * The situation that the shard's operator reports, or null while the operator does not respond.
+   */
   readonly situation: string | null;
   readonly paused: boolean;
   readonly primary: string | null;
   readonly members: readonly Pick<MemberView, 'name' | 'role' | 'lagSeconds'>[];
-  /** Processes that do not run, a failing backup, and on Kubernetes what adding it waits for. */
+  /**
+   * Processes that are not running, a failing backup and, on Kubernetes, pending steps of adding
+   * the shard.
+   */
   readonly problems: readonly string[];
-  /** Undefined when it has no large table without a primary key. */
+  /** The shard's large tables without a primary key. Undefined if there are none. */
   readonly keylessTables?: readonly KeylessTable[];
 }
 
-/** `GET /status` of the supervisor. */
+/** The supervisor's response to `GET /status`. */
 export interface StackStatus {
-  /** The service's address, without a path; empty with `databaseOnly`. */
+  /** The API's base URL, without a path; empty with `databaseOnly`. */
   readonly url: string;
   /** Undefined when the stack runs the API. */
   readonly databaseOnly?: true;
   /** Undefined without a gateway. */
   readonly gateway?: GatewayAddress;
-  /** Of all shards. Undefined while flow control limits none. */
+  /** The shards that flow control is throttling. Undefined if there are none. */
   readonly throttling?: readonly Throttling[];
   readonly dataDir: string;
   readonly basePort: number;
@@ -55,23 +63,26 @@ export interface StackStatus {
   readonly readySeconds: number | null;
   readonly stopping: boolean;
   readonly processes: readonly ProcessView[];
-  /** Null while the operator does not answer. */
+  /** Null while the operator does not respond. */
   readonly operator: OperatorView | null;
-  /** Null while the process does not answer; undefined without backups. */
+  /** Null while the backup process does not respond, and undefined if backups are off. */
   readonly backup?: BackupView | null;
   /** Undefined without a virtual IP. */
   readonly virtualIp?: VirtualIpView;
-  /** All shards, from shard 0, which the other fields describe. Undefined with one shard. */
+  /**
+   * A summary of every shard, including shard 0, which the other fields describe. Undefined if
+   * there is only one.
+   */
   readonly shards?: readonly ShardView[];
   /** The maintenance operation that is in progress, or the last one if it has failed. */
   readonly operation?: OperationView;
   /** Undefined without a migration; null while its follower has no report. */
   readonly migration?: MigrationStatus | null;
-  /** The last events of all, oldest first. */
+  /** The most recent events of all processes, oldest first. */
   readonly events: readonly EventView[];
 }
 
-/** Members that would fail together. */
+/** A warning about members that share a node or a zone, and so would fail together. */
 export interface PlacementWarning {
   readonly code: 'MEMBERS_SHARE_NODE' | 'MEMBERS_SHARE_ZONE';
   readonly members: readonly string[];
@@ -79,7 +90,7 @@ export interface PlacementWarning {
   readonly remedy: string;
 }
 
-/** The status of a stack, here or on Kubernetes. */
+/** The status of a local stack or of a Kubernetes installation. */
 export interface StatusView
   extends
     Pick<StackStatus, 'startedAt' | 'operator' | 'backup' | 'virtualIp' | 'shards' | 'events'>,
@@ -96,9 +107,9 @@ export interface StatusView
         | 'throttling'
       >
     > {
-  /** On Kubernetes. */
+  /** Set only on Kubernetes. */
   readonly namespace?: string;
-  /** On Kubernetes. */
+  /** Set only on Kubernetes. */
   readonly warnings?: readonly PlacementWarning[];
   readonly processes: readonly TableRow[];
 }

@@ -3,20 +3,23 @@
  * 9, and 1 from minute 10. Operator `a` is active, and `b` is on standby.
  */
 
-/** What differs from a healthy installation, and the alerts that follow. */
+/** The series that differ from a healthy installation, and the alerts that they must cause. */
 export interface Scenario {
   readonly name: string;
-  /** Default: with backups. */
+  /** The installation's settings. By default, backups are enabled. */
   readonly settings?: object;
   /** An empty value removes a series. */
   readonly series: Readonly<Record<string, string>>;
-  /** All firing alerts by time, each without the prefix Holdfast and with its own labels. */
+  /**
+   * All alerts expected to fire at each time, as the name without the `Holdfast` prefix, followed
+   * by labels.
+   */
   readonly firing: Readonly<Record<string, readonly string[]>>;
 }
 
 const ZERO = '0x60';
 const ONE = '1x60';
-/** Changes at minute 10. */
+/** The following series change their value at minute 10. */
 const RISES = '0x9 1x50';
 const FALLS = '1x9 0x50';
 const ENDS = '1x9 stale';

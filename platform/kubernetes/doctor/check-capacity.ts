@@ -5,7 +5,7 @@ import { error, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { nodesFor } from './check-nodes.ts';
 import { nameOf, replicasOf, type Tenant, type Workload } from './objects.ts';
 
-/** CPUs and bytes. */
+/** CPU in cores, and memory in bytes. */
 interface Resources {
   readonly cpu: number;
   readonly memory: number;
@@ -14,7 +14,10 @@ interface Resources {
 const sum = (quantities: readonly (string | undefined)[]): number =>
   quantities.reduce((total, one) => total + amountOf(one ?? '0'), 0);
 
-/** Init containers run one at a time, before the others. */
+/**
+ * The effective resource requests of a pod. Init containers run one at a time before the main
+ * containers, so their requests do not add up.
+ */
 function requestsOf({ spec: { template } }: Workload): Resources {
   const { containers, initContainers = [] } = template.spec;
   const of = (name: keyof Resources): number =>
@@ -25,13 +28,13 @@ function requestsOf({ spec: { template } }: Workload): Resources {
   return { cpu: of('cpu'), memory: of('memory') };
 }
 
-/** What a node has left beside some pods. */
+/** A node's allocatable resources, minus the requests of the given pods. */
 const roomOn = ({ status }: V1Node, pods: readonly Tenant[] = []): Resources => ({
   cpu: sum([status?.allocatable?.['cpu']]) - sum(pods.flatMap(({ cpu }) => cpu)),
   memory: sum([status?.allocatable?.['memory']]) - sum(pods.flatMap(({ memory }) => memory)),
 });
 
-/** Sums of millicores are not exact as floating-point numbers. */
+/** Allows a small tolerance for CPU, because floating-point sums of millicores are inexact. */
 const fits = (wanted: Resources, room: Resources): boolean =>
   wanted.cpu <= room.cpu + 1e-6 && wanted.memory <= room.memory;
 
@@ -46,9 +49,9 @@ export const resourcesSetting = (name: string): string =>
   })[name] ?? `${name}.resources`;
 
 /**
- * Places a workload's pods as the required spread does: round by round, one on each node.
- * @param room by node, which this reduces
- * @returns how many pods found no room
+ * Simulates scheduling a workload under its spread constraint: in rounds of one pod per node.
+ * @param room the free resources of each node, which this function reduces
+ * @returns the number of pods that did not fit
  */
 function place(workload: Workload, nodes: readonly V1Node[], room: Map<V1Node, Resources>): number {
   const wanted = requestsOf(workload);
@@ -71,8 +74,8 @@ function place(workload: Workload, nodes: readonly V1Node[], room: Map<V1Node, R
 }
 
 /**
- * Whether the requests fit. A lack of free room is only a warning, because preemption or an
- * autoscaler may provide it, and the scheduler may pack the pods better.
+ * Checks that the resource requests fit the nodes. A lack of free capacity is only a warning,
+ * because preemption or an autoscaler may provide more, and the scheduler may pack the pods better.
  * @param others the pods that are not part of the installation
  */
 export function checkCapacity(
@@ -87,7 +90,7 @@ export function checkCapacity(
     const name = nameOf(workload);
     const wanted = requestsOf(workload);
     const usable = nodesFor(workload, nodes);
-    // The check of the nodes reports that.
+    // `checkNodes` already reports a workload without usable nodes.
     if (usable.length === 0) return [];
     const requests = `A ${name} pod requests ${textOf(wanted)}`;
     const remedy = `Lower ${resourcesSetting(name)}, or add capacity.`;

@@ -12,7 +12,10 @@ import { listed, nameOf, replicasOf, type Workload } from './objects.ts';
 const isReady = ({ status }: V1Node): boolean =>
   status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
 
-/** The labels that a pod's node must have. The manifests require them only with `In`. */
+/**
+ * The labels that a pod's node must have. Only the `In` operator is handled, because our manifests
+ * use no other.
+ */
 const requiredLabels = ({
   nodeSelector = {},
   affinity,

@@ -3,7 +3,10 @@ import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, ok, orOk, unknown, warning, type Finding } from '../../doctor/finding.ts';
 import { listed, nameOf, ofKind, type KubernetesObject, type Workload } from './objects.ts';
 
-/* Where clusters differ from each other. */
+/*
+ * Checks for properties that vary between clusters, such as the version, the domain and the IP
+ * family.
+ */
 
 const OLDEST_MINOR = 27;
 
@@ -21,7 +24,10 @@ export function checkVersion(version: string): Finding {
     : error('version', `This is Kubernetes ${version}, and ${needed}.`, 'Upgrade the cluster.');
 }
 
-/** Network plugins apply policies after the Service's address was translated to an endpoint's. */
+/**
+ * Checks that the operator's NetworkPolicy allows the API server's endpoint port. Network plugins
+ * apply policies after translating the Service address to an endpoint.
+ */
 export function checkApiServerPort(
   objects: readonly KubernetesObject[],
   { ports = [] }: V1EndpointSlice,
@@ -63,14 +69,14 @@ export function checkOpenShift(
 const variableOf = (workload: Workload | undefined, name: string) =>
   workload?.spec.template.spec.containers[0]?.env?.find((one) => one.name === name);
 
-/** The API server's endpoints have the cluster's primary address family. */
+/** Checks the cluster's primary address family, which is read from the API server's endpoints. */
 export function checkIpFamily(
   operator: Workload | undefined,
   { addressType }: V1EndpointSlice,
 ): Finding {
   if (addressType !== 'IPv6')
     return ok('ip-family', `The primary address family is ${addressType}.`);
-  // Since 0.3.0, a pod chooses where to listen by its own address.
+  // Manifests since 0.3.0 set POD_IP, from which a pod chooses the address family to listen on.
   if (variableOf(operator, 'POD_IP') === undefined) {
     const cause = 'The cluster uses IPv6, and these pods listen only on IPv4, so no probe passes.';
     return error('ip-family', cause, 'Generate the manifests with this release, and apply them.');
@@ -83,7 +89,7 @@ export function checkIpFamily(
 }
 
 export function checkDomain(mysql: Workload, actual: string): Finding {
-  // `mysql.NAMESPACE.svc.DOMAIN`
+  // The variable has the form `mysql.NAMESPACE.svc.DOMAIN`.
   const used = variableOf(mysql, 'MEMBERS_DOMAIN')?.value?.split('.').slice(3).join('.') ?? '';
   if (used === actual) return ok('cluster-domain', `The cluster domain is ${actual}.`);
   return error(
@@ -93,7 +99,7 @@ export function checkDomain(mysql: Workload, actual: string): Finding {
   );
 }
 
-/** @param taken node ports by `NAMESPACE/NAME` of their Service */
+/** @param taken the NodePorts in use, keyed by the `NAMESPACE/NAME` of their Service */
 export function checkNodePorts(
   objects: readonly KubernetesObject[],
   taken: ReadonlyMap<string, readonly number[]>,

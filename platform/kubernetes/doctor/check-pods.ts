@@ -4,10 +4,10 @@ import { error, orOk, sentence, warning, type Finding } from '../../doctor/findi
 import { resourcesSetting } from './check-capacity.ts';
 import { lastEvent, listed, nameOf } from './objects.ts';
 
-/** What explains the state of pods. */
+/** The events and logs that explain why pods are unhealthy. */
 export interface Evidence {
   readonly events: readonly CoreV1Event[];
-  /** By `POD/CONTAINER`. */
+  /** The last log lines of failing containers, keyed by `POD/CONTAINER`. */
   readonly logs: ReadonlyMap<string, string>;
 }
 
@@ -24,7 +24,10 @@ const PULL_FAILURES = new Set([
   'InvalidImageName',
   'ErrImageNeverPull',
 ]);
-/** The key under `images` of a container that does not run holdfast's own image. */
+/**
+ * Maps a container name to its key in the `images` settings. Unlisted containers run holdfast's own
+ * image.
+ */
 const IMAGES: Readonly<Record<string, string>> = {
   mysql: 'mysql',
   backup: 'mysql',
@@ -141,7 +144,7 @@ function notReady(pod: V1Pod, { events }: Evidence): Trouble | undefined {
   const describe = `${kubectlFor(pod)} describe pod ${nameOf(pod)}`;
   const waiting = containersOf(pod).find(({ state }) => state?.waiting?.message !== undefined);
   const isStarted = containersOf(pod).some(({ state }) => state?.running !== undefined);
-  // A started pod has its volumes, whatever older events say.
+  // A started pod has mounted its volumes, so older events about mounts no longer apply.
   const event = lastEvent(events, pod, ({ reason }) =>
     isStarted ? reason === 'Unhealthy' || reason === 'NodeNotReady' : reason !== 'FailedScheduling',
   );
@@ -176,7 +179,10 @@ function troubleOf(pod: V1Pod, evidence: Evidence): Trouble | undefined {
   );
 }
 
-/** One finding for the pods of a workload that have the same trouble, with the details of the first. */
+/**
+ * Checks all pods. Pods of one workload with the same problem share a finding, which has the first
+ * pod's details.
+ */
 export function checkPods(all: readonly V1Pod[], evidence: Evidence): readonly Finding[] {
   const pods = all.filter((pod) => !isOver(pod));
   const troubled = pods.flatMap((pod) => {

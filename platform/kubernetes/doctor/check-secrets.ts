@@ -48,7 +48,10 @@ function remedyFor(name: string, namespace: string): string {
   return `Create it in the namespace ${namespace}${guide}.`;
 }
 
-/** Before the installation, the namespace may not exist yet, and the operator has not run. */
+/**
+ * Reports missing Secrets. Before the installation they are only warnings, because the namespace
+ * may not exist yet, and Secrets that the operator creates are ignored.
+ */
 export function checkSecrets(
   workloads: readonly Workload[],
   existing: readonly string[],

@@ -16,7 +16,7 @@ const growToOf = (workload: Workload | undefined): string =>
   workload?.metadata?.annotations?.[GROW_TO_ANNOTATION] ?? '0';
 const componentOf = ({ metadata }: Claim): string => metadata?.labels?.[LABELS.component] ?? '';
 
-/** Of several default classes, Kubernetes uses the newest. */
+/** The default StorageClass. If several are marked as default, Kubernetes uses the newest. */
 const defaultOf = (classes: readonly V1StorageClass[]): V1StorageClass | undefined =>
   classes
     .filter(({ metadata }) => metadata?.annotations?.[DEFAULT_CLASS] === 'true')
@@ -83,7 +83,7 @@ function checkClass(
   ];
 }
 
-/** @param claims those that exist already */
+/** @param claims the PersistentVolumeClaims that already exist */
 export const checkStorageClasses = (
   workloads: readonly Workload[],
   classes: readonly V1StorageClass[],
@@ -118,7 +118,7 @@ export function checkClaims(
     const message = lastEvent(events, claim)?.message;
     const event = message === undefined ? '' : ` Last event: ${sentence(message)}`;
     const workload = workloads.find((one) => nameOf(one) === componentOf(claim));
-    // Claims outlive their StatefulSet.
+    // Ignores claims that are left over from a deleted StatefulSet.
     if (workload === undefined) return [];
     if (phase === 'Bound') return checkExpansion(claim, growToOf(workload), event);
     const remedy =

@@ -20,7 +20,10 @@ const ADMISSION_REMEDIES = [
   ],
 ] as const;
 
-/** A Deployment's refusals are events of its ReplicaSet, which its condition repeats. */
+/**
+ * The message with which pod creation was rejected. For a Deployment it is read from a condition,
+ * because the events belong to the ReplicaSet.
+ */
 function refusalOf(workload: Workload, events: readonly CoreV1Event[]): string | undefined {
   const condition = workload.status?.conditions?.find(({ reason }) => reason === 'FailedCreate');
   return (condition ?? lastEvent(events, workload, ({ reason }) => reason === 'FailedCreate'))

@@ -10,7 +10,7 @@ import { workloadsIn, type KubernetesObject } from './objects.ts';
 import type { Cluster } from './observe.ts';
 import { neededPermissions } from './permissions.ts';
 
-/* Clusters that the cluster tests cannot provide, against the real manifests. */
+/* Checks the real manifests against simulated clusters that the cluster tests cannot provide. */
 
 const manifests = (settings: object = {}) =>
   Object.values(manifestsOf(settingsFrom([settings]))).flat() as KubernetesObject[];
@@ -45,7 +45,7 @@ const apiServer = (port: number, addressType = 'IPv4') => ({
   value: { addressType, endpoints: [], ports: [{ port }] },
 });
 
-/** Everything but `ok`, each as a line. */
+/** Runs the checks, and returns one line for each finding that is not `ok`. */
 function problems(change: Partial<Cluster>, settings: object = {}): string {
   const value: Cluster = {
     version: 'v1.33.1-eks-1',
@@ -109,12 +109,12 @@ test('two zones are a warning, and an error where three are required', () => {
   assert.equal(problems({ nodes: { value: [node('a'), node('b'), node('c')] } }), '');
 });
 
-test('a cordoned node leaves too few for three members', () => {
+test('warns when a cordoned node leaves fewer nodes than members', () => {
   const nodes = { value: [node('a'), node('b'), node('c', undefined, { unschedulable: true })] };
   assert.match(problems({ nodes }), /^warning nodes: mysql can run on 2 of 3 nodes.* 1 cordoned/);
 });
 
-test("counts other namespaces' pods against the capacity, and not its own", () => {
+test("counts other namespaces' pods against the capacity, but not the installation's own pods", () => {
   const tenants = (namespace: string) => ({
     value: [{ node: 'a', namespace, cpu: ['3', '700m'], memory: [] }],
   });
@@ -147,7 +147,7 @@ test('reports an old version, IPv6, and a Secret that the user must create', () 
   );
 });
 
-test('asks for the resources of the manifests by their API names', () => {
+test('derives the required permissions from the manifests, using plural API resource names', () => {
   const { install } = neededPermissions(manifests(), 'holdfast');
   const names = new Set(
     install.map(({ group, resource, namespace }) => `${resource}.${group} ${namespace}`),
@@ -180,7 +180,7 @@ test('an OOM kill is an error while the container is down, and a warning afterwa
   assert.deepEqual(judged(true), ['warning: Raise redis.sentinelResources.memory.']);
 });
 
-test('follows the expansion of a claim until its volume has the size', () => {
+test("reports a claim's expansion until its volume has the requested size", () => {
   const workloads = workloadsIn(manifests({ 'mysql.storage.growTo': '5Gi' }));
   const judged = (requested: string, capacity: string, types: readonly string[] = []) => {
     const claim = {

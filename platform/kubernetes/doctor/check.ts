@@ -32,10 +32,10 @@ import type { Cluster, ClusterObservation, Installation } from './observe.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkPrerequisites } from './prerequisites.ts';
 
-/** Whether the objects fit the cluster. */
+/** Checks that the cluster can run the installation's objects. */
 function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
   const { nodes, apiServer } = cluster;
-  // Further shards repeat the workloads of shard 0, so only the capacity check needs them.
+  // Additional shards have the same workloads as shard 0, so only the capacity check includes them.
   const objects = cluster.objects.filter(
     (one) => one.metadata?.labels?.[SHARD_OF_LABEL] !== namespace,
   );
@@ -84,7 +84,7 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
   const { objects, logs } = installation;
   const workloads = workloadsIn(objects);
   const events = valueOr(installation.events, []);
-  // Without these, the status looks as if no operator responded.
+  // Without these permissions, the status would wrongly report that no operator responds.
   const isBlind = valueOr(denied, undefined)?.operate.some(
     ({ resource, subresource }) => subresource === 'exec' || resource === 'leases',
   );
@@ -109,7 +109,7 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
   ];
 }
 
-/** Pure. */
+/** Turns an observation of the cluster into the doctor's report. It does no I/O. */
 export function checkCluster({
   namespace,
   context,

@@ -8,7 +8,10 @@ import { runCli } from '../../../proof/harness/cli.ts';
 import { waitFor } from '../../../proof/harness/wait.ts';
 import type { Finding } from '../../doctor/finding.ts';
 
-/* Installations that are really broken. No MySQL starts in them, so they cost little. */
+/*
+ * Runs the doctor against broken installations on a real cluster. MySQL never starts in them, so
+ * the tests are cheap.
+ */
 
 const namespace = `holdfast-test-${randomBytes(3).toString('hex')}`;
 const BASE = { namespace, 'edge.service': 'LoadBalancer', 'create.priorityClasses': false };
@@ -48,7 +51,7 @@ test('passes before the installation, and creates nothing', async () => {
   assert.equal(kubectl(['get', 'namespace', namespace, '--ignore-not-found']).out, '');
 });
 
-test('names the settings that do not fit the cluster', async () => {
+test('reports the settings that are incompatible with the cluster', async () => {
   const { code, text } = await doctor([
     'mysql.storage.class=absent',
     'web.resources.cpu=1000',
@@ -67,7 +70,7 @@ test('names the settings that do not fit the cluster', async () => {
 test('explains a wrong image, a missing class, impossible requests and a crash loop', async () => {
   apply({
     'images.holdfast': 'registry.invalid/holdfast:none',
-    // It has a shell, and no nginx.
+    // The Redis image has a shell but no nginx, which causes a crash loop.
     'images.nginx': settingsFrom([]).images.redis,
     'mysql.storage.class': 'absent',
     'web.resources.cpu': '1000',
@@ -83,7 +86,7 @@ test('explains a wrong image, a missing class, impossible requests and a crash l
   );
 });
 
-test('a user with few permissions gets no pass for what cannot be read', async () => {
+test('checks that the user lacks permissions for are reported as unknown, not as passed', async () => {
   const { env, grant } = viewerIn(namespace);
   const { code, text } = await doctor([], env);
   assert.equal(code, 1);
@@ -91,13 +94,13 @@ test('a user with few permissions gets no pass for what cannot be read', async (
     assert.match(text, new RegExp(`^unknown ${check}: .*forbidden`, 'im'));
   assert.match(text, /^warning permissions: You cannot apply .*statefulsets \(create, patch\)/m);
   assert.match(text, /^error pods: operator-/m);
-  // The status needs the Lease, but not the nodes.
+  // `holdfast status` needs permission to read the Lease, but not the nodes.
   grant('get', 'leases');
   const status = await runCli(['status', '--target', 'kubernetes', '-n', namespace, '--json'], env);
   assert.deepEqual([status.code, status.stderr], [0, '']);
 });
 
-test('explains refusals of admission control, for both kinds of workload', async () => {
+test('explains admission control rejections for both StatefulSets and Deployments', async () => {
   const run = (...args: string[]): string => kubectl(['-n', namespace, ...args]).out;
   run('create', 'quota', 'none', '--hard=pods=0');
   await until('the quota', () =>

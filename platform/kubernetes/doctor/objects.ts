@@ -9,7 +9,7 @@ import type {
 } from '@kubernetes/client-node';
 import { ANNOTATIONS } from '../../../common/deployment/kubernetes.ts';
 
-/* The objects that the checks read. They come from the manifests or from the cluster alike. */
+/* The Kubernetes objects that the checks read, either from the manifests or from the cluster. */
 
 export interface KubernetesObject {
   readonly apiVersion?: string;
@@ -30,7 +30,7 @@ export interface Workload extends KubernetesObject {
   };
 }
 
-/** A pod of any namespace that is on a node, with the requests of each container. */
+/** A pod of any namespace that uses a node's capacity, with the requests of each container. */
 export interface Tenant {
   readonly node: string;
   readonly namespace: string;
@@ -55,18 +55,20 @@ export const ofKind = <K extends keyof Kinds>(
 ): readonly Kinds[K][] =>
   objects.filter((object): object is Kinds[K] => kinds.some((kind) => kind === object.kind));
 
-/** In the manifests, the count of a workload that can be scaled is an annotation. */
+/** The desired replica count. In the manifests, a scalable workload has it in an annotation. */
 export const replicasOf = ({ spec, metadata }: Workload): number =>
   spec.replicas ?? Number(metadata?.annotations?.[ANNOTATIONS.initialReplicas] ?? 1);
 
-/** Those that are meant to have pods. */
+/** The Deployments and StatefulSets that are not scaled to zero. */
 export const workloadsIn = (objects: readonly KubernetesObject[]): readonly Workload[] =>
   ofKind(objects, 'Deployment', 'StatefulSet').filter((one) => replicasOf(one) > 0);
 
 const timeOf = ({ lastTimestamp, eventTime }: CoreV1Event): string =>
   String(lastTimestamp ?? eventTime ?? '');
 
-/** The newest event about an object, and not about an earlier one of the same name. */
+/**
+ * The newest event about an object. Matching by UID excludes earlier objects with the same name.
+ */
 export const lastEvent = (
   events: readonly CoreV1Event[],
   { metadata }: KubernetesObject,

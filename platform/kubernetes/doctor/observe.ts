@@ -24,12 +24,12 @@ import { prerequisitesOf, type Prerequisite } from './prerequisites.ts';
 
 /* Reads a cluster with the user's permissions. It stores nothing there, and reads no Secret's values. */
 
-/** What only an existing installation has. */
+/** The observations that are only available when holdfast is already installed. */
 export interface Installation {
   readonly objects: readonly KubernetesObject[];
   readonly pods: Observed<readonly V1Pod[]>;
   readonly claims: Observed<readonly V1PersistentVolumeClaim[]>;
-  /** Of the type Warning. */
+  /** The namespace's events of type Warning. */
   readonly events: Observed<readonly CoreV1Event[]>;
   /** The last lines of containers that keep failing, by `POD/CONTAINER`. */
   readonly logs: ReadonlyMap<string, string>;
@@ -39,7 +39,7 @@ export interface Installation {
 export interface Cluster {
   readonly version: string;
   readonly basis: 'settings' | 'installation';
-  /** The objects of the basis, which must fit the cluster. */
+  /** The objects to check against the cluster: generated or installed, as `basis` says. */
   readonly objects: readonly KubernetesObject[];
   readonly denied: Observed<Permissions>;
   readonly nodes: Observed<readonly V1Node[]>;
@@ -49,15 +49,15 @@ export interface Cluster {
   /** The endpoints of the Service `kubernetes`. */
   readonly apiServer: Observed<V1EndpointSlice>;
   readonly domain: Observed<string>;
-  /** By `NAMESPACE/NAME` of their Service. */
+  /** The NodePorts in use, keyed by the `NAMESPACE/NAME` of their Service. */
   readonly nodePorts: Observed<ReadonlyMap<string, readonly number[]>>;
-  /** The names of those in the namespace. */
+  /** The names of the Secrets in the namespace. */
   readonly secrets: Observed<readonly string[]>;
-  /** What the settings need, and the cluster lacks. */
+  /** The prerequisites of the settings that are missing from the cluster. */
   readonly absent: Observed<readonly Prerequisite[]>;
-  /** Only where the cluster is kind's. */
+  /** Undefined unless this is a kind cluster. */
   readonly kindHost: KindHost | undefined;
-  /** Undefined: there is none. */
+  /** The value is undefined if holdfast is not installed in the namespace. */
   readonly installation: Observed<Installation | undefined>;
 }
 
@@ -116,13 +116,16 @@ async function deniedOf(kube: Kube, { install, operate }: Permissions): Promise<
   return { install: await denied(install), operate: await denied(operate) };
 }
 
-/** No API reports it. It is in the configuration of CoreDNS, and in that of each kubelet. */
+/**
+ * Finds the cluster's DNS domain. No API reports it, so it is read from the configuration of
+ * CoreDNS or of a kubelet.
+ */
 async function domainOf(kube: Kube, nodes: readonly V1Node[]): Promise<string> {
   const corefile = await kube
     .in('kube-system')
     .get('configMaps', 'coredns')
     .catch(() => undefined);
-  // With several zones, only the kubelet knows which one pods use.
+  // Matches only a single DNS zone. With several, only the kubelet knows which one pods use.
   const [, zone] =
     /^\s*kubernetes\s+([a-z\d.-]+?)\.?(?:\s+\S+\.arpa\.?)*\s*\{?\s*$/m.exec(
       corefile?.data?.['Corefile'] ?? '',
@@ -168,7 +171,7 @@ async function logsOf(kube: Kube, pods: readonly V1Pod[]): Promise<Installation[
 }
 
 async function installationIn(kube: Kube): Promise<Installation | undefined> {
-  // The items of a list do not name their kind.
+  // The API server omits `kind` from list items, so it is added here.
   const list = async (resource: Resource, kind: string): Promise<KubernetesObject[]> =>
     (await kube.list(resource, OURS)).map((object) => Object.assign(object, { kind }));
   const objects = [

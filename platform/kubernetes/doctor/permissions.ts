@@ -11,7 +11,7 @@ export interface Permission {
   readonly namespace?: string;
 }
 
-/** The permissions that are needed, or denied, by their purpose. */
+/** Required or denied permissions, grouped by purpose. */
 export type Permissions = Readonly<Record<'install' | 'operate', readonly Permission[]>>;
 
 function permission(verb: string, group: string, path: string, namespace?: string): Permission {
@@ -41,7 +41,7 @@ const toGrant = ({ rules = [], metadata }: V1Role): Permission[] =>
     ),
   );
 
-/** What `kubectl apply` and the commands of holdfast need. */
+/** The permissions that `kubectl apply` and the holdfast commands require. */
 export function neededPermissions(
   manifests: readonly KubernetesObject[],
   namespace: string,
@@ -80,7 +80,10 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   networkpolicies: 'create.networkPolicies=false',
 };
 
-/** @param isInstalled then somebody else, such as a GitOps controller, may apply the manifests */
+/**
+ * @param isInstalled makes missing install permissions only a warning, because another user or a
+ * GitOps controller may apply the manifests
+ */
 export function checkPermissions(denied: Permissions, isInstalled: boolean): readonly Finding[] {
   const { install, operate } = denied;
   if (install.length + operate.length === 0)

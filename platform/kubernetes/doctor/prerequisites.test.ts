@@ -10,11 +10,11 @@ const needed = (settings: object) =>
     'holdfast',
   ).map(({ kind, name }) => `${kind} ${name}`);
 
-test('the default manifests contain all that they refer to', () => {
+test('the default manifests have no prerequisites', () => {
   assert.deepEqual(needed({}), []);
 });
 
-test('settings can name objects that must exist', () => {
+test('external objects that the settings refer to are listed as prerequisites', () => {
   const settings = {
     create: { namespace: false },
     scheduling: { priorityClass: 'high' },

@@ -39,7 +39,7 @@ export function prerequisitesOf(
   ];
 }
 
-/** @param absent those that the cluster lacks */
+/** @param absent the prerequisites that are missing from the cluster */
 export const checkPrerequisites = (absent: readonly Prerequisite[]): readonly Finding[] =>
   orOk(
     absent.map(({ kind, name }) =>

@@ -12,16 +12,22 @@ import type { Installation, Unit } from '../../../maintenance/installation.ts';
 import { refreshPods, retryLater, rollOut } from './rollout.ts';
 import { secretStore } from './stores.ts';
 
-/** In a pod template: the token of the last restart, so that repeating that one changes nothing. */
+/**
+ * The pod template annotation with the token of the last restart. It makes a restart idempotent.
+ */
 const RESTARTED_FOR = 'holdfast/restarted-for';
 
-/** With bash, because a second Node process would count against the gateway's memory limit. */
+/**
+ * Fetches a gateway's applied settings. It uses bash, because a second Node process would count
+ * against the gateway's memory limit.
+ */
 const GET_APPLIED = String.raw`exec bash -c 'exec 3<>/dev/tcp/${LOOPBACK}/${PORTS.gatewayMetrics} &&
   printf "GET ${APPLIED_PATH} HTTP/1.0\r\n\r\n" >&3 && tail -n 1 <&3'`;
 
 /**
- * Refreshes and names the gateways that lack a change of their Secrets. A terminating pod still has
- * clients but gets no updates, so it counts until it has ended.
+ * Returns the gateway pods that have not applied a Secret change yet, and triggers a refresh of
+ * their volumes. A terminating pod still has clients but gets no updates, so it is listed until it
+ * has exited.
  */
 export const gatewaysWithout = (
   kube: Kube,
@@ -37,7 +43,7 @@ async function requireNone(stale: readonly string[]): Promise<void> {
   if (stale.length > 0) await retryLater(`the new passwords have not reached ${stale.join(', ')}`);
 }
 
-/** A workload that has passwords in its environment. */
+/** A workload that has passwords in its environment, and so must be restarted to update them. */
 const restarted = (kube: Kube, kind: 'web' | 'operator' | 'backup'): Client => ({
   name: `${kube.namespace}/${kind}`,
   kind,
@@ -65,7 +71,7 @@ const gateways = (first: Kube, own: Kube, shard: number): Client => ({
   },
 });
 
-/** The copy from which the pods of shard 0 get the passwords of a further shard. */
+/** The copied Secret from which the pods of shard 0 get the passwords of an additional shard. */
 const copiedSecret = (first: Kube, own: Kube, shard: number): Client => ({
   name: `the Secret ${shardSecret(shard)}`,
   kind: 'secret',
@@ -83,8 +89,8 @@ const copiedSecret = (first: Kube, own: Kube, shard: number): Client => ({
 });
 
 /**
- * Whatever holds a copy of a shard's passwords.
- * @param first the namespace of shard 0
+ * Lists and updates the workloads and Secrets that hold a copy of a shard's passwords.
+ * @param first the client for the namespace of shard 0
  */
 export function passwordClients(
   first: Kube,

@@ -15,7 +15,10 @@ import { secretStore } from '../database-secrets.ts';
 import { DECLARED } from './declared.ts';
 import { readCredentials } from './shard-secrets.ts';
 
-/** @param kube in the installation's namespace */
+/**
+ * Access to a shard's databases from inside the cluster.
+ * @param kube the client for the installation's main namespace
+ */
 export const inClusterDatabases = (kube: Kube, shard: number): Databases => ({
   store: secretStore(kube, shard),
   async primary() {

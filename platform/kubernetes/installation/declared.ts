@@ -4,7 +4,10 @@ import type { Declared } from '../../../maintenance/databases/declared.ts';
 
 const { env } = process;
 
-/** What the manifests tell the reconciler. Each sidecar of release 0.3.0 gets only a part of it. */
+/**
+ * The reconciler's settings, from the environment in the manifests. The sidecars of release 0.3.0
+ * each get only some of these variables.
+ */
 export const DECLARED = {
   shards: Number(env[SHARDS_VARIABLE] ?? 1),
   databases: JSON.parse(env['DATABASES'] ?? '[]') as readonly Declared[],
@@ -16,6 +19,9 @@ export const DECLARED = {
   sharedSecrets: JSON.parse(env['SHARED_SECRETS'] ?? '[]') as readonly string[],
   /** The Secret with the CA certificate, in the namespace of each shard. */
   caSecret: env['CA_SECRET'] ?? CERTIFICATE_SECRET.name,
-  /** Only for those sidecars, which may not read that Secret. */
+  /**
+   * A shard's CA certificate. It is set only for the sidecars of 0.3.0, which may not read
+   * `caSecret`.
+   */
   caOf: (shard: number): string | undefined => env[shard === 0 ? 'MYSQL_CA' : `MYSQL_CA_${shard}`],
 } as const;

@@ -13,12 +13,16 @@ const WATCH_MS = 250;
 const SILENT_MS = 120_000;
 const RESTART_MS = 2000;
 
-/** @returns why the follower must be killed */
+/**
+ * Watches the follower's memory use and health.
+ * @returns the reason, once the follower must be killed
+ */
 async function watch(pid: number | undefined, signal: AbortSignal): Promise<string> {
   let heardAt = performance.now();
   while (performance.now() - heardAt < SILENT_MS) {
     await sleep(WATCH_MS, undefined, { signal });
-    // At the container's limit, the kernel would kill the reconciler too.
+    // Enforces a lower memory limit here: at the container's limit, the OOM killer would also kill
+    // the reconciler.
     const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
     if (Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024 > DECLARED.followerMemoryMiB)
       return `exceeded ${DECLARED.followerMemoryMiB} MiB: raise operator.followerMemoryMiB`;
@@ -33,7 +37,7 @@ async function watch(pid: number | undefined, signal: AbortSignal): Promise<stri
 /** @returns why the process has ended */
 async function runOnce(assignment: Assignment, signal: AbortSignal): Promise<string> {
   const args = [
-    // The rest is for buffers, which are outside the heap.
+    // The heap gets half of the memory. The other half is for buffers, which are outside the heap.
     `--max-old-space-size=${Math.floor(DECLARED.followerMemoryMiB / 2)}`,
     programPath('platform/kubernetes/follower-process.ts'),
   ];
@@ -63,7 +67,10 @@ async function keepRunning(assignment: Assignment, signal: AbortSignal): Promise
   }
 }
 
-/** Runs the follower as a child process. @returns stops it */
+/**
+ * Runs the follower as a child process.
+ * @returns a function that stops the follower
+ */
 export function startFollower(assignment: Assignment): () => Promise<void> {
   const stop = new AbortController();
   const running = keepRunning(assignment, stop.signal);

@@ -17,9 +17,10 @@ import {
 import { rollOut } from './rollout.ts';
 
 /*
- * Manifests with a MySQL image of another series would skip the checks, the backup and the
- * confirmation of `upgrade-mysql`. The first member refuses such an image. This operation then
- * holds the rollout with the partition, which no apply resets, and brings that member back.
+ * Applying manifests with a MySQL image of another release series would bypass the checks, the
+ * backup and the confirmation of `upgrade-mysql`. The first updated member refuses to start with
+ * such an image. This operation then pauses the rollout through the StatefulSet's partition, which
+ * no apply resets, and returns that member to the old image.
  */
 
 export const IMAGE_GUARD = 'mysql-image';
@@ -33,7 +34,10 @@ interface Observed {
   readonly set: Members;
   /** Undefined unless a member has refused the template's image. */
   readonly images?: { readonly running: string; readonly refused: string };
-  /** A member that still has the refused image, or else the backup workload. */
+  /**
+   * The next thing to revert: a member that still has the refused image, or else the backup
+   * workload.
+   */
   readonly affected?: string | undefined;
 }
 
@@ -57,7 +61,8 @@ async function observe(kube: Kube): Promise<Observed> {
     const container = backup?.spec.template.spec?.containers.find(({ image }) => image === refused);
     return { set, images: held, affected: updated ?? (container && WORKLOADS.backup) };
   }
-  // The revision to which the partition returns a member.
+  // Finds a pod at the current revision, which is the one that members below the partition are
+  // recreated with.
   const current = pods.find(
     ({ metadata }) => metadata.labels?.['controller-revision-hash'] === set.status.currentRevision,
   );
@@ -104,7 +109,7 @@ async function act(kube: Kube, { set, images, affected }: Step): Promise<void> {
   }
 }
 
-/** @param first the namespace of shard 0 */
+/** @param first the client for the namespace of shard 0 */
 export function imageGuard(first: Kube): Guard {
   const kubeOf = (shard: number): Kube => first.in(shardNamespace(first.namespace, shard));
   return {
@@ -113,7 +118,8 @@ export function imageGuard(first: Kube): Guard {
     next,
     act: (step, { desired }) => act(kubeOf(desired.shard), step),
     async discover(installation, last) {
-      // The status shows only the last operation, so a hold is recorded again after a successful one.
+      // The status shows only the last operation. After a later operation succeeds, a held rollout
+      // is recorded again so that it stays visible.
       const isHidden = last?.outcome?.kind === 'done';
       const shards = await installation.shardCount();
       for (let shard = 0; shard < shards; shard += 1) {

@@ -28,8 +28,8 @@ const AS_ROOT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
 const REDIS = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI} -p "$1"`;
 
 /**
- * The Kubernetes adapter, for the reconciler's pod.
- * @param first the namespace of shard 0
+ * The Kubernetes adapter of the maintenance reconciler. It runs in the reconciler's pod.
+ * @param first the client for the namespace of shard 0
  */
 export function kubernetesInstallation(
   first: Kube,
@@ -38,7 +38,8 @@ export function kubernetesInstallation(
   const kube = first.in(shardNamespace(first.namespace, shard));
   return {
     observe: () => observe(kube),
-    // After an apply of manifests with fewer shards, the old web pods stay.
+    // Takes the maximum over all pods, because the old web pods keep running after manifests with
+    // fewer shards are applied.
     shardCount: async () =>
       Math.max(1, ...(await listPods(first)).map(({ spec }) => shardsKnownTo(spec))),
     shard: (other) => kubernetesInstallation(first, other),
@@ -64,7 +65,10 @@ async function sql(kube: Kube, statement: string, timeoutMs: number): Promise<re
   return lines.split('\n').filter((line) => line !== '');
 }
 
-/** Fails while a pod is missing, since that one would miss the commands. */
+/**
+ * Runs commands on every Redis or Sentinel pod. Fails while a pod is missing, because that pod
+ * would miss them.
+ */
 async function redis(
   kube: Kube,
   container: 'redis' | 'sentinel',
@@ -78,7 +82,8 @@ async function redis(
       input,
       args: [String(PORTS[container])],
     });
-    // With commands on its standard input, redis-cli exits with 0 after errors.
+    // Counts the replies, because redis-cli exits with 0 even after errors when it reads commands
+    // from standard input.
     const replies = output.split('\n').filter((line) => line === 'OK');
     if (replies.length !== commands.length)
       throw new Error(`${pod} has not accepted all commands. Check its log`);

@@ -11,8 +11,9 @@ import { DECLARED } from './declared.ts';
 import type { KubernetesShards } from './shards.ts';
 
 /*
- * Pods wait for these Secrets, so they are kept even while an operation holds the record, which an
- * upgrade does for hours. Nothing is restarted for them.
+ * Background loops that reconcile the Secrets of shards and declared databases. Pods wait for these
+ * Secrets, so the loops also run during a maintenance operation, which can last hours for an
+ * upgrade. They restart nothing.
  */
 
 const ROUND_MS = 5000;

@@ -5,17 +5,20 @@ import { Api } from '../../../common/kubernetes-client/api.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
 
 /*
- * One reconciler acts at a time, although a rollout or a partitioned node can leave two pods.
- * Each measures time on its own clock only.
+ * Leader election for the reconciler. Only one may act at a time, although a rollout or a
+ * partitioned node can leave two pods running. Each pod measures time only on its own clock.
  */
 
 const RENEW_MS = 2000;
-/** The holder stops this long after its last renewal, … */
+/** The holder stops acting this long after its last successful renewal. */
 const GIVE_UP_MS = 20_000;
-/** … and another pod takes over after this long. */
+/** Another pod takes the Lease over after it has been unchanged for this long. */
 const DURATION_MS = 30_000;
 
-/** The client for one period of leadership. After that it sends no request, also from a late step. */
+/**
+ * An API client for one leadership term. After the term it rejects every request, even from a step
+ * that is still running.
+ */
 class Term extends Api {
   readonly ended = new AbortController();
   deadline = 0;

@@ -14,7 +14,10 @@ import { componentOf, isOver, stateOf } from '../objects.ts';
 
 const RESPONSE_MS = 5000;
 
-/** Its grace period has ended. On a lost node it stays listed indefinitely. */
+/**
+ * Whether a terminating pod is past its grace period. On a lost node, such a pod stays listed
+ * indefinitely.
+ */
 export const isOverdue = ({ metadata: { deletionTimestamp } }: Pod): boolean =>
   deletionTimestamp !== undefined && new Date(deletionTimestamp) < new Date();
 
@@ -25,7 +28,10 @@ export async function listPods(kube: Kube, workload?: Workload): Promise<readonl
   return pods.filter((pod) => !isOver(pod));
 }
 
-/** The status of the acting operator. The first response counts: one on a lost node sends none. */
+/**
+ * The status of the active operator. It does not wait for the other operators, because one on a
+ * lost node never responds.
+ */
 export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null> {
   const addresses = pods
     .filter((pod) => componentOf(pod) === WORKLOADS.operator)
@@ -47,7 +53,10 @@ async function memberProblem(kube: Kube, pod: string): Promise<string | undefine
   return (await read.catch(() => '')).trim() || undefined;
 }
 
-/** Unlike `holdfast status`, it starts no process in a healthy pod, so it can be polled. */
+/**
+ * Observes the pods and the operator. Unlike `holdfast status`, it runs no exec in healthy pods, so
+ * it is cheap enough to poll.
+ */
 export async function observe(kube: Kube): Promise<Observation> {
   const pods = (await listPods(kube)).filter((pod) => !isOverdue(pod));
   const operator = await operatorAmong(pods);

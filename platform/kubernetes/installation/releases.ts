@@ -16,8 +16,9 @@ import { listPods } from './observe.ts';
 import { rollOut } from './rollout.ts';
 
 /*
- * The StatefulSet holds the whole state of an upgrade. Its template has the new image, and its
- * partition says which members get it, also when a pod is deleted while no operation runs.
+ * The MySQL StatefulSet holds the whole state of an upgrade. Its template has the new image, and
+ * its partition determines which members get that image, even if a pod is deleted while no
+ * operation is running.
  */
 
 const UPGRADE = 'holdfast/mysql-upgrade';
@@ -31,7 +32,7 @@ export type Members = Stored<V1StatefulSet>;
 /** The JSON values of the StatefulSet's annotations. */
 interface Annotations {
   readonly [UPGRADE]: { readonly from: Release; readonly to: Release };
-  /** Images: see image-guard.ts. */
+  /** The running and the refused image of a held rollout. See image-guard.ts. */
   readonly [HELD]: { readonly running: string; readonly refused: string };
 }
 
@@ -57,13 +58,16 @@ export function upgradeIn(set: Members): Upgrade | undefined {
   return record && { from: record.from.version, to: record.to, assigned };
 }
 
-/** Pods below the partition are recreated with the current revision, which all must have. */
+/**
+ * Reasons why an upgrade cannot begin. All pods must be at the current revision, because pods below
+ * the partition are recreated with it.
+ */
 export const whyNotBegin = (set: Members): readonly string[] =>
   set.status.currentRevision === set.status.updateRevision || annotationOf(set, HELD)
     ? []
     : [`A rollout of the StatefulSet ${WORKLOADS.mysql} is in progress. Wait until it has ended.`];
 
-/** A patch of a pod template that gives the containers with one image another. */
+/** A pod template patch that replaces the image `from` with `to` in every container. */
 export function replacing({ spec }: V1StatefulSet, from: string, to: string): object {
   const lists = (['initContainers', 'containers'] as const).flatMap((key) => {
     const changed = (spec?.template.spec?.[key] ?? []).filter(({ image }) => image === from);
@@ -92,8 +96,9 @@ export async function updateMembers(
 }
 
 /**
- * Deletes a member's pod unless it has the image, and waits for its end. The controller would not
- * do that in a rollback, and may wait for a pod that is not ready.
+ * Deletes a member's pod unless it already runs `image`, and waits until it is gone. The
+ * StatefulSet controller would not replace the pod in a rollback, and can get stuck on a pod that
+ * is not ready.
  */
 export async function replacePod(kube: Kube, member: string, image: string): Promise<void> {
   await until({ what: `Stopping ${member}`, ...STOP }, async () => {
@@ -106,7 +111,7 @@ export async function replacePod(kube: Kube, member: string, image: string): Pro
   });
 }
 
-/** The MySQL images of one shard. */
+/** Upgrades and reverts the MySQL image of one shard. */
 export class KubernetesReleases implements Releases {
   readonly #kube: Kube;
 

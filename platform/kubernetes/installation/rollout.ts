@@ -6,11 +6,14 @@ import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { isEnding } from '../objects.ts';
 import { isOverdue, listPods } from './observe.ts';
 
-/* How a change reaches the pods of a workload. */
+/* Propagates a change to a workload's pods, by a rollout or by refreshing their Secret volumes. */
 
 const RETRY_MS = 1000;
 
-/** Ends a step that Kubernetes has not completed. The reconciler shows the reason and repeats the step. */
+/**
+ * Throws a transient error for a step that Kubernetes has not completed yet. The reconciler shows
+ * the reason and retries the step.
+ */
 export async function retryLater(reason: string): Promise<never> {
   await sleep(RETRY_MS);
   throw new Problem(reason, { code: 'UNAVAILABLE' });
@@ -18,7 +21,7 @@ export async function retryLater(reason: string): Promise<never> {
 
 /**
  * Patches a pod template.
- * @throws Problem that is transient, until all pods have that template and the old ones have ended
+ * @throws a transient Problem until all pods have that template and the old pods have terminated
  */
 export async function rollOut(
   kube: Kube,
@@ -39,9 +42,9 @@ export async function rollOut(
 }
 
 /**
- * Has kubelet update the Secret volumes of the pods that lack a change.
- * @param script prints what a pod has
- * @returns the names of those pods
+ * Makes the kubelet refresh the Secret volumes of pods that still have stale content.
+ * @param script runs in each pod, and prints the value that `isCurrent` checks
+ * @returns the names of the stale pods
  */
 export async function refreshPods(
   kube: Kube,

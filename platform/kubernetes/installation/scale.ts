@@ -15,7 +15,7 @@ import { changedSetting, replicasOf, settingKey } from '../../../operator/kubern
 import { has, isEnding } from '../objects.ts';
 import { listPods } from './observe.ts';
 
-/** For the scheduler to find a node. */
+/** How long a pod may be unschedulable before scaling fails. */
 const SCHEDULING_MS = 60_000;
 /** A ReplicaSet removes the pods with the lowest value first. */
 const DELETE_FIRST = { 'controller.kubernetes.io/pod-deletion-cost': '-1' };
@@ -23,7 +23,10 @@ const DELETE_FIRST = { 'controller.kubernetes.io/pod-deletion-cost': '-1' };
 export const resourceOf = (tier: Tier): 'deployments' | 'statefulSets' =>
   SCALED[tier] === 'deployment' ? 'deployments' : 'statefulSets';
 
-/** The pods' hooks and the operator update the clients, as after `kubectl scale`. */
+/**
+ * Scales the tiers on Kubernetes. As after `kubectl scale`, the pods' lifecycle hooks and the
+ * operator update the tiers' clients.
+ */
 export const kubernetesTiers = (kube: Kube): Tiers => ({
   check: (counts) => check(kube, counts),
   observe: (tier) => observe(kube, tier),
@@ -67,7 +70,8 @@ async function check(kube: Kube, counts: Partial<Counts>): Promise<void> {
 
 async function observe(kube: Kube, tier: Tier): Promise<ObservedTier> {
   const workload = await kube.get(resourceOf(tier), tier);
-  // Sorted by name, which is the order of a StatefulSet's nine pods.
+  // The pods are sorted by name. That is also their ordinal order, because a StatefulSet here has
+  // at most nine.
   const replicas = (await listPods(kube, tier)).map(replicaOf);
   const count = replicasOf(workload);
   if (tier === 'redis' || tier === 'sentinel')

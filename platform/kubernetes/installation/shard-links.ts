@@ -12,7 +12,10 @@ import { readCredentials, shareSecret } from './shard-secrets.ts';
 
 const RESPONSE_MS = 5000;
 
-/** Access to the shards, for the reconciler and for the other pods. Methods throw what is awaited. */
+/**
+ * Connects the reconciler to the shards, and shares their credentials with the other pods. While a
+ * shard is not ready, the methods throw an error that says what they are waiting for.
+ */
 export class ShardLinks {
   readonly #kube: Kube;
   readonly #credentials = new Map<number, Values>();
@@ -22,12 +25,16 @@ export class ShardLinks {
     this.#kube = kube;
   }
 
-  /** Reads the credentials of a shard, and gives them to the installation's pods once they may use it. */
+  /**
+   * Reads a shard's credentials, and copies them to the main namespace once the shard is ready for
+   * use.
+   */
   async link(shard: number): Promise<void> {
     const kube = this.#kube;
     if (shard > 0) for (const name of DECLARED.sharedSecrets) await shareSecret(kube, shard, name);
     const name = shardSecret(shard);
-    // First, so that the write fails if a password change updates the copy meanwhile.
+    // The copy is read before the credentials, so that the write below fails if a password rotation
+    // updates the copy meanwhile.
     const found = shard > 0 ? await readSecret(kube.api, kube.paths.secrets(name)) : undefined;
     const values = await readCredentials(kube, shard);
     if (!isDeepStrictEqual(values, this.#credentials.get(shard))) this.disconnect([shard]);
@@ -37,7 +44,7 @@ export class ShardLinks {
     await writeSecret(kube.api, kube.paths.secrets(), { name, found, values });
   }
 
-  /** The routing row of a shard, unless it or shard 0 has lost its rows. */
+  /** Returns a shard's routing row. Throws if that shard or shard 0 has lost its data. */
   async checkedRouting(shard: number): Promise<RoutingRow> {
     const before = await this.#routing(0);
     if (shard === 0) return before;

@@ -7,7 +7,10 @@ import type { Values } from '../../../operator/kubernetes/secret.ts';
 import { secretValues } from '../objects.ts';
 import { DECLARED } from './declared.ts';
 
-/* A pod can use only the Secrets of its own namespace, so some are copied in each direction. */
+/*
+ * Copies Secrets between the main namespace and those of the shards, because a pod can only use
+ * Secrets of its own namespace.
+ */
 
 /**
  * Keeps a copy of one of the user's Secrets in a shard's namespace. A Secret that the user has put
@@ -30,8 +33,8 @@ export async function shareSecret(kube: Kube, shard: number, name: string): Prom
 }
 
 /**
- * What the installation's pods need to log in to a shard.
- * @throws Error until its operator has created them
+ * Reads the passwords and the CA certificate that pods need to log in to a shard.
+ * @throws Error until the shard's operator has created them
  */
 export async function readCredentials(kube: Kube, shard: number): Promise<Values> {
   const own = kube.in(shardNamespace(kube.namespace, shard));

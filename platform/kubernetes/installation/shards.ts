@@ -22,11 +22,14 @@ import { DECLARED } from './declared.ts';
 import { ShardLinks } from './shard-links.ts';
 import { observeRollout } from './web-rollout.ts';
 
-/** What has not ended by then is repeated. */
+/** A step that exceeds one of these timeouts is retried. */
 const RESPONSE_MS = 5000;
 const GROW_MS = 30_000;
 
-/** The manifests start and migrate the shards, and roll the web pods out. */
+/**
+ * Adds shards on Kubernetes. Applying the manifests already starts and migrates the shards and
+ * rolls out the web pods, so this class only waits for those steps.
+ */
 export class KubernetesShards implements Shards {
   readonly declared = DECLARED.shards;
   readonly #kube: Kube;
@@ -42,8 +45,8 @@ export class KubernetesShards implements Shards {
   }
 
   /**
-   * Updates the copies of the shards' Secrets, and records for `status` what is pending.
-   * @returns that text; empty when all shards are in use
+   * Updates the copies of the shards' Secrets, and records the pending work for `holdfast status`.
+   * @returns a description of the pending work; empty when all shards are in use
    */
   async keep(): Promise<string> {
     const count = this.declared;
@@ -121,7 +124,7 @@ export class KubernetesShards implements Shards {
   async #rollout(count: number): Promise<string | undefined> {
     const web = DECLARED.hasApi ? await observeRollout(this.#kube, 'web', count) : undefined;
     if (web !== undefined || !DECLARED.hasGateway) return web;
-    // Its pods install the gateway's procedures on the new shards.
+    // The operator's pods install the gateway's stored procedures on the new shards.
     const operator = await observeRollout(this.#kube, 'operator', count);
     if (operator !== undefined) return operator;
     const gateways = await gatewaysWithout(this.#kube, ({ shards }) => shards >= count);

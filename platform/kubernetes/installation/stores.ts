@@ -27,7 +27,9 @@ const unlessConflict = (write: Promise<unknown>): Promise<boolean> =>
     },
   );
 
-/** The operation record. No manifest names its ConfigMap, so no apply changes it. */
+/**
+ * Stores the operation record in a ConfigMap that is not in the manifests, so no apply changes it.
+ */
 export const recordStore = (kube: Kube): RecordStore => ({
   async read() {
     const found = await kube.find('configMaps', MAINTENANCE_CONFIG_MAP);
@@ -65,8 +67,8 @@ export const secretStore = (kube: Kube): Store<Secrets> => ({
 });
 
 /**
- * The logins of a migration. Their Secret exists only while there is one, and no manifest names it.
- * The reconciler may not create it: the command does that with its offer.
+ * Stores the logins of a migration. Their Secret exists only during a migration, and is not in the
+ * manifests. The reconciler may not create it, so the CLI does when it writes the `offer`.
  */
 export const loginStore = (kube: Kube): Store<Logins> => ({
   async read() {

@@ -22,9 +22,10 @@ export interface WebPod {
 }
 
 /**
- * A web process that knows one shard writes without the generation check, so no handover may begin
- * while one runs or can still be started. A terminating pod counts: its node may only be cut off.
- * @returns undefined when all web pods know the shards
+ * A web process that is configured with a single shard writes without the generation check, so no
+ * key handover may begin while such a process is running or can still be started. A terminating pod
+ * counts too, because its node may only be partitioned.
+ * @returns the reason to wait, or undefined once all web pods are configured with all shards
  */
 export function pendingRollout(
   { metadata, spec, status = {} }: WebDeployment,
@@ -46,13 +47,17 @@ export function pendingRollout(
   return isComplete ? undefined : `waiting for the rollout of ${name}`;
 }
 
-/** {@link pendingRollout} in a namespace. @throws ApiError */
+/**
+ * Reads a Deployment and its pods, and applies {@link pendingRollout}.
+ * @throws ApiError
+ */
 export async function observeRollout(
   kube: Kube,
   name: 'web' | 'operator',
   shards: number,
 ): Promise<string | undefined> {
-  // First: once its rollout is complete, the list cannot miss an old pod.
+  // The Deployment is read first: if its rollout is complete, the later pod list cannot miss an old
+  // pod.
   const deployment = await kube.get('deployments', name);
   return pendingRollout(deployment, await listPods(kube, name), shards, name);
 }

@@ -13,7 +13,10 @@ import { openRepository } from './repository.ts';
 
 interface Scope {
   readonly data: string;
-  /** Only this shard, whose own directory `data` is. Default: all shards. */
+  /**
+   * Restricts the command to one shard, in which case `data` is that shard's directory. Default:
+   * all shards.
+   */
   readonly shard?: number | undefined;
 }
 
@@ -22,7 +25,7 @@ const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
     ? Array.from({ length: storedShards(data) }, (_, number) => shardDirectory(data, number))
     : [data];
 
-/** `holdfast backup`: a full copy now, shown until it is proven. */
+/** `holdfast backup`: takes a full backup now, and shows its progress until it is verified. */
 export async function now(scope: Scope): Promise<number> {
   // Reports a stopped stack, or one without backups, once instead of for every shard.
   await backupPort(scope.data);
@@ -44,7 +47,10 @@ async function backupPort(data: string): Promise<number> {
   return port;
 }
 
-/** Without the data directory, the repository shows how many shards there are. */
+/**
+ * Opens the repository of each shard. If the data directory is gone, the shards are discovered by
+ * probing for their repositories.
+ */
 async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
   const { repository, ofShard } = await openRepository(scope.data, scope.shard);
   const found = directoriesIn(scope).map((_, shard) => (shard === 0 ? repository : ofShard(shard)));
@@ -52,7 +58,8 @@ async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
   await repository.find();
   for (;;) {
     const next = ofShard(found.length);
-    // An unreadable one is included, so that it is reported after the others.
+    // An unreadable repository is included, so that its error is reported after the others'
+    // results.
     const exists = await next.exists().catch(() => undefined);
     if (exists !== false) found.push(next);
     if (exists !== true) return found;
@@ -73,7 +80,7 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
   return EXIT.ok;
 }
 
-/** A restore of several shards does not take a GTID. */
+/** The remedy suggests a time, because several shards cannot be restored to a GTID. */
 const BY_TIME = { remedy: 'npx holdfast restore --data NEW_DIRECTORY --at TIME_JUST_BEFORE_IT' };
 
 /** `holdfast backup changes`. */
@@ -81,7 +88,8 @@ export async function changes(
   options: Scope & { readonly from: number; readonly to: number },
 ): Promise<number> {
   const { data, from, to } = options;
-  // With the data directory, its archives are enough: the repository is opened only on demand.
+  // If the data directory exists, its local archives suffice, so the repository is opened only on
+  // demand.
   const openers = isDataDirectory(data)
     ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
     : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));

@@ -14,9 +14,9 @@ const textOf = (path: string): string | undefined =>
 
 /** The backups of an installation. */
 export interface Repositories {
-  /** Of the shard whose data directory was given. */
+  /** The repository of the shard whose data directory was given. */
   readonly repository: Repository;
-  /** Of every shard. */
+  /** The repository password, which all shards share. */
   readonly password: string;
   readonly ofShard: (shard: number) => Repository;
 }
@@ -28,8 +28,8 @@ function shardIn(dataDir: string): number {
 }
 
 /**
- * The repository that the settings name, or else the one that a stack of this machine uses.
- * @param dataDir of that stack, or of one of its shards; it may be gone
+ * Opens the configured repository, or else the one that is recorded in the stack's data directory.
+ * @param dataDir the data directory of the stack or of one of its shards. It need not exist.
  * @throws UsageError that says which setting is missing
  */
 export async function openRepository(

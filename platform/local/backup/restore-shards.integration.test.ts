@@ -26,21 +26,21 @@ function includes(repository: Repository, clusters: readonly string[] = []): Pro
   return isUnannounced(1, { repositories, target: 'newest', clusters }, () => undefined);
 }
 
-test('omits a shard only if nothing is at its location, or --cluster excludes it', async () => {
+test('omits a shard only if its repository location does not exist, or --cluster excludes it', async () => {
   assert.equal(await includes(open('absent')), false);
   mkdirSync(join(directory, 'unmounted'));
   await assert.rejects(includes(open('unmounted')), REFUSED);
   assert.equal(await includes(open('unmounted'), ['first']), false);
 });
 
-test('does not take an I/O error for a missing repository', async () => {
+test('does not mistake an I/O error for a missing repository', async () => {
   mkdirSync(join(directory, 'loop'));
   symlinkSync('config', join(directory, 'loop', 'config'));
   await assert.rejects(open('loop').find(), /Accessing .* failed: .*too many levels/);
 });
 
 test(
-  'refuses a shard with another password or unreadable uploads',
+  "refuses to restore if a shard's repository has a different password or unreadable snapshots",
   { timeout: 120_000 },
   async () => {
     await open('shard').create();

@@ -9,15 +9,15 @@ import { UsageError } from '../../../common/terminal/command.ts';
 import type { Repositories } from './repository.ts';
 
 /*
- * Which shards a restore needs, and from which backups. A shard is announced in the routing rows
- * only after its first verified backup, and has no rows before that.
+ * Determines which shards a restore needs, and from which backups. A new shard is announced in the
+ * routing table only after its first verified backup, and holds no rows before that.
  */
 
-/** What all shards are restored from, and to. */
+/** The repositories and the recovery target for all shards. */
 export interface ShardSource {
   readonly repositories: Repositories;
   readonly target: Target;
-  /** The IDs of `--cluster`, by shard. */
+  /** The cluster IDs from `--cluster`, indexed by shard. */
   readonly clusters: readonly string[];
 }
 
@@ -26,9 +26,9 @@ const HAS_ROUTING = `SELECT 1 FROM information_schema.tables
 const ROUTING = `SELECT shard, shards FROM ${DATABASE}.shard_routing WHERE id = 1`;
 
 /**
- * How many shards the restored data of one shard announces.
- * @returns undefined when it was never prepared as a shard
- * @throws Problem when it is the data of another shard
+ * Reads the shard count from the routing table of one restored shard.
+ * @returns undefined if the data was never prepared as a shard
+ * @throws Problem if the data belongs to another shard
  */
 export async function announcedShards(
   { query }: PrivateMysqld,
@@ -56,8 +56,8 @@ export function refuseGtid(target: Target, shards: number): void {
 }
 
 /**
- * Finds what to restore a shard other than 0 from.
- * @throws Problem that names the shard; UsageError when its cluster must be named
+ * Plans the restore of a shard other than 0.
+ * @throws Problem that names the shard, or UsageError if `--cluster` is required
  */
 export async function planShard(shard: number, source: ShardSource): Promise<PlannedRestore> {
   const { repositories, target, clusters } = source;
@@ -72,9 +72,10 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
 }
 
 /**
- * Whether the target includes a shard that no restored one announces. It can have rows when the
- * backups of the earlier shards were failing as it was added, and with `databaseOnly`.
- * @param say told of such a shard if it is left out
+ * Whether a shard must be restored although no restored routing table announces it. Such a shard
+ * can have rows if the earlier shards' backups were failing when it was added, or with
+ * `databaseOnly`.
+ * @param say prints a notice if such a shard is left out
  * @throws Problem when its repository cannot be read, unless `--cluster` excludes the shard
  */
 export async function isUnannounced(
@@ -84,7 +85,7 @@ export async function isUnannounced(
 ): Promise<boolean> {
   const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch(
     (cause: Error) => {
-      // Credentials for a repository without shards need not reach its subdirectories.
+      // The credentials of an unsharded repository may not grant access to its subdirectories.
       if (clusters.length === shard)
         return say(`If the installation had a shard ${shard}, it is left out: ${cause.message}`);
       throw new Problem(
@@ -103,7 +104,10 @@ export async function isUnannounced(
   return false;
 }
 
-/** Nothing in the backups says which clusters formed one installation, so that is never guessed. */
+/**
+ * Requires `--cluster` if a repository has several clusters. The backups do not record which
+ * clusters formed one installation.
+ */
 async function refuseAmbiguity(repositories: readonly Repository[]): Promise<void> {
   for (const repository of repositories) {
     const archived = await repository.archived();
@@ -115,7 +119,7 @@ async function refuseAmbiguity(repositories: readonly Repository[]): Promise<voi
   }
 }
 
-/** Says which shard an error is about. Unexpected errors stay as they are. */
+/** Adds the shard number to an error's message. Unexpected errors are returned unchanged. */
 export function shardProblem(shard: number, error: unknown): unknown {
   if (!(error instanceof Problem || error instanceof UsageError)) return error;
   const remedy =

@@ -30,13 +30,16 @@ interface Options {
   readonly data: string;
   readonly at?: number;
   readonly before?: string;
-  /** One ID for each shard, separated by commas. */
+  /** The cluster ID of each shard, separated by commas. */
   readonly cluster?: string;
-  /** Data directory of the stack that made the backups, where its settings may still be. */
+  /**
+   * The data directory of the stack that took the backups. It may still hold the repository's
+   * location and password.
+   */
   readonly of: string;
 }
 
-/** The member that gets the data. */
+/** The member into which the backup is restored. */
 const FIRST = numbered('mysql')[0]?.name ?? '';
 
 /** A restore in progress. */
@@ -55,7 +58,8 @@ export async function restore(options: Options): Promise<number> {
   const repositories = await openRepository(of);
   const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
   const first = await findRestore(repositories.repository, target, clusters[0]);
-  // It has its name once it is whole. What a killed restore has left goes.
+  // Restores into a temporary directory, which is renamed when complete. Leftovers of a killed
+  // restore are removed first.
   const partial = `${data}.being-restored`;
   try {
     for (let shard = 0; shard < storedShards(partial); shard += 1)
@@ -90,7 +94,7 @@ function interruption(): AbortSignal {
 /** Restores shard 0, and then every other shard that may have rows. */
 async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
   const plans = [first];
-  // The list grows during the loop. A missing shard is noticed before the next download.
+  // `plans` grows during the loop, so a missing shard is detected before the next download starts.
   for (const [shard, planned] of plans.entries()) {
     if (shard > 0) print(`\nShard ${shard}`);
     const announced = await restoreShard(shard, planned, job).catch((error: unknown) => {
@@ -105,8 +109,8 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 }
 
 /**
- * Gives the new data directory of a shard one member with data.
- * @returns as {@link announcedShards}
+ * Restores one shard into the first member of its new data directory.
+ * @returns the result of {@link announcedShards}
  */
 async function restoreShard(
   shard: number,

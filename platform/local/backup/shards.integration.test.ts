@@ -27,7 +27,7 @@ type Environment = Readonly<Record<string, string>>;
 interface Write {
   readonly address: string;
   readonly startedAt: number;
-  /** Infinity: it failed. */
+  /** Infinity if the write failed. */
   readonly acknowledgedAt: number;
 }
 
@@ -50,7 +50,7 @@ async function withStack<T>(
   }
 }
 
-/** Writes from two clients, and returns a moment in the middle of those writes. */
+/** Writes from two clients, and returns a timestamp in the middle of those writes. */
 async function momentAmidWrites(url: string, writes: Write[]): Promise<number> {
   const first = writes.length;
   const client = async (): Promise<void> => {
@@ -71,7 +71,7 @@ async function momentAmidWrites(url: string, writes: Write[]): Promise<number> {
   return writes[first + 40]?.startedAt ?? assert.fail('too few writes');
 }
 
-/** Waits until each of so many shards can be restored to the present. */
+/** Waits until all shards can be restored to the current time. */
 async function archived(data: string, env: Environment, shards: number): Promise<void> {
   const now = Date.now();
   const isCovered = async (): Promise<boolean> => {
@@ -82,7 +82,9 @@ async function archived(data: string, env: Environment, shards: number): Promise
   await waitFor(`the backups of ${shards} shards`, isCovered, 120_000, 2000);
 }
 
-/** Compares what the API lists with the writes. Returns the shards that have rows. */
+/**
+ * Compares the rows that the API lists with the recorded writes. Returns the shards that have rows.
+ */
 async function checkRows(url: string, writes: readonly Write[], at: number): Promise<number[]> {
   const rows: { readonly id: number; readonly address: string }[] = [];
   for (const start of [0, 100]) {
@@ -99,54 +101,62 @@ async function checkRows(url: string, writes: readonly Write[], at: number): Pro
   return [...new Set(rows.map(({ id }) => Math.floor(id / 2 ** 44)))].toSorted((a, b) => a - b);
 }
 
-slowTest('restores all shards to one time, or refuses', { timeout: 900_000 }, async (t) => {
-  const directory = temporaryDirectory('holdfast-');
-  const old = join(directory, 'old');
-  const data = join(directory, 'new');
-  const repository = join(directory, 'backups');
-  const outdated = temporaryDirectory('holdfast-');
-  const config = await freeConfig(3);
-  const url = `http://127.0.0.1:${config.httpPort}`;
-  const plain = asEnvironment(config);
-  const backedUp = { ...plain, BACKUP_REPOSITORY: repository };
-  const writes: Write[] = [];
+slowTest(
+  'restores all shards to the same point in time, and refuses if a required shard is missing',
+  { timeout: 900_000 },
+  async (t) => {
+    const directory = temporaryDirectory('holdfast-');
+    const old = join(directory, 'old');
+    const data = join(directory, 'new');
+    const repository = join(directory, 'backups');
+    const outdated = temporaryDirectory('holdfast-');
+    const config = await freeConfig(3);
+    const url = `http://127.0.0.1:${config.httpPort}`;
+    const plain = asEnvironment(config);
+    const backedUp = { ...plain, BACKUP_REPOSITORY: repository };
+    const writes: Write[] = [];
 
-  const { before, after } = await withStack(t, old, backedUp, async () => {
-    await archived(old, backedUp, 1);
-    const one = await momentAmidWrites(url, writes);
-    cpSync(repository, outdated, { recursive: true });
-    await holdfast(['scale', 'shards=3', '--data', old], backedUp);
-    const three = await momentAmidWrites(url, writes);
-    await archived(old, backedUp, 3);
-    return { before: one, after: three };
-  });
-  const BACKUP_PASSWORD = storedSecrets(pathsIn(old).secrets)['backup'] ?? '';
-  rmSync(old, { recursive: true });
-  const env = { ...backedUp, BACKUP_PASSWORD };
-  const restore = ['restore', '--data', data, '--of', old];
-  const at = (moment: number): string[] => [...restore, '--at', new Date(moment).toISOString()];
-  const listed = await holdfast(['backup', 'list', '--data', old], env);
-  assert.deepEqual(listed.match(/^Shard \d+$/gm), ['Shard 0', 'Shard 1', 'Shard 2']);
+    const { before, after } = await withStack(t, old, backedUp, async () => {
+      await archived(old, backedUp, 1);
+      const one = await momentAmidWrites(url, writes);
+      cpSync(repository, outdated, { recursive: true });
+      await holdfast(['scale', 'shards=3', '--data', old], backedUp);
+      const three = await momentAmidWrites(url, writes);
+      await archived(old, backedUp, 3);
+      return { before: one, after: three };
+    });
+    const BACKUP_PASSWORD = storedSecrets(pathsIn(old).secrets)['backup'] ?? '';
+    rmSync(old, { recursive: true });
+    const env = { ...backedUp, BACKUP_PASSWORD };
+    const restore = ['restore', '--data', data, '--of', old];
+    const at = (moment: number): string[] => [...restore, '--at', new Date(moment).toISOString()];
+    const listed = await holdfast(['backup', 'list', '--data', old], env);
+    assert.deepEqual(listed.match(/^Shard \d+$/gm), ['Shard 0', 'Shard 1', 'Shard 2']);
 
-  await holdfast(at(after), env);
-  assert.equal(storedSecrets(pathsIn(join(data, 'shard-2')).secrets)['backup'], BACKUP_PASSWORD);
-  assert.deepEqual(await withStack(t, data, plain, () => checkRows(url, writes, after)), [0, 1, 2]);
-  rmSync(data, { recursive: true });
+    await holdfast(at(after), env);
+    assert.equal(storedSecrets(pathsIn(join(data, 'shard-2')).secrets)['backup'], BACKUP_PASSWORD);
+    assert.deepEqual(
+      await withStack(t, data, plain, () => checkRows(url, writes, after)),
+      [0, 1, 2],
+    );
+    rmSync(data, { recursive: true });
 
-  // The backups of shard 0 end before it announced the others.
-  cpSync(join(repository, 'shard-1'), join(outdated, 'shard-1'), { recursive: true });
-  cpSync(join(repository, 'shard-2'), join(outdated, 'shard-2'), { recursive: true });
-  await holdfast(restore, { ...env, BACKUP_REPOSITORY: outdated });
-  assert.equal(storedShards(data), 3);
-  rmSync(data, { recursive: true });
+    // In this repository, the backups of shard 0 end before its routing table announced the other
+    // shards.
+    cpSync(join(repository, 'shard-1'), join(outdated, 'shard-1'), { recursive: true });
+    cpSync(join(repository, 'shard-2'), join(outdated, 'shard-2'), { recursive: true });
+    await holdfast(restore, { ...env, BACKUP_REPOSITORY: outdated });
+    assert.equal(storedShards(data), 3);
+    rmSync(data, { recursive: true });
 
-  renameSync(join(repository, 'shard-2'), join(repository, 'lost'));
-  const { code, stderr } = await runCli(restore, env);
-  assert.equal(code, 1);
-  assert.match(stderr, /shard 2 is required.*no backup repository.*before shard 2 was added/s);
-  assert.deepEqual(readdirSync(directory), ['backups']);
+    renameSync(join(repository, 'shard-2'), join(repository, 'lost'));
+    const { code, stderr } = await runCli(restore, env);
+    assert.equal(code, 1);
+    assert.match(stderr, /shard 2 is required.*no backup repository.*before shard 2 was added/s);
+    assert.deepEqual(readdirSync(directory), ['backups']);
 
-  await holdfast(at(before), env);
-  assert.equal(storedShards(data), 1);
-  assert.deepEqual(await withStack(t, data, plain, () => checkRows(url, writes, before)), [0]);
-});
+    await holdfast(at(before), env);
+    assert.equal(storedShards(data), 1);
+    assert.deepEqual(await withStack(t, data, plain, () => checkRows(url, writes, before)), [0]);
+  },
+);

@@ -48,8 +48,8 @@ async function* reportsOf(
 }
 
 /**
- * Has the supervisor of a running stack change its processes.
- * @returns its summary
+ * Sends a command to the supervisor of a running stack, and reports its progress.
+ * @returns the supervisor's summary
  * @throws NotRunningError, ConfigError or Problem
  */
 export async function tellSupervisor(
@@ -74,7 +74,10 @@ export async function tellSupervisor(
   );
 }
 
-/** A file of a running stack, for a command. The supervisor makes the writes. */
+/**
+ * The CLI's access to a file of a running stack: it reads directly, and writes through the
+ * supervisor.
+ */
 const supervisedStore = <T>(data: string, operation: Operation, file: Store<T>): Store<T> => ({
   async read() {
     requireRunning(data);

@@ -54,17 +54,20 @@ export async function footprint({
   return EXIT.ok;
 }
 
-/** What a process group uses. */
+/** The memory and CPU usage of a process group. */
 export interface Footprint {
   readonly name: string;
   readonly kind: string;
-  /** Proportional set size in bytes: of shared memory each process has its part (proc(5)). */
+  /**
+   * The proportional set size (PSS) in bytes, which splits shared memory among its users. See
+   * proc(5).
+   */
   readonly pssBytes: number;
-  /** Processor time as a share of one core, 0 to 1 and more. */
+  /** CPU usage in cores: 1 is one fully used core. */
   readonly cpu: number;
 }
 
-/** A process group, named by the pid of its first process. */
+/** A process group, identified by the PID of its leader. */
 export interface MeasuredGroup {
   readonly name: string;
   readonly kind: string;
@@ -72,14 +75,14 @@ export interface MeasuredGroup {
 }
 
 /**
- * Measures process groups, on Linux.
- * @param durationMs milliseconds over which processor time is measured
+ * Measures the resource usage of process groups. Requires Linux.
+ * @param durationMs the interval over which CPU time is measured
  */
 export async function measureFootprint(
   groups: readonly MeasuredGroup[],
   durationMs: number,
 ): Promise<readonly Footprint[]> {
-  // The supervisor is no first process of its group when npm has started it.
+  // The PID itself is included, because the supervisor is not a group leader when npm starts it.
   const members = groups.map(({ pid }) => [
     ...new Set([pid, ...groupMembers(pid).map((member) => member.pid)]),
   ]);
@@ -96,7 +99,7 @@ export async function measureFootprint(
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
-/** Memory of a process in bytes, with its share of what it has in common with others (PSS). */
+/** The proportional set size (PSS) of a process, in bytes. */
 function pssOf(pid: number): number {
   try {
     const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { lastLines, readFrom } from './logs.ts';
 
-test('the last lines may be in the older part of a log', () => {
+test('lastLines also reads the rotated file if the current log is too short', () => {
   const directory = temporaryDirectory('holdfast-logs-');
   const path = join(directory, 'web-0.log');
   writeFileSync(path, 'three\nfour\n');
@@ -15,7 +15,7 @@ test('the last lines may be in the older part of a log', () => {
   assert.equal(lastLines(path, 1), 'four\n');
 });
 
-test('follows a truncated log from its start', () => {
+test('rereads a log from the start after it was truncated', () => {
   const directory = temporaryDirectory('holdfast-logs-');
   const path = join(directory, 'web-0.log');
   writeFileSync(path, 'one\ntwo\n');

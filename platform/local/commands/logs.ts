@@ -56,7 +56,7 @@ export function logsOf(dataDir: string): readonly string[] {
   }
 }
 
-/** The last lines of a log. Its older part is used when the log itself has too few. */
+/** The last lines of a log, including lines of the rotated file if the current file has too few. */
 export function lastLines(path: string, count: number): string {
   const newer = readFileSync(path, 'utf8');
   const isEnough = newer.split('\n').length > count || !existsSync(olderPart(path));
@@ -68,7 +68,7 @@ export function lastLines(path: string, count: number): string {
 
 async function showNewLines(path: string, from: number): Promise<never> {
   let offset = from;
-  // A read may end within a character.
+  // A read may end in the middle of a multibyte character.
   const decoder = new StringDecoder();
   for (;;) {
     const read = readFrom(path, offset);
@@ -79,7 +79,7 @@ async function showNewLines(path: string, from: number): Promise<never> {
 }
 
 /**
- * Reads a file from an offset on, or from its start when it has become shorter.
+ * Reads a file from an offset, or from the start if it has been truncated.
  * @returns the bytes, and the next offset
  */
 export function readFrom(

@@ -10,7 +10,7 @@ import { readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import { requireStatus } from './running.ts';
 
-/** The client's ways to name root. */
+/** Whether the mysql client's arguments select the user root, in any spelling. */
 const asksForRoot = (args: readonly string[]): boolean =>
   args.some(
     (arg, index) =>
@@ -19,9 +19,9 @@ const asksForRoot = (args: readonly string[]): boolean =>
   );
 
 /**
- * `holdfast mysql`: runs a MySQL client on the primary, on this terminal. With `-u root` it uses
- * the socket, the only way in for root.
- * @param args the client's own options
+ * `holdfast mysql`: runs an interactive mysql client against the primary. With `-u root` it uses
+ * the Unix socket, because root cannot log in over TCP.
+ * @param args options to pass to the client
  */
 export async function mysql(dataDir: string, args: readonly string[]): Promise<number> {
   const { basePort, operator } = await requireStatus(dataDir);
@@ -41,7 +41,7 @@ export async function mysql(dataDir: string, args: readonly string[]): Promise<n
       ]
     : [
         `--defaults-file=${writeOptions(dataDir, USERS.migration, passwords.migration)}`,
-        // The admin port accepts connections when max_connections is reached.
+        // Uses the admin port, which accepts connections even when max_connections is reached.
         `--host=${primary.host}`,
         `--port=${primary.adminPort}`,
         '--protocol=TCP',
@@ -50,13 +50,19 @@ export async function mysql(dataDir: string, args: readonly string[]): Promise<n
   return attached(argvOf(client, [...options, `--database=${DATABASE}`, ...args]), client.env);
 }
 
-/** The path of a socket may have only about 100 bytes. */
+/**
+ * The shorter of the absolute and the relative path. A Unix socket's path is limited to about 100
+ * bytes.
+ */
 function shortest(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere.length < path.length ? fromHere : path;
 }
 
-/** A file with the password, mode 0600: every user can read the arguments of a program. */
+/**
+ * Writes the password to an option file with mode 0600, because command-line arguments are visible
+ * to all users.
+ */
 function writeOptions(dataDir: string, user: string, password: string): string {
   const path = join(dataDir, user === 'root' ? 'mysql-root.cnf' : 'mysql-client.cnf');
   const text = `[client]\nuser=${user}\npassword="${password}"\n`;

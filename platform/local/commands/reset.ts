@@ -56,7 +56,9 @@ export async function reset({
   return EXIT.ok;
 }
 
-/** Whether there are backups that nobody may be able to read without this file. */
+/**
+ * Whether the secrets file has a backup password, without which the backups may become unreadable.
+ */
 function hasBackupPassword(path: string): boolean {
   try {
     return storedSecrets(path)['backup'] !== undefined;

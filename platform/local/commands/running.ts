@@ -22,7 +22,7 @@ export const leftoversOn = (dataDir: string): readonly string[] =>
       .map(({ name }) => (shard === 0 ? name : `shard-${shard}/${name}`)),
   ).flat();
 
-/** Says that no stack runs on a data directory, and what to do. */
+/** The message, with a remedy, for a data directory on which no stack is running. */
 export function notRunning(dataDir: string): string {
   const left = leftoversOn(dataDir).join(', ');
   if (left === '')
@@ -46,7 +46,7 @@ export function requireRunning(dataDir: string): SupervisorRecord {
 
 /**
  * The status of the stack on a data directory.
- * @throws NotRunningError when there is none, or Problem when its supervisor does not answer
+ * @throws NotRunningError if no stack is running, or Problem if its supervisor does not respond
  */
 export async function requireStatus(dataDir: string): Promise<StackStatus> {
   const {
@@ -64,8 +64,8 @@ export async function requireStatus(dataDir: string): Promise<StackStatus> {
 }
 
 /**
- * Sends an order to the operator of a running stack.
- * @throws NotRunningError; Problem when the operator refuses, with its reason, or does not answer
+ * Sends a command to the operator of a running stack.
+ * @throws NotRunningError; Problem if the operator does not respond, or refuses (with its reason)
  */
 export async function tellOperator(
   dataDir: string,
@@ -81,9 +81,9 @@ export async function tellOperator(
       throw new Problem(noResponse(cause, port, timeoutMs), { code: 'UNAVAILABLE', cause });
     },
   );
-  const { ok, ...said } = parsed(response, port);
-  if (!ok) throw new Problem(said.text, { code: 'OPERATION_REFUSED' });
-  return said;
+  const { ok, ...result } = parsed(response, port);
+  if (!ok) throw new Problem(result.text, { code: 'OPERATION_REFUSED' });
+  return result;
 }
 
 function noResponse(error: unknown, port: number, timeoutMs: number): string {
@@ -109,7 +109,7 @@ function parsed({ status, body }: HttpResponse, port: number): Parsed {
     const { ok, text } = response;
     if (typeof text === 'string' && text !== '') return { ...response, ok: ok === true, text };
   } catch {
-    // Not JSON, so not the operator.
+    // A response that is not JSON cannot be from the operator.
   }
   throw new Problem(
     `The response on port ${port} (HTTP ${status}) is not from an operator of this ` +

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isNpm, start } from './start.ts';
 
-test('npm is known by its title or its script', () => {
+test('recognizes npm by its process title or its script path', () => {
   const npm = [
     'npm start',
     'npm run test',
@@ -13,7 +13,7 @@ test('npm is known by its title or its script', () => {
   assert.deepEqual([npm.every(isNpm), others.some(isNpm)], [true, false]);
 });
 
-test('links are refused where a cut would end the whole stack', async (context) => {
+test('rejects --links on systems other than Linux', async (context) => {
   const platform = Object.getOwnPropertyDescriptor(process, 'platform') ?? {};
   context.after(() => Object.defineProperty(process, 'platform', platform));
   Object.defineProperty(process, 'platform', { ...platform, value: 'darwin' });

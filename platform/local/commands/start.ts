@@ -1,3 +1,15 @@
+/*
+ * `holdfast start` runs a whole installation on one machine. This process is the supervisor: it
+ * starts the servers, waits until they accept writes, shows their status, and stops them in order.
+ * Its parts are in platform/local/:
+ *
+ * - stack/ has the configuration, the data directory, the process specs and the control API.
+ * - supervisor/ starts, probes and restarts the processes.
+ * - programs/ finds or downloads the server binaries.
+ * - mysql/, redis/, gateway/ and virtual-ip/ prepare those components.
+ * - shards/, databases/, upgrade/ and backup/ implement the local side of those features.
+ * - links/ has the TCP proxies that simulate network partitions.
+ */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
@@ -31,11 +43,13 @@ interface StartOptions extends Sources {
   readonly data: string;
   /** Path of the worker that serves the dashboard. */
   readonly dashboard: string;
-  /** With links between the processes, the live page can cut parts off. */
+  /**
+   * Routes connections through TCP proxies (links), so that the dashboard can partition processes.
+   */
   readonly links?: boolean;
 }
 
-/** `holdfast start`: runs until somebody stops it. */
+/** `holdfast start`: runs the stack in the foreground until it is stopped. */
 export async function start({
   data: dataDir,
   links: hasLinks = false,
@@ -56,12 +70,12 @@ export async function start({
   const { signal, failure } = stopRequests(display);
   let stack: Stack | undefined;
   let links: Links | undefined;
-  let closePage: (() => Promise<void>) | undefined;
+  let closeDashboard: (() => Promise<void>) | undefined;
   try {
     if (hasLinks) links = await openLinks(config.basePort);
     stack = await bringUp({ dataDir, config, progress: display.progress, signal });
     await untilReady(stack, display, signal);
-    closePage = await stack.openPage(dashboard, links);
+    closeDashboard = await stack.openPage(dashboard, links);
     for (const line of addressLines(config.settings)) display.say(line);
     display.say(`Dashboard: ${stack.pageUrl}`);
     for (const line of stack.warnings) display.say(line);
@@ -69,7 +83,7 @@ export async function start({
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {
-    await closePage?.();
+    await closeDashboard?.();
     if (stack !== undefined) await stop(stack, display, signal.reason as Error | undefined);
     await links?.close();
     display.close();
@@ -113,7 +127,8 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
     if (!databaseOnly) await firstWrite(stack, signal);
     while (!stack.servesSql) await sleep(50, undefined, { signal });
     await unlessAborted(stack.growShards(report), signal).catch((error: unknown) => {
-      // The shards that are in use must keep serving.
+      // A failed first backup of a new shard is only a warning, so that the existing shards keep
+      // serving.
       if (!(error instanceof Problem) || error.code !== 'BACKUP_FAILED') throw error;
       stack.warnings.push(`Warning: ${error.message}`);
     });
@@ -128,19 +143,25 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
   }
 }
 
-/** Stops waiting for work that only ends when the stack is stopped. */
+/**
+ * Waits for `work`, but throws as soon as the signal aborts. The work itself is only canceled by
+ * stopping the stack.
+ */
 async function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
   const aborted = signal.aborted ? Promise.resolve() : once(signal, 'abort');
   await Promise.race([work, aborted]);
   signal.throwIfAborted();
 }
 
-/** No property has this id, the largest that JSON carries exactly. */
+/** An ID that no property has: the largest integer that JSON represents exactly. */
 const NO_PROPERTY = Number.MAX_SAFE_INTEGER;
-/** Milliseconds for one try: longer than the service holds a write. */
+/** The timeout of one attempt. It is longer than the API holds a write. */
 const WRITE_MS = 12_000;
 
-/** Waits for the first write. Deleting a missing property answers 404 after a real transaction. */
+/**
+ * Waits until the API accepts writes. Deleting a missing property runs a real transaction, and
+ * returns 404.
+ */
 async function firstWrite({ config, dataDir }: Stack, signal: AbortSignal): Promise<void> {
   const token = builtInToken(readSecrets(pathsIn(dataDir).secrets).cookie);
   const headers = { authorization: `Bearer ${token}` };
@@ -169,7 +190,7 @@ interface StopRequests {
   readonly failure: () => Error | undefined;
 }
 
-/** Turns signals, errors and the end of npm into one request to stop. */
+/** Turns signals, uncaught errors and the exit of npm into a single stop request. */
 function stopRequests(display: Display): StopRequests {
   const stopping = new AbortController();
   let failure: Error | undefined;
@@ -182,10 +203,12 @@ function stopRequests(display: Display): StopRequests {
   const ancestors = ancestorsUpToNpm();
   if (ancestors.length > 0)
     whenOneEnds(ancestors, () => stopping.abort(new Error('npm has exited')));
-  // Another version of Node has started this one (cli/holdfast.cjs).
+  // There is an IPC channel if the launcher (cli/holdfast.cjs) started this process with another
+  // Node version.
   process.once('disconnect', () => request('the parent process has exited'));
   process.channel?.unref();
-  // When npm is killed nobody reads the output any more. The servers must still be stopped.
+  // Ignores write errors: when npm is killed the output pipes break, but the servers must still be
+  // stopped.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   process.on('uncaughtException', (error) => {
     failure ??= error;
@@ -195,9 +218,9 @@ function stopRequests(display: Display): StopRequests {
 }
 
 /**
- * The processes from this one's parent up to npm. When npm is killed, the signal does not get to
- * this process, and the shell between them may live on.
- * @returns nothing when npm did not start this process
+ * This process's ancestors, up to npm. They must be watched, because a signal that kills npm does
+ * not reach this process, and the shell in between may survive.
+ * @returns an empty list if npm did not start this process
  */
 function ancestorsUpToNpm(): readonly Identity[] {
   const found: Identity[] = [];
@@ -210,7 +233,10 @@ function ancestorsUpToNpm(): readonly Identity[] {
   return [];
 }
 
-/** npm is named `npm start` while it runs, or is a script that Node runs. */
+/**
+ * Whether a command line is npm's: either a process title such as `npm start`, or Node running
+ * npm's script.
+ */
 export const isNpm = (command: string): boolean =>
   /^npm(\s|$)|[/\\]npm(-cli\.js)?(\s|$)/.test(command);
 

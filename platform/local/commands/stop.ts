@@ -9,12 +9,12 @@ import { pathsIn } from '../stack/layout.ts';
 import { readRecord } from '../supervisor/record.ts';
 import { notRunning } from './running.ts';
 
-/** Longer than the time limits of all processes together. */
+/** Longer than the sum of all processes' stop timeouts. */
 const TIMEOUT_MS = 90_000;
 
 /** `holdfast stop`. */
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
-  // A further shard may be the last to stop.
+  // Checks the records of all shards, because an additional shard may be the last to stop.
   const record = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
     readRecord(pathsIn(shardDirectory(dataDir, shard)).record),
   ).find((found) => found !== undefined);

@@ -2,7 +2,7 @@ import { LOOPBACK } from '../../../common/names.ts';
 import type { Address } from '../../../maintenance/databases/home.ts';
 import { membersFrom } from '../stack/layout.ts';
 
-/** The part of the supervisor's status that determines the address. */
+/** The fields of the supervisor's status that determine the MySQL address for applications. */
 interface Status {
   readonly basePort: number;
   readonly operator: { readonly primary: string | null } | null;

@@ -14,8 +14,9 @@ async function createDeclared(host: Host): Promise<readonly string[]> {
 }
 
 /**
- * Creates the declared databases. A failure is a warning, because the other databases must run.
- * @param lines gets what to show once the stack is ready
+ * Creates the declared databases. A failure is only a warning, so that the other databases stay
+ * available.
+ * @param lines collects the messages to print once the stack is ready
  */
 export async function createAtStart(host: Host, lines: string[]): Promise<void> {
   const { databases, accounts } = host.parts().config.settings;
@@ -32,7 +33,7 @@ export async function createAtStart(host: Host, lines: string[]): Promise<void> 
 }
 
 /**
- * The last step of a reload.
+ * Creates the declared databases, as the last step of a reload.
  * @throws Problem when a database could not be created
  */
 export async function createAtReload(host: Host, report: (step: string) => void): Promise<void> {

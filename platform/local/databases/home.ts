@@ -11,7 +11,8 @@ import { fileStore } from './store.ts';
 
 /** The databases on one shard of the stack that runs on a data directory. */
 export const localDatabases = (dataDir: string, shard = 0): Databases => ({
-  // Each shard has its own file, because the lock that guards it is on that shard.
+  // Each shard has its own credentials file, because the lock that guards the file is taken on that
+  // shard.
   store: fileStore(shardDirectory(dataDir, shard)),
   async primary() {
     const directory = shardDirectory(dataDir, shard);
@@ -24,7 +25,8 @@ export const localDatabases = (dataDir: string, shard = 0): Databases => ({
     const { socket: socketPath } = memberDirectory(paths.process(primary));
     return {
       address,
-      // As on Kubernetes. root would pass its partial revokes on to an administrator.
+      // Uses the operator's account, as on Kubernetes. An admin account created by root would
+      // inherit root's partial revokes.
       login: {
         socketPath,
         user: USERS.operator,

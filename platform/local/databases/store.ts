@@ -22,7 +22,7 @@ function readAll(path: string): readonly Credentials[] {
     const problem = diskProblem(error, 'Reading the database passwords', path);
     if (problem instanceof Problem) throw problem;
   }
-  // The parser's message could quote a password.
+  // The parse error is not included, because it could quote a password.
   throw new Problem(
     `${path} is not a list of database passwords. Restore the file. Or delete it, and npx ` +
       'holdfast database create NAME gives an account an additional password.',

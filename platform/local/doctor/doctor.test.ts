@@ -47,7 +47,7 @@ test('fails for a port that is in use', async () => {
   ]);
 });
 
-test('explains data directories that a start would refuse', async () => {
+test('explains why holdfast start would reject a data directory', async () => {
   const cause = async (name: string): Promise<string> =>
     (await doctor(name, 'data-directory')).found[0]?.cause ?? '';
   mkdirSync(join(directory, 'used'));
@@ -77,7 +77,7 @@ test('warns of a low limit on open files', () => {
   );
 });
 
-test('without a kubeconfig, no check of a cluster passes', async () => {
+test('without a kubeconfig, reports a connection error and passes no Kubernetes check', async () => {
   const missing = { KUBECONFIG: join(directory, 'missing') };
   const { code, stdout } = await runCli(['doctor', '--target', 'kubernetes'], missing);
   assert.equal(code, 1);

@@ -59,7 +59,7 @@ test('a warning passes, and a check that could not run does not', () => {
   assert.match(reportLines(report).join('\n'), /could not run: no shell\\u001b/);
 });
 
-test("passes on the operator's reason and remedy", () => {
+test("a finding includes the operator's reason and remedy", () => {
   const judged = (change: Partial<OperatorView>): readonly string[] =>
     judgeOperator(operatorView(change))
       .filter(({ result }) => result !== 'ok')

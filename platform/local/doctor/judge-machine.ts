@@ -8,12 +8,17 @@ import type { Report } from '../../doctor/report.ts';
 import { howToInstall } from '../programs/programs.ts';
 import type { Machine } from './observe-machine.ts';
 
-/** Free memory for a start with the default settings, and for a running stack to work with. */
+/**
+ * The minimum free memory: before a start with the default settings, and while a stack is running.
+ */
 const LEAST_MEMORY_BYTES = { start: 2e9, running: 300e6 } as const;
 
 const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 
-/** The launcher has already replaced a Node.js that is too old. */
+/**
+ * Checks only the operating system. The launcher has already switched to a supported Node.js
+ * version.
+ */
 const judgeSystem = ({ platform, nodeVersion }: Machine): Finding =>
   ['linux', 'darwin'].includes(platform)
     ? ok('node', `Node.js ${nodeVersion} on ${platform}.`)
@@ -86,7 +91,7 @@ function judgeStack({ stack }: Machine): readonly Finding[] {
   return [...judgeProcesses(stack.status.value), ...judgeStatus(stack.status.value)];
 }
 
-/** Pure. */
+/** Turns an observation of the machine into the doctor's report. It does no I/O. */
 export const judgeMachine = (machine: Machine): Report => ({
   subject: `This machine, with the data directory ${machine.dataDir} (${machine.stack.state})`,
   installed: machine.stack.state !== 'stopped',

@@ -19,14 +19,16 @@ import { claimPorts, requireFree } from '../stack/free-ports.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { runningRecord } from '../supervisor/record.ts';
 
-/** The messages with which `holdfast start` would refuse. */
+/** The error messages with which `holdfast start` would fail. */
 type Refusals = Observed<readonly string[]>;
 
-/** What `holdfast doctor` reads on this machine. */
+/** The facts that `holdfast doctor` collects about this machine. */
 export interface Machine {
   readonly platform: string;
   readonly nodeVersion: string;
-  /** Those that the settings need. Without a version: missing, or too old. */
+  /**
+   * The programs that the settings require. `version` is absent if a program is missing or too old.
+   */
   readonly programs: Observed<readonly { readonly product: Product; readonly version?: string }[]>;
   readonly canFetch: boolean;
   readonly dataDir: string;
@@ -34,7 +36,7 @@ export interface Machine {
   readonly directory: Refusals;
   readonly freeDiskBytes: Observed<number>;
   readonly freeMemoryBytes: number;
-  /** The hard limit, to which the servers raise their own. */
+  /** The hard limit on open files. The servers raise their soft limit to it. */
   readonly openFiles: Observed<number>;
   readonly kindHost: KindHost | undefined;
   readonly stack:
@@ -60,7 +62,7 @@ async function programOf(product: Product): Promise<{ product: Product; version?
   return first === undefined ? { product } : { product, version: first.version };
 }
 
-/** Runs the checks of a start, and collects their Problems. */
+/** Runs preflight checks of `holdfast start`, and collects the messages of their Problems. */
 const refusals = (...checks: readonly (() => unknown)[]): Promise<Refusals> =>
   observe(async () => {
     const messages: string[] = [];
@@ -81,7 +83,7 @@ const nearestExisting = (path: string): string =>
 function checkDirectory(dataDir: string): void {
   try {
     const existing = nearestExisting(dataDir);
-    // Fails for a file.
+    // Throws if the path is a file instead of a directory.
     readdirSync(existing);
     accessSync(existing, constants.W_OK | constants.X_OK);
     if (existing === dataDir) checkContents(dataDir);
@@ -105,7 +107,7 @@ function portRefusals(config: LocalConfig): Promise<Refusals> {
 }
 
 async function stackOn(dataDir: string, config: LocalConfig): Promise<Machine['stack']> {
-  // An unreadable directory is a finding of its own.
+  // Errors are ignored here, because an unreadable directory is reported by another check.
   const record = valueOr(await observe(() => runningRecord(pathsIn(dataDir).record)), undefined);
   if (record !== undefined)
     return { state: 'running', status: await observe(() => requireStatus(dataDir)) };
@@ -119,7 +121,10 @@ async function openFiles(): Promise<number> {
   return limit === 'unlimited' ? Infinity : Number(limit);
 }
 
-/** Changes nothing, and downloads nothing. It listens on each port for a moment. */
+/**
+ * Observes the machine without changing or downloading anything. It briefly binds each port to test
+ * it.
+ */
 export const observeMachine = async (dataDir: string, config: LocalConfig): Promise<Machine> => ({
   platform: process.platform,
   nodeVersion: process.versions.node,

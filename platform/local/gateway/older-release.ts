@@ -19,8 +19,9 @@ const needsRestarts = (metricsPort: number): Promise<boolean> =>
   );
 
 /**
- * Such a gateway restarts with the code that is installed now, and its supervisor would not create
- * the stored procedures that this code needs.
+ * Installs the current stored procedures if a supervisor of 0.3.0 runs the gateways. Those gateways
+ * restart with the newly installed code, but that supervisor would not create the procedures it
+ * needs.
  * @throws Problem
  */
 export async function prepareOlderGateways(

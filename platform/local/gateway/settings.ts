@@ -16,15 +16,16 @@ const APPLIED_MS = 60_000;
 
 export interface LocalGateway {
   readonly name: string;
-  /** Of its metrics. */
+  /** The gateway's metrics port. */
   readonly port: number;
-  /** Of its settings. */
+  /** The gateway's settings directory. */
   readonly directory: string;
 }
 
 /**
- * Writes only the files that differ, in the given order, so a gateway restarts on a full disk.
- * @param others what becomes of the directory's other variables
+ * Writes one file per variable, in the given order. Unchanged files are skipped, so that a gateway
+ * can restart on a full disk.
+ * @param others whether to keep or remove the other variables in the directory
  * @throws Problem
  */
 export function writeVariables(
@@ -49,7 +50,7 @@ export function writeVariables(
 }
 
 /**
- * Gives a running gateway variables, and waits until it has applied them.
+ * Updates the variables of a running gateway, and waits until it has applied them.
  * @param current called for each attempt, because another process may change a password meanwhile
  * @throws Problem
  */

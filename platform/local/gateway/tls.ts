@@ -16,13 +16,16 @@ export const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undef
     ? undefined
     : { certificate: pathFrom(tls.certificate), key: pathFrom(tls.key || tls.certificate) };
 
-/** The files that the gateways serve. */
+/** The certificate and key files that the gateways use: the user's, or else the generated ones. */
 export function gatewayCertificate(dataDir: string, settings: Settings): PemFiles {
   const generated = join(dataDir, DIRECTORY, 'server.pem');
   return ownCertificate(settings) ?? { certificate: generated, key: generated };
 }
 
-/** What verifies the generated certificate; undefined with the user's own. */
+/**
+ * The CA file that verifies the generated certificate. Undefined if the user supplies a
+ * certificate.
+ */
 export const gatewayCaFile = (dataDir: string, { gateway }: Settings): string | undefined =>
   gateway.tls.certificate === '' ? join(dataDir, DIRECTORY, 'ca.pem') : undefined;
 
@@ -37,7 +40,7 @@ function isUsable(files: PemFiles): boolean {
 
 /**
  * Validates the user's certificate, or generates one unless a usable one exists. The CA's key is
- * not stored, so a client that trusts the CA trusts this one certificate.
+ * discarded, so a client that trusts the CA trusts only this certificate.
  * @throws Problem
  */
 export function prepareGatewayTls(dataDir: string, settings: Settings): void {
@@ -49,14 +52,15 @@ export function prepareGatewayTls(dataDir: string, settings: Settings): void {
 }
 
 function generate(dataDir: string, caFile: string, serverFile: string): void {
-  const authority = makeAuthority();
+  const ca = makeAuthority();
   const names = ['localhost', LOOPBACK];
-  const { certificate, key } = makeCertificate(authority, { names, days: VALID_DAYS });
+  const { certificate, key } = makeCertificate(ca, { names, days: VALID_DAYS });
   try {
     mkdirSync(join(dataDir, DIRECTORY), { recursive: true, mode: 0o700 });
-    // In this order, an interruption never leaves a usable certificate beside another CA.
+    // In this order, an interruption never leaves a usable certificate next to a CA that did not
+    // sign it.
     rmSync(serverFile, { force: true });
-    writeFileSync(caFile, authority.certificate, { flush: true });
+    writeFileSync(caFile, ca.certificate, { flush: true });
     writeFileSync(serverFile, certificate + key, { mode: 0o600, flush: true });
   } catch (error) {
     throw diskProblem(error, "Saving the gateway's certificate", serverFile);

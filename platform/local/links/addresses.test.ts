@@ -16,7 +16,7 @@ const DIRECT = {
 } as const;
 const LINKED = { ...DIRECT, linkPort: 19_000 };
 
-test('independent Redis servers are named one by one', () => {
+test('without Sentinels, REDIS_SERVERS lists the Redis servers', () => {
   const linked = { ...DIRECT, linkPort: 20_000 };
   assert.deepEqual(redisSettings({ ...DIRECT, cacheLayer: 'double' }, 0, '/data'), {
     CACHE: 'double',
@@ -35,7 +35,7 @@ test('independent Redis servers are named one by one', () => {
   );
 });
 
-test('with links all but web-1 use them', () => {
+test('when links are enabled, all clients except web-1 connect through them', () => {
   assert.deepEqual(
     membersForOperator(LINKED).map(({ port, adminPort }) => [port, adminPort]),
     [

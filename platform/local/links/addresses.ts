@@ -5,12 +5,14 @@ import type { Topology } from '../stack/config.ts';
 import { membersFrom, numbered, pathsIn, portsFrom } from '../stack/layout.ts';
 
 /**
- * Where each program reaches the others. Without links these are the real ports. With links, some
- * connections go over ports that a drill can cut: from the operator to the members, from replicas
- * to their primary, from nginx to the Koa processes, and from web-0 to MySQL and Redis.
+ * The addresses at which the programs reach each other. By default these are the real ports. With
+ * links (TCP proxies that a drill can cut), these connections use the proxies' ports: operator to
+ * members, replicas to primary, nginx to Koa, and web-0 to MySQL and Redis.
  */
 
-/** The members as the operator reaches them. Replicas get the same addresses from it. */
+/**
+ * The member addresses that the operator uses. It configures the replicas with the same addresses.
+ */
 export const membersForOperator = ({ basePort, linkPort }: Topology): readonly MemberAddress[] =>
   membersFrom(basePort).map((member, index) => {
     if (linkPort === undefined) return member;
@@ -22,8 +24,8 @@ export const membersForOperator = ({ basePort, linkPort }: Topology): readonly M
 export const webToMysql = (linkPort: number, index: number): number => linkPort + 90 + index;
 
 /**
- * The members as a Koa process reaches them.
- * @param web number of the Koa process
+ * The member addresses that a Koa process uses.
+ * @param web the index of the Koa process
  */
 export const membersForWeb = (config: Topology, web: number): readonly MemberAddress[] =>
   membersFrom(config.basePort).map((member, index) => {
@@ -39,7 +41,10 @@ export const portsOfWeb = ({
 }: Topology & { readonly counts?: Counts }): readonly number[] =>
   numbered('web', counts).map(({ index }) => portsFrom(linkPort ?? basePort).web(index));
 
-/** The Sentinels, or without them the Redis servers, as `HOST:PORT,…`. */
+/**
+ * The Sentinels' addresses as `HOST:PORT,…`, or those of the Redis servers if there are no
+ * Sentinels.
+ */
 export function redisAddresses(
   { basePort, linkPort, cacheLayer }: Topology,
   counts: Counts,
@@ -53,9 +58,10 @@ export function redisAddresses(
 }
 
 /**
- * The settings with which a Koa process reaches Redis. They do not depend on the counts, so scaling
- * restarts no process: the variable names those that always exist, and the file names all.
- * @param web number of the Koa process
+ * The variables with which a Koa process reaches Redis. They do not depend on the replica counts,
+ * so scaling restarts no process: the variable lists only the servers that always exist, and the
+ * file lists all of them.
+ * @param web the index of the Koa process
  */
 export function redisSettings(
   config: Topology,
@@ -70,7 +76,7 @@ export function redisSettings(
     return { CACHE: cacheLayer, REDIS_SERVERS: list, REDIS_SERVERS_FILE: file };
   const sentinels = { REDIS_SENTINELS: list, REDIS_SENTINELS_FILE: file };
   if (!isLinked) return sentinels;
-  // The Sentinels name the real ports.
+  // The Sentinels report the real ports, so the client needs a NAT map to the links' ports.
   const real = portsFrom(basePort);
   const reached = portsFrom(linkPort);
   const nat = numbered('redis', MAX_COUNTS.local).map(

@@ -5,7 +5,7 @@ import { groupMembers } from '../../../common/system/processes.ts';
 export interface TcpEntry {
   readonly localPort: number;
   readonly remotePort: number;
-  /** Of the socket. */
+  /** The socket's inode number. */
   readonly inode: string;
 }
 
@@ -22,7 +22,7 @@ export function parseTcp(text: string): readonly TcpEntry[] {
   );
 }
 
-/** The port of `0100007F:1F40`. */
+/** Parses the hexadecimal port of an address such as `0100007F:1F40`. */
 const portOf = (address = ''): number => Number.parseInt(address.split(':')[1] ?? '', 16);
 
 /**
@@ -61,12 +61,15 @@ function socketsOf(pid: number): readonly string[] {
   }
 }
 
-/** The inode in `socket:[12345]`; none for other files. */
+/**
+ * The inode from a link target such as `socket:[12345]`. Empty for a descriptor that is not a
+ * socket.
+ */
 function socketAt(path: string): readonly string[] {
   try {
     return /^socket:\[(\d+)\]$/.exec(readlinkSync(path))?.slice(1) ?? [];
   } catch {
-    // It was closed meanwhile.
+    // The file descriptor was closed after the directory was listed.
     return [];
   }
 }

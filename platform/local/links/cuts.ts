@@ -3,31 +3,31 @@ import { numbered } from '../stack/layout.ts';
 import { ownPortsOf } from './connections.ts';
 import type { LinkHandle, Links, Traveller } from './links.ts';
 
-/** Milliseconds between two looks for new connections of the parts that are cut off. */
-const LOOK_EVERY_MS = 200;
+/** How often to poll for new connections of partitioned processes, in milliseconds. */
+const POLL_MS = 200;
 
-/** The base port of the links of a stack that is started with them. */
+/** The first port of the links, for a stack that is started with `--links`. */
 export const linkPortFrom = (basePort: number): number => basePort + 100;
 
-/** Cuts parts of the stack off from all others. */
+/** Partitions processes from the rest of the stack by cutting their links. */
 export class Cuts {
   readonly #links: Links;
   readonly #pidOf: (part: string) => number | null;
   readonly #cutOff = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param pidOf the process of a part; null while it does not run */
+  /** @param pidOf returns the PID of a named process, or null while it is not running */
   constructor(links: Links, pidOf: (part: string) => number | null) {
     this.#links = links;
     this.#pidOf = pidOf;
   }
 
-  /** Cuts a part off, or joins it again. */
+  /** Partitions a process, or reconnects it. */
   set(part: string, isCut: boolean): void {
     if (isCut) this.#cutOff.add(part);
     else this.#cutOff.delete(part);
     clearInterval(this.#timer);
-    if (this.#cutOff.size > 0) this.#timer = setInterval(() => this.#cutMembers(), LOOK_EVERY_MS);
+    if (this.#cutOff.size > 0) this.#timer = setInterval(() => this.#cutMembers(), POLL_MS);
     this.#cutMembers();
     const isCutOff = (name: string): boolean => this.#cutOff.has(name);
     for (const { name } of numbered('web', MAX_COUNTS.local))
@@ -37,7 +37,7 @@ export class Cuts {
     }
   }
 
-  /** Cuts members off from their clients, and from the members that they replicate. */
+  /** Cuts partitioned members off from their clients and from their replication source. */
   #cutMembers(): void {
     const cutMembers = numbered('mysql').filter(({ name }) => this.#cutOff.has(name));
     const ports = cutMembers.flatMap(({ name }) => {

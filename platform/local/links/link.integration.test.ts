@@ -9,7 +9,7 @@ import { Link } from './link.ts';
 
 const LIMIT = { timeout: 10_000 };
 
-/** An echo server, a link to it and a client of the link, until the test ends. */
+/** Starts an echo server, a link to it and a client of the link. All are closed after the test. */
 async function openLink(t: TestContext) {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy()).pipe(socket);
@@ -35,7 +35,7 @@ async function echo(client: Socket, text: string): Promise<string> {
   return String(chunk);
 }
 
-/** Everything that a client has got since this call. */
+/** Returns a getter for all data that the client receives from now on. */
 function heardBy(client: Socket): () => string {
   let heard = '';
   client.on('data', (chunk) => {
@@ -44,7 +44,7 @@ function heardBy(client: Socket): () => string {
   return () => heard;
 }
 
-test('a cut link delivers everything after it is mended', LIMIT, async (t) => {
+test('data sent during a cut is delivered once the link is restored', LIMIT, async (t) => {
   const { client, link, port } = await openLink(t);
   assert.equal(await echo(client, 'one'), 'one');
   assert.equal(link.connections, 1);
@@ -81,12 +81,12 @@ test('a link can be cut in one direction, and for one client', LIMIT, async (t) 
   other.destroy();
 });
 
-test('with delays and losses everything arrives in its order', LIMIT, async (t) => {
+test('all data arrives in order despite delay and packet loss', LIMIT, async (t) => {
   const { client, link } = await openLink(t);
   await echo(client, 'one');
   link.expose({ delayMs: 60, lost: 0.3 });
   const heard = heardBy(client);
-  // This timer fires before those of the link.
+  // This timer fires before the link's delay has passed.
   const early = sleep(50).then(heard);
   const sent = Array.from({ length: 20 }, (_, index) => `${index},`);
   for (const text of sent) {

@@ -3,14 +3,17 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FAIR, Pipe, type Weather } from './pipe.ts';
 
-/** Which direction is cut: what the server sends, what is sent to it, or both. */
+/** The direction to cut: from the server, to the server, or both. */
 export type Side = 'both' | 'from' | 'to';
 
-/** Milliseconds between two looks for a server that is gone. */
-const LOOK_EVERY_MS = 20;
-/** A server that is gone for this long was probably removed, and is looked for less often; ms. */
+/** How often to probe a server that is not listening, in milliseconds. */
+const PROBE_MS = 20;
+/**
+ * A server that is down for this many milliseconds was probably removed, so it is probed less
+ * often.
+ */
 const REMOVED_AFTER_MS = 60_000;
-const LOOK_RARELY_MS = 500;
+const SLOW_PROBE_MS = 500;
 
 /** One connection through a link. */
 interface Pair {
@@ -20,11 +23,11 @@ interface Pair {
 }
 
 /**
- * Forwards TCP connections to a server, and can be cut like a network: nothing gets through, and
- * nobody is told. After the cut everything arrives that was sent meanwhile, as if it had been sent
- * again. While the server does not listen, the link refuses connections, too.
+ * A TCP proxy that can simulate a network partition. While it is cut, no data passes and neither
+ * side gets an error. Afterward, the data sent in the meantime is delivered, as if TCP had
+ * retransmitted it. While the server is not listening, the link also refuses connections.
  *
- * There is one difference to a real cut: new connections are accepted, and then silent.
+ * Unlike in a real partition, new connections are accepted during a cut, and then hang.
  */
 export class Link {
   readonly #server: Server;
@@ -33,10 +36,13 @@ export class Link {
   readonly #targetPort: number;
   #isFollowing = false;
   #isClosed = false;
-  /** False for the link to a process that the stack has never had. */
+  /**
+   * Whether any client has connected. It stays false for a link to a process that was never
+   * started.
+   */
   #wasUsed = false;
   #cut: ReadonlySet<'from' | 'to'> = new Set();
-  /** Ports of the clients that are cut off; null: all are. */
+  /** The source ports of the clients that a cut applies to, or null for all clients. */
   #only: ReadonlySet<number> | null = null;
   #weather: Weather = FAIR;
 
@@ -54,14 +60,14 @@ export class Link {
     return link;
   }
 
-  /** How many connections go through it. */
+  /** The number of open connections through this link. */
   get connections(): number {
     return this.#pairs.size;
   }
 
   /**
-   * Lets nothing through from now on.
-   * @param only ports of the clients that are cut off; null: all clients
+   * Blocks traffic from now on.
+   * @param only the source ports of the clients to block, or null for all clients
    */
   cut(side: Side = 'both', only: readonly number[] | null = null): void {
     this.#cut = new Set(side === 'both' ? ['from', 'to'] : [side]);
@@ -69,7 +75,7 @@ export class Link {
     for (const pair of this.#pairs) this.#apply(pair);
   }
 
-  /** Ends the cut and the bad weather. */
+  /** Ends the cut, and removes any delay and packet loss. */
   mend(): void {
     this.#cut = new Set();
     this.#only = null;
@@ -78,7 +84,7 @@ export class Link {
     if (this.#wasUsed) void this.#follow();
   }
 
-  /** Delays everything that is sent from now on. */
+  /** Applies delay and packet loss to all data that is sent from now on. */
   expose(weather: Weather): void {
     this.#weather = weather;
   }
@@ -97,7 +103,10 @@ export class Link {
     await once(this.#server, 'listening');
   }
 
-  /** Listens only while the server does. While it is cut, nobody can know that. */
+  /**
+   * Stops listening while the server is down, so that clients are refused. A fully cut link keeps
+   * listening, because a partitioned client cannot know that the server is down.
+   */
   async #follow(): Promise<void> {
     if (this.#isFollowing) return;
     this.#isFollowing = true;
@@ -105,7 +114,7 @@ export class Link {
     const removedAt = performance.now() + REMOVED_AFTER_MS;
     while (!this.#isClosed && isOpen() && (await refuses(this.#targetPort))) {
       if (this.#server.listening) this.#server.close();
-      await sleep(performance.now() < removedAt ? LOOK_EVERY_MS : LOOK_RARELY_MS);
+      await sleep(performance.now() < removedAt ? PROBE_MS : SLOW_PROBE_MS);
     }
     this.#isFollowing = false;
     if (!this.#isClosed && !this.#server.listening) await this.#listen();

@@ -11,7 +11,7 @@ import { Links } from './links.ts';
 
 const LIMIT = { timeout: 30_000 };
 
-/** Echoes over a link to a server of its own, and says what came back. */
+/** A script that starts an echo server, sends it a message through a link, and prints the reply. */
 const ECHO = `
   const { connect, createServer } = require('node:net');
   const [linkPort, port] = process.argv.slice(1).map(Number);
@@ -20,44 +20,51 @@ const ECHO = `
     client.on('data', (text) => { process.stdout.write(String(text)); process.exit(0); });
   });`;
 
-test('links run in a thread of their own, which counts connections and obeys', LIMIT, async (t) => {
-  const base = await reservePorts();
-  const linkBase = await reservePorts();
-  const port = portsFrom(base).mysql(1);
-  const linkPort = portsFrom(linkBase).mysql(1);
-  const links = await Links.open(linkBase, base);
-  t.after(() => links.close());
-  // Meanwhile this thread does nothing else.
-  const { stdout } = spawnSync(process.execPath, ['-e', ECHO, String(linkPort), String(port)], {
-    encoding: 'utf8',
-    timeout: 10_000,
-  });
-  assert.equal(stdout, 'one');
+test(
+  'links run in a worker thread, which counts connections and executes commands',
+  LIMIT,
+  async (t) => {
+    const base = await reservePorts();
+    const linkBase = await reservePorts();
+    const port = portsFrom(base).mysql(1);
+    const linkPort = portsFrom(linkBase).mysql(1);
+    const links = await Links.open(linkBase, base);
+    t.after(() => links.close());
+    // spawnSync blocks this thread, so only another thread can forward the data.
+    const { stdout } = spawnSync(process.execPath, ['-e', ECHO, String(linkPort), String(port)], {
+      encoding: 'utf8',
+      timeout: 10_000,
+    });
+    assert.equal(stdout, 'one');
 
-  const server = createServer((socket) => {
-    socket.on('error', () => socket.destroy()).pipe(socket);
-  }).listen(port, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close());
-  const [link, other] = links.between('replicas', 'mysql-1');
-  assert.ok(link !== undefined && other === undefined);
-  const client = await waitForConnection(linkPort);
-  t.after(() => client.destroy());
-  await waitFor('one connection', () => link.connections === 1);
-  link.cut('from');
-  await sleep(100);
-  const seen = { text: '' };
-  client.on('data', (chunk) => {
-    seen.text += String(chunk);
-  });
-  client.write('one');
-  await sleep(300);
-  assert.equal(seen.text, '');
-  link.mend();
-  await waitFor('the answer', () => seen.text === 'one');
-});
+    const server = createServer((socket) => {
+      socket.on('error', () => socket.destroy()).pipe(socket);
+    }).listen(port, '127.0.0.1');
+    await once(server, 'listening');
+    t.after(() => server.close());
+    const [link, other] = links.between('replicas', 'mysql-1');
+    assert.ok(link !== undefined && other === undefined);
+    const client = await waitForConnection(linkPort);
+    t.after(() => client.destroy());
+    await waitFor('one connection', () => link.connections === 1);
+    link.cut('from');
+    await sleep(100);
+    const seen = { text: '' };
+    client.on('data', (chunk) => {
+      seen.text += String(chunk);
+    });
+    client.write('one');
+    await sleep(300);
+    assert.equal(seen.text, '');
+    link.mend();
+    await waitFor('the answer', () => seen.text === 'one');
+  },
+);
 
-/** The link may still refuse connections as its server did, or reset one that it has just accepted. */
+/**
+ * Retries until an echo succeeds. Just after its server starts, a link may still refuse or reset
+ * connections.
+ */
 async function waitForConnection(port: number): Promise<Socket> {
   for (;;) {
     const socket = connect(port, '127.0.0.1');

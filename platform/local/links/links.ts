@@ -6,11 +6,16 @@ import { numbered, portsFrom } from '../stack/layout.ts';
 import { webToMysql } from './addresses.ts';
 import type { Link } from './link.ts';
 
-/** The clients that use links. All replicas share their links, and so do all nginx. */
+/**
+ * The clients that connect through links. All replicas share one set of links, and so do all nginx
+ * processes.
+ */
 export type Traveller = 'replicas' | 'operator' | 'web-0' | 'nginx';
 
-/** Where a link listens and where it leads. */
-interface Way {
+/**
+ * The route of a link: its client, its server, and the ports that it listens on and forwards to.
+ */
+interface Route {
   readonly from: Traveller;
   readonly to: string;
   readonly port: number;
@@ -18,17 +23,17 @@ interface Way {
 }
 
 /** Every link of a stack, also for the processes that scaling may add. */
-function waysOf(linkBase: number, basePort: number): readonly Way[] {
+function routesOf(linkBase: number, basePort: number): readonly Route[] {
   const here = portsFrom(linkBase);
   const there = portsFrom(basePort);
-  const to = (from: Traveller, kind: 'redis' | 'sentinel' | 'web'): readonly Way[] =>
+  const to = (from: Traveller, kind: 'redis' | 'sentinel' | 'web'): readonly Route[] =>
     numbered(kind, MAX_COUNTS.local).map(({ name, index }) => ({
       from,
       to: name,
       port: here[kind](index),
       targetPort: there[kind](index),
     }));
-  const toMember = (name: string, index: number): readonly Way[] => [
+  const toMember = (name: string, index: number): readonly Route[] => [
     { from: 'replicas', to: name, port: here.mysql(index), targetPort: there.mysql(index) },
     {
       from: 'operator',
@@ -46,10 +51,12 @@ function waysOf(linkBase: number, basePort: number): readonly Way[] {
   ];
 }
 
-/** A link, for drills. Its methods take effect within some milliseconds. */
+/** A handle with which drills control a link. Calls take effect within a few milliseconds. */
 export type LinkHandle = Pick<Link, 'connections' | 'cut' | 'mend' | 'expose'>;
 
-/** For the thread of the links: calls a method of the link with this number, or closes all. */
+/**
+ * A command for the worker thread: call a method of the link with this index, or close all links.
+ */
 export type Order =
   | 'close'
   | {
@@ -58,23 +65,23 @@ export type Order =
       readonly args: readonly unknown[];
     };
 
-/** What the thread of the links is started with. */
+/** The `workerData` of the links' worker thread. */
 export interface LinksData {
-  readonly ways: readonly Pick<Way, 'port' | 'targetPort'>[];
+  readonly ways: readonly Pick<Route, 'port' | 'targetPort'>[];
   /** Shared memory: how many connections go through each link. */
   readonly connections: Int32Array;
 }
 
 /**
- * The links of a stack. They run in a thread of their own: a drill that reads a long history would
- * hold them up.
+ * The links (TCP proxies) of a stack. They run in a worker thread, because a drill that reads a
+ * long history would otherwise block them.
  */
 export class Links {
-  readonly #ways: readonly Way[];
+  readonly #ways: readonly Route[];
   readonly #connections: Int32Array;
   readonly #thread: Worker;
 
-  private constructor(ways: readonly Way[]) {
+  private constructor(ways: readonly Route[]) {
     this.#ways = ways;
     const bytes = ways.length * Int32Array.BYTES_PER_ELEMENT;
     this.#connections = new Int32Array(new SharedArrayBuffer(bytes));
@@ -90,7 +97,7 @@ export class Links {
    * @throws Error when a port is taken
    */
   static async open(linkBase: number, basePort: number): Promise<Links> {
-    const links = new Links(waysOf(linkBase, basePort));
+    const links = new Links(routesOf(linkBase, basePort));
     await once(links.#thread, 'message');
     return links;
   }
@@ -100,8 +107,8 @@ export class Links {
    * @param to a server's name, or a kind of server, such as `mysql-0` or `redis`
    */
   between(from: Traveller, to: string): readonly LinkHandle[] {
-    return this.#ways.flatMap((way, link) =>
-      way.from === from && (way.to === to || way.to.startsWith(`${to}-`))
+    return this.#ways.flatMap((route, link) =>
+      route.from === from && (route.to === to || route.to.startsWith(`${to}-`))
         ? [this.#handle(link)]
         : [],
     );

@@ -1,22 +1,28 @@
 import type { Socket } from 'node:net';
 
-/** How slow and unreliable a network is. */
+/** Simulated network conditions: latency and packet loss. */
 export interface Weather {
   /** Delay in each direction, in milliseconds. */
   readonly delayMs: number;
-  /** The share of packets that are lost and sent again, 0 to 1. */
+  /** The fraction of packets that are lost and retransmitted, from 0 to 1. */
   readonly lost: number;
 }
 
 export const FAIR: Weather = { delayMs: 0, lost: 0 };
 
-/** Milliseconds until a lost packet is sent again, Linux's shortest time. Others wait for it. */
+/**
+ * The delay of a retransmission, which is Linux's minimum RTO. Later data queues behind the lost
+ * packet.
+ */
 const RESEND_MS = 200;
 
-/** Bytes that may wait; after that the sender has to. */
+/** The maximum number of queued bytes. Above it, the sender is paused. */
 const MOST_WAITING = 1024 * 1024;
 
-/** One direction of a connection. It can be held, and the weather delays what is sent. */
+/**
+ * One direction of a proxied connection. It can block data, or delay it according to the network
+ * conditions.
+ */
 export class Pipe {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -26,7 +32,7 @@ export class Pipe {
   #isHeld = false;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param weather asked for each chunk */
+  /** @param weather returns the current network conditions; called for each chunk */
   constructor(from: Socket, to: Socket, weather: () => Weather) {
     this.#from = from;
     this.#to = to;
@@ -36,7 +42,7 @@ export class Pipe {
     from.on('close', () => clearTimeout(this.#timer));
   }
 
-  /** Lets nothing through until {@link release}. */
+  /** Blocks all data until {@link release} is called. */
   hold(): void {
     this.#isHeld = true;
     this.#from.pause();

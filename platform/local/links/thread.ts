@@ -2,7 +2,9 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { Link } from './link.ts';
 import type { LinksData, Order } from './links.ts';
 
-/** Opens the links, then carries out orders. */
+/**
+ * The links' worker thread. It opens the links, and then executes commands from the main thread.
+ */
 const { ways, connections } = workerData as LinksData;
 const links = await Promise.all(ways.map(({ port, targetPort }) => Link.open(port, targetPort)));
 
@@ -10,14 +12,14 @@ const counting = setInterval(() => {
   for (const [index, link] of links.entries()) Atomics.store(connections, index, link.connections);
 }, 20);
 
-parentPort?.on('message', (order: Order) => {
-  if (order === 'close') {
+parentPort?.on('message', (command: Order) => {
+  if (command === 'close') {
     clearInterval(counting);
     parentPort?.close();
     for (const link of links) void link.close();
     return;
   }
-  const link = links[order.link];
-  if (link !== undefined) Reflect.apply(link[order.method], link, order.args);
+  const link = links[command.link];
+  if (link !== undefined) Reflect.apply(link[command.method], link, command.args);
 });
 parentPort?.postMessage('open', []);

@@ -13,7 +13,7 @@ import { prepareMember } from '../../../servers/mysql/start.ts';
 import { largeGtidSet } from '../../../testing/gtids.ts';
 import { MemberRepair } from './repair.ts';
 
-/* The diagnosis of a real mysqld that does not start. */
+/* Tests the diagnosis of startup failures with a real mysqld. */
 
 const LIMIT = { timeout: 300_000 };
 const programs = await testPrograms();
@@ -53,7 +53,10 @@ async function failToStart(
   return { directory, repair };
 }
 
-/** Returns the problem of a broken member without others after three failures. Its data must stay. */
+/**
+ * Breaks a member that has no running peers, and returns its diagnosis after three failures.
+ * Asserts that its data is kept.
+ */
 async function diagnose(
   t: TestContext,
   harm: (directory: MemberDirectory) => void,
@@ -72,14 +75,14 @@ async function diagnose(
   return repair.problem ?? '';
 }
 
-test('an invalid option is not damage', LIMIT, async (t) => {
+test('an invalid option is not diagnosed as damaged data', LIMIT, async (t) => {
   assert.match(
     await diagnose(t, ({ settings }) => appendFileSync(settings, 'no_such_option = 1\n')),
     /^fails to start: .*unknown variable 'no_such_option=1'.*does not start with empty data either/,
   );
 });
 
-test('too little memory is not damage', LIMIT, async (t) => {
+test('a lack of memory is not diagnosed as damaged data', LIMIT, async (t) => {
   // One chunk that is larger than the address space, so that nothing is really allocated.
   const pool =
     'innodb_buffer_pool_instances = 1\ninnodb_buffer_pool_size = 200T\n' +
@@ -90,7 +93,7 @@ test('too little memory is not damage', LIMIT, async (t) => {
   );
 });
 
-test('ignores a request to set data aside that is older than the problem', LIMIT, async (t) => {
+test('ignores a set-aside request that was made before the problem occurred', LIMIT, async (t) => {
   const problem = await diagnose(t, ({ root, data }) => {
     writeFileSync(join(root, 'set-aside'), '');
     writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
@@ -98,7 +101,7 @@ test('ignores a request to set data aside that is older than the problem', LIMIT
   assert.match(problem, /^has damaged data: \[ERROR\].*last copy.*touch \S+\/set-aside$/);
 });
 
-test('sets damaged data aside when the others have 25,000 GTID tags', LIMIT, async (t) => {
+test('sets damaged data aside when the other members have 25,000 GTID tags', LIMIT, async (t) => {
   const { members, stop } = await startMembers({ count: 2 });
   t.after(() => stop());
   await openReplication(members);

@@ -7,7 +7,10 @@ import { slowTest } from '../../../testing/tiers.ts';
 const OPTIONS = { timeout: 600_000 };
 const env = { HOLDFAST_DATABASE_ONLY: 'true' };
 
-/** The primary syncs in either mode. A replica that does not has a guarantor. */
+/**
+ * Asserts the durability mode on all members. The primary syncs in either mode. A replica that
+ * skips relay log syncs records another member as its guarantor.
+ */
 async function assertMode(stack: TestStack, mode: string, replica: string): Promise<void> {
   await stack.healthy();
   assert.match(await stack.output('status'), new RegExp(`^durability: ${mode}$`, 'm'));
@@ -28,14 +31,15 @@ slowTest('a reload changes mysql.durability in both directions', OPTIONS, async 
   await assertMode(stack, 'synced', '1 ');
 });
 
-slowTest('a backup of a replica that skips syncs is restored', OPTIONS, async (t) => {
+slowTest('restores a backup that was taken with mysql.durability=received', OPTIONS, async (t) => {
   const repository = join(temporaryDirectory('holdfast-durability-'), 'backups');
   const stack = await TestStack.create({ env: { ...env, BACKUP_REPOSITORY: repository } });
   const copy = await TestStack.create({ env });
   t.after(() => Promise.all([stack.stop(), copy.stop()]));
   await stack.start('--set', 'mysql.durability=received');
   await stack.healthy();
-  // The restored cluster elects its first primary without this guarantor.
+  // Makes mysql-2 the guarantor in the backup. The restored cluster must elect its first primary
+  // without it.
   await stack.output('switchover', 'mysql-2');
   await stack.output('backup');
   await stack.stop();

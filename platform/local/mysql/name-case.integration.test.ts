@@ -40,7 +40,9 @@ slowTest('an installation keeps lower_case_table_names = 1', { timeout: 600_000 
     await app.query('INSERT INTO SHOP.oRDERS VALUES (4)');
     assert.equal(await value(app, 'SELECT id FROM änderung'), 4);
   });
-  await t.test('a reload refuses a change', () => refusesChange('reload'));
+  await t.test('holdfast reload refuses to change lower_case_table_names', () =>
+    refusesChange('reload'),
+  );
   await t.test('a reload applies other settings', async () => {
     await stack.output('reload', '--set', 'mysql.binlogCompatibility=true');
     const sql = "SELECT CONCAT(@@binlog_transaction_compression, ' ', @@binlog_row_metadata)";
@@ -48,15 +50,18 @@ slowTest('an installation keeps lower_case_table_names = 1', { timeout: 600_000 
   });
   await stack.output('backup');
   await stack.stop();
-  await t.test('a start refuses a change', () => refusesChange('start'));
+  await t.test('holdfast start refuses to change lower_case_table_names', () =>
+    refusesChange('start'),
+  );
 
   await copy.output('restore', '--of', stack.dataDir);
   await copy.start('--set', 'mysql.shards=2');
   await copy.healthy();
-  await t.test('a restore and its re-seeds take it from the backup', () =>
-    copy.assertEverywhere('SELECT n FROM SHOP.TOTAL', ['7']),
+  await t.test(
+    'restored and re-seeded members inherit lower_case_table_names from the backup',
+    () => copy.assertEverywhere('SELECT n FROM SHOP.TOTAL', ['7']),
   );
-  await t.test('a new shard inherits it', () =>
+  await t.test('a new shard inherits lower_case_table_names', () =>
     copy.shard(1).assertEverywhere('SELECT @@lower_case_table_names', ['1']),
   );
 });

@@ -8,7 +8,8 @@ import type { StackParts } from '../stack/specs/parts.ts';
 type Shard = Pick<StackParts, 'dataDir' | 'config'>;
 
 /**
- * Whether a shard runs with `lower_case_table_names = 1`. Once any member has data, that decides.
+ * Whether a shard runs with `lower_case_table_names = 1`. Once any member has data, the data takes
+ * precedence over the settings.
  * @param inherited the default for a shard without data
  */
 export function usesLowerCaseNames({ dataDir, config }: Shard, inherited = false): boolean {

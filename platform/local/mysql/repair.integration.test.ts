@@ -12,13 +12,15 @@ import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from '../stack/layout.ts';
 
-/* One stack whose members are damaged from outside. Each test leaves it healthy. */
+/*
+ * These tests share one stack and corrupt its members' files. Each test leaves the stack healthy.
+ */
 
 const LIMIT = { timeout: 400_000 };
 const WAIT_MS = 300_000;
 const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'];
 
-// Commands in messages must work with any path.
+// The path has a space and a quote, because the commands in error messages must work with any path.
 const stack = await TestStack.create({ dataDir: temporaryDirectory("holdfast o'repair-") });
 const paths = pathsIn(stack.dataDir);
 const { healthy, processNamed } = await stack.start();
@@ -47,7 +49,7 @@ const until = (what: string, holds: () => Promise<boolean>): Promise<void> =>
 const inData = (name: string, command: string): void =>
   void execFileSync('sh', ['-c', command], { cwd: join(paths.process(name), 'data') });
 
-/** Damages members between two runs of their mysqld. */
+/** Freezes the members, runs a command that damages their data, and then kills them. */
 async function damage(names: readonly string[], command: string): Promise<void> {
   const pids = await Promise.all(names.map(async (name) => (await processNamed(name)).pid));
   for (const pid of pids) signalGroup(pid ?? assert.fail('mysqld does not run'), 'SIGSTOP');
@@ -145,7 +147,7 @@ slowTest('keeps the data of a member whose port is in use', LIMIT, async () => {
 });
 
 slowTest(
-  'with two damaged members, shows the error and waits for the commands',
+  'with two damaged members, reports the errors and waits for an administrator to run the suggested commands',
   LIMIT,
   async () => {
     const [first, second] = await replicas();
@@ -158,7 +160,7 @@ slowTest(
     assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
     follow(unsafe);
     follow(full);
-    // The first member is empty now, and no second copy.
+    // The first member is empty now, so it does not count as a second copy of the data.
     follow(await problemOf(second, /last copy of a write/));
     await hasRows(first);
     await hasRows(second);

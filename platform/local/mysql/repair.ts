@@ -10,7 +10,7 @@ import type { Ending, Recovery } from '../supervisor/spec.ts';
 
 /* Runs damage.sh for a member on this machine, as its pod does on Kubernetes. */
 
-/** What {@link MemberRepair} needs. */
+/** The options of {@link MemberRepair}. */
 export interface RepairOptions {
   readonly directory: MemberDirectory;
   readonly logFile: string;
@@ -21,16 +21,21 @@ export interface RepairOptions {
   readonly peers: readonly number[];
   /** The supervisor account's current password. */
   readonly password: () => string;
-  /** Between two reviews of a running mysqld, ms. */
+  /** The interval between damage checks of a running mysqld, in milliseconds. */
   readonly everyMs: number;
 }
 
 const SCRIPT = join(import.meta.dirname, '../../../servers/mysql/damage.sh');
-/** A failure after such a long run is the first in a row, ms. */
+/**
+ * A mysqld that has responded for this many milliseconds resets the count of consecutive failures.
+ */
 const HEALTHY_MS = 30_000;
-/** The scripts that precede a restart would take CPU from a failover on the same machine, ms. */
+/**
+ * The delay before diagnosing a crash, in milliseconds, so that the scripts do not take CPU from
+ * the failover.
+ */
 const FAILOVER_MS = 250;
-/** What a shell reports for SIGKILL. */
+/** The exit status that a shell reports for SIGKILL. */
 const KILLED = 137;
 
 const statOf = (path: string): { readonly size: number; readonly mtimeMs: number } =>
@@ -42,7 +47,9 @@ export class MemberRepair implements Recovery {
   readonly #options: RepairOptions;
   #problem = '';
   #failures = 0;
-  /** Where the latest run began in the log, and when the log had last been rotated by then. */
+  /**
+   * The log offset at which mysqld last started, and the time of the last log rotation before that.
+   */
   #began = { offset: 0, rotatedAt: 0 };
   #reviewedSize = -1;
 
@@ -93,7 +100,7 @@ export class MemberRepair implements Recovery {
     return { repair: repair.slice(1), events };
   }
 
-  /** What damage.sh expects of its caller. */
+  /** The shell variables and functions that damage.sh requires its caller to define. */
   #definitions(): string {
     const {
       directory,

@@ -38,7 +38,7 @@ Suites: nodistro
 Components: main
 `;
 
-test('a derivative has the code name of the release that it uses', () => {
+test('a derivative distribution gets the code name of its base release', () => {
   assert.deepEqual(DEBIAN, { id: 'debian', family: ['debian'], codename: 'bookworm' });
   assert.deepEqual(
     parseRelease(
@@ -69,7 +69,7 @@ test("only enabled sources of the machine's release are used", () => {
   );
 });
 
-test('the one-line form is read with its options', () => {
+test('parses the one-line sources.list format, including options', () => {
   const lines = `# deb http://off.example/debian bookworm main
 deb [arch=amd64,arm64 signed-by=/k.gpg] http://mirror.example/debian bookworm main non-free # comment
 deb-src http://mirror.example/debian bookworm main
@@ -84,7 +84,7 @@ deb-src http://mirror.example/debian bookworm main
   ]);
 });
 
-test('a key that stands in the file itself survives reading and writing', () => {
+test('an inline signing key survives parsing and rendering', () => {
   const text = `Types: deb
 URIs: http://mirror.example/debian
 Suites: bookworm
@@ -100,7 +100,7 @@ Signed-By:
   assert.deepEqual(parseDeb822(rendered), parseDeb822(text));
 });
 
-test('Ubuntu calls its newest suite devel', () => {
+test('the newest suite is devel on Ubuntu, and unstable on Debian', () => {
   assert.equal(
     newestSuite(parseRelease('ID=ubuntu\nID_LIKE=debian\nVERSION_CODENAME=noble\n')),
     'devel',

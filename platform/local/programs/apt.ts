@@ -8,19 +8,20 @@ export interface Package {
   readonly name: string;
   /** Debian's version, with epoch and revision. */
   readonly version: string;
-  /** Size of the packed file. */
+  /** The size of the .deb file. */
   readonly bytes: number;
 }
 
 /**
- * apt with lists, cache and state in a directory of its own. It needs no root, treats no package as
- * installed, and changes nothing on the system, whose proxies, keys and credentials it uses.
+ * Runs apt with its lists, cache and state in a private directory. It needs no root, treats no
+ * package as installed, and changes nothing on the system. It uses the system's proxies, keys and
+ * credentials.
  */
 export class Apt {
   readonly #directory: string;
   readonly #signal: AbortSignal | undefined;
 
-  /** @param directory empty or missing; the caller removes it */
+  /** @param directory must be empty or missing. The caller removes it afterward. */
   constructor(directory: string, sources: readonly Source[], signal: AbortSignal | undefined) {
     this.#directory = directory;
     this.#signal = signal;
@@ -62,10 +63,10 @@ export class Apt {
   }
 
   /**
-   * Fetches packages, which apt checks against the signed lists.
-   * @param directory gets the files; it is made when missing
-   * @param report called during the download with the number of bytes that have arrived
-   * @returns paths of the files
+   * Downloads packages, which apt verifies against the signed lists.
+   * @param directory the destination, which is created if missing
+   * @param report called during the download with the number of bytes received
+   * @returns the paths of the files
    */
   async download(
     packages: readonly Package[],
@@ -112,7 +113,10 @@ function bytesIn(directory: string): number {
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
-/** With the default of `Sandbox::User`, apt run by root warns that `_apt` may not write here. */
+/**
+ * The private apt.conf. It sets `Sandbox::User`, or apt run by root would warn that `_apt` cannot
+ * write to the directory.
+ */
 const settings = (directory: string, architecture: string): string => `
 #clear APT::Architectures;
 APT::Architectures { "${architecture}"; };
@@ -139,7 +143,7 @@ Acquire::IndexTargets::deb::CNF::DefaultEnabled "false";
 #clear DPkg::Post-Invoke;
 `;
 
-/** A package source of apt, in the form of deb822. */
+/** An apt package source, with the fields of the deb822 format. */
 export interface Source {
   readonly uris: readonly string[];
   readonly suites: readonly string[];
@@ -211,7 +215,7 @@ export function renderSources(sources: readonly Source[]): string {
 export interface Release {
   /** Such as `debian`, `ubuntu` or `linuxmint`. */
   readonly id: string;
-  /** Itself, and the distributions that it derives from. */
+  /** The distribution's own ID, followed by the distributions that it derives from. */
   readonly family: readonly string[];
   /** Code name of the Debian or Ubuntu release whose packages it uses; empty when unknown. */
   readonly codename: string;

@@ -13,7 +13,10 @@ const SCRIPT = `
   const fetched = await fetchProducts({ nginx: ['nginx'] }, options);
   console.log('version ' + fetched.get('nginx').nginx.version);
 `;
-/** Root can do everything: what must work without it is tried as nobody. */
+/**
+ * If the tests run as root, downloads run as the user `nobody`, to verify that they need no
+ * privileges.
+ */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const children: ChildProcess[] = [];
 let cacheDir = '';
@@ -26,7 +29,7 @@ after(() => {
   for (const child of children) child.kill('SIGKILL');
 });
 
-/** Fetches in a process of its own. */
+/** Runs a download in a child process. */
 function fetching(directory = cacheDir): {
   readonly child: ChildProcess;
   readonly output: () => string;
@@ -49,32 +52,37 @@ function fetching(directory = cacheDir): {
   };
 }
 
-test('after a killed fetch the next ones work, two at once and without root', LIMIT, async () => {
-  const first = fetching();
-  while (!first.output().includes('unpacking')) {
-    assert.equal(first.child.exitCode, null, first.output());
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-  first.child.kill('SIGKILL');
-  await first.ended;
-  assert.equal(existsSync(join(cacheDir, 'programs', 'nginx')), false);
+test(
+  'after a download is killed, two concurrent downloads succeed without root',
+  LIMIT,
+  async () => {
+    const first = fetching();
+    while (!first.output().includes('unpacking')) {
+      assert.equal(first.child.exitCode, null, first.output());
+      await new Promise((resolve) => setTimeout(resolve, 5));
+    }
+    first.child.kill('SIGKILL');
+    await first.ended;
+    assert.equal(existsSync(join(cacheDir, 'programs', 'nginx')), false);
 
-  const both = [fetching(), fetching()];
-  assert.deepEqual(
-    await Promise.all(both.map(({ ended }) => ended)),
-    [0, 0],
-    both.map(({ output }) => output()).join('\n'),
-  );
-  const outputs = both.map(({ output }) => output());
-  assert.ok(outputs.every((output) => /^version 1\.\d+\.\d+$/m.test(output)));
-  assert.equal(outputs.filter((output) => output.includes('downloading nginx')).length, 1);
-  assert.ok(
-    outputs.every((output) => !output.includes('_apt')),
-    outputs.join('\n'),
-  );
-  assert.deepEqual(readdirSync(join(cacheDir, 'programs')).sort(), ['lock', 'nginx']);
-  if ('uid' in NOBODY) assert.equal(statSync(join(cacheDir, 'programs', 'nginx')).uid, NOBODY.uid);
-});
+    const both = [fetching(), fetching()];
+    assert.deepEqual(
+      await Promise.all(both.map(({ ended }) => ended)),
+      [0, 0],
+      both.map(({ output }) => output()).join('\n'),
+    );
+    const outputs = both.map(({ output }) => output());
+    assert.ok(outputs.every((output) => /^version 1\.\d+\.\d+$/m.test(output)));
+    assert.equal(outputs.filter((output) => output.includes('downloading nginx')).length, 1);
+    assert.ok(
+      outputs.every((output) => !output.includes('_apt')),
+      outputs.join('\n'),
+    );
+    assert.deepEqual(readdirSync(join(cacheDir, 'programs')).sort(), ['lock', 'nginx']);
+    if ('uid' in NOBODY)
+      assert.equal(statSync(join(cacheDir, 'programs', 'nginx')).uid, NOBODY.uid);
+  },
+);
 
 test('a directory without write access is refused', LIMIT, async () => {
   const directory = mkdtempSync(join(cacheDir, 'closed-'));

@@ -31,16 +31,16 @@ import {
   type Source,
 } from './apt.ts';
 
-/** What is being done, for people. */
+/** The progress of a download, for display. */
 export interface FetchProgress {
   readonly text: string;
-  /** While something is fetched. */
+  /** The byte counts are set once a download has begun. */
   readonly doneBytes?: number;
   readonly totalBytes?: number;
 }
 
 export interface FetchOptions {
-  /** Everything is kept below this directory; it is made when missing. */
+  /** The directory for all downloaded files. It is created if missing. */
   readonly cacheDir: string;
   readonly report: (progress: FetchProgress) => void;
   readonly signal?: AbortSignal;
@@ -62,7 +62,9 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   'mysql-router': ['^mysql-router(-community)?$'],
 };
 
-/** Of all dependencies only programs, their data and libraries are needed. */
+/**
+ * Selects the dependencies to download: only the programs, their data files and their libraries.
+ */
 const WANTED =
   /^(mysql|redis|nginx|restic|wrk|sysbench|keepalived|nftables|iproute2|prom|haproxy|lib)/;
 const UNWANTED = /^lib(perl|pam|semanage|sepol|audit|debconf|db5|js-)|-perl$/;
@@ -76,9 +78,10 @@ type Wanted = Readonly<Partial<Record<Product, readonly string[]>>>;
 type Fetched = ReadonlyMap<Product, ProgramsByName>;
 
 /**
- * Fetches products from the machine's own package mirrors and unpacks them, without root. One is
- * moved to its place only once its programs run, so an interrupted fetch leaves nothing behind.
- * @param wanted names of the programs that are needed, by product
+ * Downloads products from the machine's package mirrors and unpacks them, without root. A product
+ * is moved into place only after its programs have run successfully, so an interruption never
+ * leaves a partial installation.
+ * @param wanted the names of the required programs, by product
  * @throws Problem
  */
 export async function fetchProducts(wanted: Wanted, options: FetchOptions): Promise<Fetched> {
@@ -99,8 +102,8 @@ export async function fetchProducts(wanted: Wanted, options: FetchOptions): Prom
 }
 
 /**
- * Lets one process at a time fetch into a directory. A child process holds the lock, and ends with
- * this one, however this one ends.
+ * Runs an action under an exclusive lock on the directory. A child process holds the lock and exits
+ * with this process, even if this process is killed.
  */
 async function withLock<T>(
   directory: string,
@@ -111,8 +114,8 @@ async function withLock<T>(
   const holder = spawn('flock', ['--exclusive', file, '-c', 'echo held; exec cat'], {
     stdio: 'pipe',
   });
-  let complaint = '';
-  holder.stderr.on('data', (text: Buffer) => (complaint += text.toString()));
+  let errorOutput = '';
+  holder.stderr.on('data', (text: Buffer) => (errorOutput += text.toString()));
   const closed = once(holder, 'close');
   const text = `waiting for another process to finish downloading into ${directory}`;
   const timer = setTimeout(() => report({ text }), 500);
@@ -123,7 +126,7 @@ async function withLock<T>(
     const isHeld = await Promise.race([held, closed.then(() => false)]);
     signal?.removeEventListener('abort', giveUp);
     signal?.throwIfAborted();
-    if (!isHeld) throw new Error(`Locking ${file} failed: ${complaint.trim()}`);
+    if (!isHeld) throw new Error(`Locking ${file} failed: ${errorOutput.trim()}`);
     clearTimeout(timer);
     return await action();
   } finally {
@@ -143,7 +146,7 @@ async function fetchAll(
 ): Promise<Fetched> {
   const remove = (path: string): void =>
     rmSync(path, { recursive: true, force: true, maxRetries: 3 });
-  // This process has the lock, so these are from one that was killed.
+  // This process holds the lock, so any partial directories were left by a process that was killed.
   const left = readdirSync(directory).filter((name) => name.startsWith(PARTIAL));
   for (const name of left) remove(join(directory, name));
   const partial = mkdtempSync(join(directory, PARTIAL));
@@ -151,7 +154,8 @@ async function fetchAll(
   try {
     const suites = await findSuites(partial, options);
     const all = Object.entries(wanted) as [Product, readonly string[]][];
-    // Half of the time goes into package lists and unpacking, each on one core.
+    // Products are fetched in parallel: half of the time goes into reading package lists and
+    // unpacking, which are single-threaded.
     const fetching = all.map(async ([product, names]) => {
       const known = fetchedProduct(options.cacheDir, product, names);
       const place = { root: join(directory, product), partial: join(partial, product) };
@@ -161,7 +165,8 @@ async function fetchAll(
       report({ text: '' });
       return [product, programs] as const;
     });
-    // None may write into the directory any more when it is removed.
+    // Waits for all downloads even if one fails, so that none is still writing when the directory
+    // is removed.
     await Promise.allSettled(fetching);
     return new Map(await Promise.all(fetching));
   } finally {
@@ -169,7 +174,7 @@ async function fetchAll(
   }
 }
 
-/** Makes one progress of that of several products. */
+/** Combines the progress of several products into one report. */
 function together(report: FetchOptions['report']): (product: Product) => FetchOptions['report'] {
   const all = new Map<Product, FetchProgress>();
   const sum = (key: 'doneBytes' | 'totalBytes'): number =>
@@ -202,16 +207,17 @@ async function fetchOne(missing: Missing, options: FetchOptions): Promise<Progra
 
   const what = `${TITLE[product]} ${version}`;
   const totalBytes = packages.reduce((sum, { bytes }) => sum + bytes, 0);
-  const tell = (doneBytes: number): void =>
+  const reportBytes = (doneBytes: number): void =>
     report({ text: `downloading ${what}`, doneBytes, totalBytes });
-  tell(0);
-  const files = await apt.download(packages, join(place.partial, 'packages'), tell);
-  tell(totalBytes);
+  reportBytes(0);
+  const files = await apt.download(packages, join(place.partial, 'packages'), reportBytes);
+  reportBytes(totalBytes);
   report({ text: `unpacking ${what}` });
   const unpacking = files.map((file) =>
     run(['dpkg', '-x', file, root], signal === undefined ? {} : { signal }),
   );
-  // None may write there any more when it is removed.
+  // Waits for all dpkg processes even if one fails, so that none is still writing when the
+  // directory is removed.
   await Promise.allSettled(unpacking);
   await Promise.all(unpacking);
 
@@ -258,7 +264,7 @@ async function checkPrograms(root: string, { product, names, version }: Unpacked
 /** A suite of the machine's mirrors. */
 interface Suite {
   readonly title: string;
-  /** Reads its package lists, once. */
+  /** Reads the suite's package lists on the first call, and caches the result. */
   readonly read: () => Promise<Apt>;
 }
 
@@ -296,7 +302,10 @@ function machineSources(): readonly Source[] {
   });
 }
 
-/** MySQL is too old in nearly all releases, so that their lists need not be read for it. */
+/**
+ * The order in which to try the suites. For MySQL the newest comes first, because nearly all stable
+ * releases have too old a version.
+ */
 const suitesFor = (product: Product, suites: readonly Suite[]): readonly Suite[] =>
   product.startsWith('mysql') ? suites.toReversed() : suites;
 

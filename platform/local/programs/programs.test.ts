@@ -16,7 +16,7 @@ afterEach(() => {
   process.env['PATH'] = PATH;
 });
 
-/** A program that answers to any arguments with one line. */
+/** Creates a fake program that prints one line, whatever its arguments are. */
 function program(name: string, response: string): string {
   const file = join(directory, name);
   writeFileSync(file, `#!/bin/sh\necho '${response}'\n`);
@@ -24,7 +24,7 @@ function program(name: string, response: string): string {
   return file;
 }
 
-test('a program that is new enough is taken from PATH with its version', async () => {
+test('uses a recent enough program from PATH, and reports its version', async () => {
   const file = program(
     'redis-server',
     'Redis server v=7.2.4 sha=00000000:0 malloc=libc bits=64 build=0',
@@ -34,14 +34,14 @@ test('a program that is new enough is taken from PATH with its version', async (
   });
 });
 
-test('a program that is too old, or another product, is not taken', async () => {
+test('ignores a program on PATH that is too old or is a different product', async () => {
   program('redis-server', 'Redis server v=6.0.16 sha=00000000:0 malloc=libc bits=64 build=0');
   assert.equal(await programsOnPath('redis', ['redis-server'], undefined), undefined);
   program('mysql', 'mysql  Ver 15.1 Distrib 10.11.14-MariaDB, for debian-linux-gnu (x86_64)');
   assert.equal(await programsOnPath('mysql', ['mysql'], undefined), undefined);
 });
 
-test('a product is taken from PATH only with all its programs', async () => {
+test('uses a product from PATH only if all its programs are there', async () => {
   program('mysql', 'mysql  Ver 8.4.6 for Linux on x86_64 (MySQL Community Server - GPL)');
   assert.equal(
     await programsOnPath('mysql', ['mysql', 'mysql-of-another-name'], undefined),
@@ -49,7 +49,7 @@ test('a product is taken from PATH only with all its programs', async () => {
   );
 });
 
-test('a program that cannot run is not taken', async () => {
+test('ignores a program on PATH that cannot be executed', async () => {
   writeFileSync(join(directory, 'redis-server'), '#!/nowhere/sh\n', { mode: 0o755 });
   assert.equal(await programsOnPath('redis', ['redis-server'], undefined), undefined);
 });

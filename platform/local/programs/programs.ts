@@ -8,16 +8,16 @@ import { canFetch, fetchProducts, type FetchOptions } from './fetch.ts';
 
 export type { FetchProgress } from './fetch.ts';
 
-/** The programs that the stack starts, beside Node. */
+/** The programs that the stack starts, besides Node. */
 export interface Programs extends MysqlPrograms {
-  /** With `--sentinel` it is a Sentinel. */
+  /** The same binary runs a Sentinel when started with `--sentinel`. */
   readonly redisServer: Program;
   readonly nginx: Program;
 }
 
 /**
- * Finds the programs of the stack: on PATH, or fetched earlier, or fetched now.
- * @throws Problem that says what to install, when something is missing and cannot be fetched
+ * Finds the stack's programs on PATH or in the cache, or else downloads them.
+ * @throws Problem that says what to install, if a program is missing and cannot be downloaded
  */
 export async function findPrograms(options: FetchOptions): Promise<Programs> {
   const take = await findAll(['mysql', 'redis', 'nginx'], options);
@@ -28,7 +28,7 @@ export async function findPrograms(options: FetchOptions): Promise<Programs> {
   };
 }
 
-/** Finds MySQL's programs alone, in the same way. */
+/** Finds or downloads only MySQL's programs. */
 export const findMysql = async (options: FetchOptions): Promise<MysqlPrograms> =>
   mysqlFrom(await findAll(['mysql'], options));
 
@@ -62,14 +62,14 @@ async function findAll(products: readonly Product[], options: FetchOptions): Pro
 }
 
 /**
- * Finds restic in the same way.
+ * Finds or downloads restic.
  * @throws Problem that says how to install it
  */
 export const findRestic = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['restic'], options))('restic', 'restic');
 
 /**
- * Finds the programs of the virtual IP in the same way.
+ * Finds or downloads the programs for the virtual IP.
  * @throws Problem that says how to install them
  */
 export async function findVrrpPrograms(options: FetchOptions): Promise<VrrpPrograms> {
@@ -82,21 +82,21 @@ export async function findVrrpPrograms(options: FetchOptions): Promise<VrrpProgr
 }
 
 /**
- * Finds sysbench in the same way.
+ * Finds or downloads sysbench.
  * @throws Problem that says how to install it
  */
 export const findSysbench = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['sysbench'], options))('sysbench', 'sysbench');
 
 /**
- * Finds HAProxy in the same way.
+ * Finds or downloads HAProxy.
  * @throws Problem that says how to install it
  */
 export const findHaproxy = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['haproxy'], options))('haproxy', 'haproxy');
 
 /**
- * Finds MySQL Router in the same way.
+ * Finds or downloads MySQL Router.
  * @throws Problem that says how to install it
  */
 export async function findRouter(
@@ -110,7 +110,7 @@ export async function findRouter(
 }
 
 /**
- * Finds Prometheus and promtool in the same way.
+ * Finds or downloads Prometheus and promtool.
  * @throws Problem that says how to install them
  */
 export async function findPrometheus(
@@ -121,8 +121,8 @@ export async function findPrometheus(
 }
 
 /**
- * Finds wrk in the same way.
- * @returns undefined when it is missing and cannot be fetched
+ * Finds or downloads wrk.
+ * @returns undefined if it is missing and cannot be downloaded
  */
 export async function findWrk(options: FetchOptions): Promise<Program | undefined> {
   const found = await findInstalled('wrk', options);
@@ -141,7 +141,7 @@ const FEDORA_PACKAGES: Partial<Record<Product, string>> = {
   iproute2: 'iproute',
 };
 
-/** What to install where nothing can be fetched. */
+/** Installation instructions for systems on which programs cannot be downloaded. */
 export function howToInstall(products: readonly Product[]): string {
   const wanted = products.map((product) => {
     const version = MINIMUM[product].join('.');

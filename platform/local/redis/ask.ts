@@ -2,24 +2,24 @@ import { Redis } from 'ioredis';
 import type { Endpoint } from '../../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
 
-/** What a Redis server or a Sentinel is asked. */
+/** Commands for a Redis server or a Sentinel. */
 export interface RedisRequest {
-  /** One after the other, each as typed, such as `ROLE`. */
+  /** The commands to run in order, each as typed in redis-cli, such as `ROLE`. */
   readonly commands: readonly string[];
   readonly password: string;
-  /** For each answer; default 500. */
+  /** The timeout for each reply, in milliseconds. Default: 500. */
   readonly timeoutMs?: number;
   /**
-   * Sends it with TLS, whoever answers: for a connection that somebody else has led to the right
-   * server, such as the API server of Kubernetes.
+   * Uses TLS without verifying the server's certificate. This is meant for a tunnel that is known
+   * to lead to the right server, such as Kubernetes port forwarding.
    */
   readonly via?: 'tls';
 }
 
 /**
- * Asks on a connection of its own.
- * @returns the answer to the last command
- * @throws Error when one is refused, or an answer does not come in time
+ * Runs commands on a new connection.
+ * @returns the reply to the last command
+ * @throws Error if a command is rejected or times out
  */
 export async function askRedis(
   { host, port }: Endpoint,
@@ -52,8 +52,8 @@ export async function askRedis(
 }
 
 /**
- * Asks Sentinels which Redis server is the master.
- * @returns what most of those that answer say; undefined when none does
+ * Queries the Sentinels for the current Redis master.
+ * @returns the address that most of the responding Sentinels report, or undefined if none responds
  */
 export async function currentMaster(
   sentinels: readonly Endpoint[],

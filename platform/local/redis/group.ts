@@ -5,10 +5,13 @@ import type { StackParts } from '../stack/specs/parts.ts';
 import { endpointsOf } from '../stack/specs/redis.ts';
 import { askRedis } from './ask.ts';
 
-/** A Sentinel syncs its configuration file before it replies to a change. */
+/**
+ * The timeout is long, because a Sentinel syncs its configuration file to disk before it confirms a
+ * change.
+ */
 const REPLY_MS = 5000;
 
-/** The Sentinels and Redis servers that a local stack is meant to have. */
+/** The configured Sentinels and Redis servers of a local stack. */
 export function localSentinels(
   { config, dataDir }: StackParts,
   progress: Pick<SentinelGroup, 'report' | 'signal'>,

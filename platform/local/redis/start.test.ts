@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 
-test('a full disk leaves no half of the settings of a Sentinel', () => {
+test('a full disk does not leave a partially written sentinel.conf', () => {
   const directory = temporaryDirectory('holdfast-sentinel-');
   const settings = {
     name: 'sentinel-0',
@@ -21,7 +21,7 @@ test('a full disk leaves no half of the settings of a Sentinel', () => {
     const redisServer = { version: '', command: ['redis-server'], extraArgs: [], env: {} };
     const start = ${JSON.stringify({ directory, settings })};
     try { prepareSentinel({ redisServer, ...start }); } catch (error) { console.log(error.code); }`;
-  // No file may have a single byte, which is an error like that of a full disk.
+  // A file size limit of zero makes every write fail, which simulates a full disk.
   const limited = `trap '' XFSZ; ulimit -f 0; exec "$0" --input-type=module -e "$1"`;
   const { stdout } = spawnSync('sh', ['-c', limited, process.execPath, script], {
     encoding: 'utf8',

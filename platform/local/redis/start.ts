@@ -13,19 +13,19 @@ import { currentMaster } from './ask.ts';
 
 export interface RedisStart {
   readonly redisServer: Program;
-  /** Absolute path of the server's own directory; it is made when missing. */
+  /** The absolute path of the server's directory, which is created if missing. */
   readonly directory: string;
   readonly self: Endpoint;
   readonly settings: Omit<RedisSettings, 'port' | 'replicaOf'>;
   readonly sentinels: readonly Endpoint[];
-  /** The master when no Sentinel answers, as at the first start. */
+  /** The master to assume when no Sentinel responds, as at the first start. */
   readonly firstMaster: Endpoint;
 }
 
 /**
- * Prepares a start of a Redis server. The Sentinels say who is the master: a server that was
- * replaced while it was down comes back as a replica.
- * @returns program and arguments
+ * Writes a Redis server's configuration before it starts. The Sentinels determine the master, so a
+ * former master that was replaced while it was down restarts as a replica.
+ * @returns the command line
  * @throws Problem when the directory cannot be written
  */
 export async function prepareRedis(start: RedisStart): Promise<readonly string[]> {
@@ -42,15 +42,15 @@ export async function prepareRedis(start: RedisStart): Promise<readonly string[]
 
 export interface SentinelStart {
   readonly redisServer: Program;
-  /** Absolute path of the Sentinel's own directory; it is made when missing. */
+  /** The absolute path of the Sentinel's directory, which is created if missing. */
   readonly directory: string;
   readonly settings: SentinelSettings;
 }
 
 /**
- * Prepares a start of a Sentinel. Its settings are written only once: it keeps in the same file
- * what it knows of the master.
- * @returns program and arguments
+ * Writes a Sentinel's configuration file unless it exists, because the Sentinel persists the
+ * current master in that same file.
+ * @returns the command line
  * @throws Problem when the directory cannot be written
  */
 export function prepareSentinel({
@@ -67,13 +67,17 @@ export function prepareSentinel({
 
 const SENTINEL_CONF = 'sentinel.conf';
 
-/** Makes a Sentinel forget the master, for a start of the whole stack with empty servers. */
+/**
+ * Deletes a Sentinel's persisted state, for example when the whole stack starts with empty Redis
+ * servers.
+ */
 export const forgetMaster = (directory: string): void =>
   rmSync(join(directory, SENTINEL_CONF), { force: true });
 
 function writeConf(directory: string, name: string, text: string): string {
   const file = join(directory, name);
-  // A Sentinel would start with half of its settings, on another port and without a password.
+  // Writes atomically. With a truncated file, a Sentinel would start on the wrong port and without
+  // a password.
   writeFileSync(`${file}.next`, `${text}dir ${JSON.stringify(directory)}\n`, { mode: 0o600 });
   renameSync(`${file}.next`, file);
   return file;

@@ -11,8 +11,8 @@ import { shardDirectory, storedShards } from './paths.ts';
 import { hasJoined } from './status.ts';
 
 /**
- * The configuration of a further shard: a database-only stack with the MySQL settings of shard 0.
- * It keeps `configuredCounts`, which size `max_connections`.
+ * The configuration of an additional shard: a database-only stack with the MySQL settings of shard
+ * 0. It keeps `configuredCounts`, from which `max_connections` is derived.
  */
 export function shardConfig(
   { config, backupPassword }: Pick<StackParts, 'config' | 'backupPassword'>,
@@ -47,8 +47,10 @@ export function shardConfig(
 }
 
 /**
- * @param count default: as many as a start runs
- * @throws Problem when a shard is missing, or the settings or the path do not allow so many
+ * Checks that the stack can run `count` shards.
+ * @param count defaults to the number of shards that `holdfast start` would run
+ * @throws Problem if a shard is missing, or the settings or the path length do not allow that
+ * number
  */
 export function checkShards(
   dataDir: string,
@@ -67,11 +69,13 @@ export function checkShards(
   checkPath(dataDir, shardDirectory(dataDir, count - 1));
 }
 
-/** The variables with which a program reaches the further shards, with the current passwords. */
+/**
+ * The environment variables for connecting to the additional shards, with their current passwords.
+ */
 export function shardVariables(parts: StackParts): Readonly<Record<string, string>> {
   const { dataDir, config, shards = 1 } = parts;
   const wanted = config.settings.mysql.shards;
-  // At a first start, the web processes precede the shards that their resources are on.
+  // At the first start, the web processes start before the shards that hold their resources exist.
   const pending = wanted > shards && { MYSQL_SHARDS_WANTED: String(wanted) };
   if (shards === 1) return { ...pending };
   const numbered = furtherShards(shards).flatMap((shard): [string, string][] => [

@@ -14,7 +14,10 @@ import { hasJoined, markJoined } from './status.ts';
 
 type Report = (step: string) => void;
 
-/** Its state is in memory, so each start prepares all shards again, for the release that runs. */
+/**
+ * Adds shards to a local stack. Its state is only in memory, so every start prepares all shards
+ * again for the running release.
+ */
 export class LocalShards implements Shards {
   readonly #host: () => Host;
   readonly #stacks: ShardStacks;
@@ -78,7 +81,8 @@ export class LocalShards implements Shards {
     if (backup === undefined || typeof backup?.provenAt === 'string') return { state };
     const problem = backup === null ? 'the backup process is not responding' : backup.problem;
     const since = this.#backupFailsSince.get(shard) ?? performance.now();
-    // A backup is retried only while all members are healthy.
+    // The failure time only accumulates while all members are healthy, because the backup is only
+    // retried then.
     if (problem === null || whyNotHealthy(operator) !== undefined)
       this.#backupFailsSince.delete(shard);
     else this.#backupFailsSince.set(shard, since);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { isDataDirectory } from '../stack/data-directory.ts';
 
-/** A shard's own data directory. That of shard 0 is the installation's. */
+/** The data directory of a shard. Shard 0 uses the installation's data directory itself. */
 export const shardDirectory = (dataDir: string, shard: number): string =>
   shard === 0 ? dataDir : join(dataDir, `shard-${shard}`);
 

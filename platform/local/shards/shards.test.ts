@@ -16,7 +16,7 @@ import { markJoined } from './status.ts';
 const load = (...set: string[]) =>
   loadLocalConfig({ env: {}, set, directory: import.meta.dirname });
 
-test('scale accepts a number of shards only where they are supported', () => {
+test("holdfast scale accepts only shard counts within the platform's limits", () => {
   assert.deepEqual(parseCounts(['web=3', 'Shards = 2'], 'local'), { web: 3, shards: 2 });
   assert.throws(() => parseCounts(['shards=0'], 'local'), /at least 1 shard/);
   assert.throws(() => parseCounts(['shards=9'], 'local'), /the maximum is 8/);
@@ -24,13 +24,13 @@ test('scale accepts a number of shards only where they are supported', () => {
   assert.throws(() => parseCounts(['shards=33'], 'kubernetes'), /the maximum is 32/);
 });
 
-test('mysql.shards is refused where shards cannot run', () => {
+test('rejects a mysql.shards that exceeds the maximum or does not fit the port range', () => {
   assert.throws(() => load('mysql.shards=9'), /the maximum is 8/);
   assert.throws(() => load('mysql.shards=2', 'local.port=18250'), /another local\.port/);
   assert.throws(() => load('mysql.shards=3', 'local.basePort=65200'), /lower local\.basePort/);
 });
 
-test('the directory of a shard counts toward the limit of a socket path', () => {
+test("a shard's subdirectory counts toward the length limit of a socket path", () => {
   const dataDir = `/${'d'.repeat(74)}`;
   checkShards(dataDir, load(), 1);
   assert.throws(() => checkShards(dataDir, load(), 2), /at most 70 bytes/);
@@ -55,7 +55,7 @@ test('the port ranges of the shards and of the links do not overlap', () => {
   assert.equal(new Set(blocks).size, MAX_SHARDS + 1);
 });
 
-test('a further shard has the MySQL settings of shard 0, its own repository, and no API', () => {
+test('an additional shard has the MySQL settings of shard 0, its own repository, and no API', () => {
   const config = load('mysql.bufferPoolMiB=64', 'backup.repository=/backups', 'web.replicas=5');
   const shard = shardConfig({ config, backupPassword: 'shared' }, 2);
   const { databaseOnly, gateway, mysql } = shard.settings;
@@ -72,7 +72,7 @@ test('suggested commands name the shard, unless they act on the whole installati
   );
 });
 
-test('--shard selects a directory, and is refused where it would be wrong', async () => {
+test("--shard selects a shard's directory, and is rejected for unknown shards and installation-wide commands", async () => {
   const data = temporaryDirectory('holdfast-shards-');
   mkdirSync(shardDirectory(data, 1));
   writeFileSync(pathsIn(shardDirectory(data, 1)).description, '{"format": 1}');

@@ -20,13 +20,16 @@ export interface BringUp {
   readonly config: LocalConfig;
   readonly progress: Progress;
   readonly signal: AbortSignal;
-  /** For a new shard: the finished upgrade of shard 0, whose series may not be the one on PATH. */
+  /**
+   * The finished upgrade of shard 0, so that a new shard runs the same MySQL series even if PATH
+   * has another.
+   */
   readonly inherited?: UpgradeRecord | undefined;
   /** For a new shard: whether shard 0 has `lower_case_table_names = 1`. */
   readonly lowerCaseNames?: boolean;
 }
 
-/** What shard 0 uses of a further shard's stack. */
+/** The part of an additional shard's stack that shard 0 uses. */
 interface Stack extends Pick<Host, 'dataDir' | 'status'> {
   readonly host: Host;
   readonly servesSql: boolean;
@@ -36,7 +39,10 @@ interface Stack extends Pick<Host, 'dataDir' | 'status'> {
   readonly stop: (onStop: () => void) => Promise<void>;
 }
 
-/** The further shards of an installation, each a database-only stack in this process. */
+/**
+ * The additional shards of an installation. Each is a database-only stack that this process
+ * supervises.
+ */
 export class ShardStacks {
   readonly #dataDir: string;
   readonly #bringUp: (options: BringUp) => Promise<Stack>;
@@ -102,7 +108,10 @@ export class ShardStacks {
     );
   }
 
-  /** Call it after the signal has aborted. A second call joins the first. */
+  /**
+   * Stops all additional shards. Call it after the signal has aborted. A second call waits for the
+   * same shutdown.
+   */
   async stop(): Promise<void> {
     await this.#starting;
     await Promise.all([...this.#stacks.values()].map((stack) => stack.stop(() => {})));

@@ -3,7 +3,10 @@ import { diskProblem } from '../../../common/errors/problem.ts';
 import { shardHealth } from '../../status/shard-health.ts';
 import type { StackStatus, ShardView } from '../../status/view.ts';
 
-/** Beside the directory, so that its loss is noticed. */
+/**
+ * The marker file for a shard in use. It is outside the shard's directory, so that the loss of that
+ * directory is detected.
+ */
 const joinedMark = (directory: string): string => `${directory}.joined`;
 
 export const hasJoined = (directory: string): boolean => existsSync(joinedMark(directory));

@@ -42,7 +42,8 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   const shards = storedShards(dataDir);
   checkShards(dataDir, config);
   checkNameCase(options);
-  // Before the directory is made: of two first starts at the same moment only one makes passwords.
+  // The ports are claimed before the directory is created, so that only one of two concurrent first
+  // starts generates passwords.
   const release = await claimPorts(config);
   const stack = new Stack(config, dataDir, bringUp);
   try {
@@ -68,7 +69,8 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
     }
     await initializeMembers(members, progress).catch((error: unknown) => {
-      // In a rollback, a member refuses its upgraded data until the reconciler sets that aside.
+      // This error is expected during a rollback: a member rejects its upgraded data until the
+      // reconciler sets that data aside.
       const isRefused = error instanceof Problem && error.code === 'UNSUPPORTED_VERSION';
       if (!isRefused || upgrade?.isFinished !== false) throw error;
     });
@@ -102,7 +104,10 @@ export function refuseSecond(dataDir: string): void {
   );
 }
 
-/** Ends the processes that a killed supervisor left running on a data directory, in all shards. */
+/**
+ * Stops the orphaned processes that a killed supervisor left running on a data directory, in all
+ * shards.
+ */
 export async function endLeft(dataDir: string, progress: Progress): Promise<void> {
   await endLeftIn(dataDir, progress);
   await Promise.all(
@@ -126,7 +131,8 @@ async function endLeftIn(dataDir: string, progress: Progress): Promise<void> {
     if (name.startsWith('gateway-')) return { askToStop: interruptGateway };
     const member = numbered('mysql').find((one) => one.name === name);
     if (member === undefined) return {};
-    // Without a client, only SIGKILL is safe.
+    // A safe shutdown of mysqld needs the mysql client. Without it, this rejection causes a
+    // SIGKILL.
     if (mysql === undefined)
       return { askToStop: () => Promise.reject(new Error('No mysql client')) };
     return mysqlStop(mysql, ports.mysqlAdmin(member.index), secrets);

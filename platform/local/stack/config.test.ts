@@ -10,7 +10,7 @@ Object.assign(process.env, { INIT_CWD: directory, HOME: '/home/ann' });
 
 const load = (env: Record<string, string>) => loadLocalConfig({ env, directory });
 
-test('by default the API is on 8000, everything else from 18000 on, and there are no backups', () => {
+test('the defaults are port 8000 for the API, base port 18000, and no backups', () => {
   const { httpPort, basePort, cacheLayer, linkPort, backupRepository, backupPassword } = load({});
   assert.deepEqual(
     [httpPort, basePort, cacheLayer, linkPort, backupRepository, backupPassword],
@@ -18,7 +18,7 @@ test('by default the API is on 8000, everything else from 18000 on, and there ar
   );
 });
 
-test('a directory for backups becomes an absolute path, and a URL stays', () => {
+test('a backup directory is resolved to an absolute path, and a URL is left unchanged', () => {
   assert.deepEqual(
     ['/mnt/backups', 'backups', '~/backups', '$HOME/backups', 's3:https://host/bucket'].map(
       (BACKUP_REPOSITORY) => load({ BACKUP_REPOSITORY }).backupRepository,
@@ -51,7 +51,7 @@ test('reports all invalid variables at once', () => {
   });
 });
 
-test('the port of the API may not be among the others', () => {
+test('rejects an API port within the range of local.basePort', () => {
   assert.throws(
     () => load({ PORT: '18089' }),
     /18089 is in the range of local.basePort \(18000 to 18089\)/,

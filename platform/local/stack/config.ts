@@ -12,45 +12,55 @@ export { PORT_SPAN } from '../../../config/schema.ts';
 /** The variable with the base port of the links, for drills. */
 export const LINK_SETTING = 'HOLDFAST_LINK_PORT';
 
-/** The ports of a local stack, and which Redis servers it has. */
+/** The ports and the Redis topology of a local stack. */
 export interface Topology {
   readonly httpPort: number;
   readonly basePort: number;
   readonly cacheLayer: CacheLayer;
-  /** Base port of the links between processes (links/addresses.ts); undefined: there are none. */
+  /**
+   * The base port of the TCP proxies between processes (links/addresses.ts), or undefined without
+   * them.
+   */
   readonly linkPort?: number | undefined;
 }
 
 /** The configuration of a local stack. */
 export interface LocalConfig extends Topology, Loaded {
   /**
-   * How many processes there are; all 0 with `databaseOnly`. In a running stack, `holdfast scale`
-   * overrides the settings.
+   * The number of processes in each tier, including overrides by `holdfast scale`. All are 0 with
+   * `databaseOnly`.
    */
   readonly counts: Counts;
-  /** The counts without those overrides. */
+  /** The counts from the settings, without the overrides of `holdfast scale`. */
   readonly configuredCounts: Counts;
-  /** What it was loaded from, for a reload. */
+  /** The sources of this configuration, which a reload reads again. */
   readonly sources: Sources;
-  /** An absolute path or a URL. Undefined: there are no backups. */
+  /** An absolute path or a URL. Undefined if backups are off. */
   readonly backupRepository: string | undefined;
-  /** Undefined: the one in the data directory. */
+  /** If undefined, the password in the data directory's secrets.json is used. */
   readonly backupPassword: string | undefined;
 }
 
 export const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };
 
-/** No shell expands these in a file. */
+/**
+ * Matches a leading home directory. We expand it ourselves, because no shell does so in a settings
+ * file.
+ */
 const HOME = /^(?:~|\$HOME|\$\{HOME\})(?=\/|$)/;
 
-/** A quote, a variable or a Windows path: what a shell would have resolved. */
+/** Matches a path that starts with a quote, an unexpanded variable or a Windows drive letter. */
 const UNRESOLVED = /^["'`“”„‘’$%]|^[A-Z]:\\/;
 
-/** @throws ConfigError rather than create a directory with such a name, beside the data */
+/**
+ * Resolves the path of a backup directory.
+ * @throws ConfigError for an `UNRESOLVED` path, which would create an oddly named directory next to
+ * the data
+ */
 function directoryAt(written: string): string {
   if (!UNRESOLVED.test(written)) return pathFrom(written);
   const literal = resolve(pathFrom('.'), written);
-  // Earlier releases did create it.
+  // Earlier releases created such directories, so an existing one is still accepted.
   if (existsSync(literal)) return literal;
   throw new ConfigError([
     `backup.repository: ${JSON.stringify(written)} is not a usable path: it starts with a quote, a variable or a drive letter. Write the full path, such as /mnt/backups`,

@@ -16,16 +16,16 @@ import type { StackStatus } from '../../status/view.ts';
 import { takenText } from './free-ports.ts';
 import type { ReloadReport, ReloadRequest } from './reload.ts';
 
-/** What the supervisor offers to the CLI. */
+/** The supervisor's control API for the CLI. */
 export interface Control {
   readonly status: () => Promise<StackStatus>;
   readonly migration: () => Promise<Report>;
-  /** Required for a change, as `authorization: Bearer …`. */
+  /** The bearer token that all POST requests must present. */
   readonly token: () => string;
   /** @returns a summary */
   readonly reload: (
     request: ReloadRequest,
-    tell: (report: ReloadReport) => void,
+    send: (report: ReloadReport) => void,
   ) => Promise<string>;
   /** Rejects when the members could not be upgraded to these programs. */
   readonly checkUpgrade: (to: MysqlPrograms) => Promise<void>;
@@ -85,7 +85,7 @@ async function respond(
   const body = (await json(request)) as object;
   response.writeHead(200, { 'content-type': 'application/x-ndjson' });
   // The change continues if the client disconnects.
-  const tell = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
+  const send = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
   const change = async (): Promise<string> => {
     if (route === 'POST /upgrade') {
       if (!('check' in body))
@@ -105,18 +105,18 @@ async function respond(
     }
     if (route === 'POST /scale') {
       const words = Object.entries(body).map((entry) => entry.join('='));
-      await control.scale(parseCounts(words, 'local'), (step) => tell({ step }));
+      await control.scale(parseCounts(words, 'local'), (step) => send({ step }));
       return 'Scaled.';
     }
-    return await control.reload(body as ReloadRequest, tell);
+    return await control.reload(body as ReloadRequest, send);
   };
-  tell(await change().then((done) => ({ done }), failureOf));
+  send(await change().then((done) => ({ done }), failureOf));
   response.end();
 }
 
 /**
  * Serves `GET /status`, `GET /metrics` and the {@link CHANGES} on loopback.
- * @param port is also a lock: there is one supervisor for each base port
+ * @param port also acts as a lock, so that only one supervisor runs for each base port
  * @throws Problem when the port is in use
  */
 export async function serveControl(port: number, control: Control): Promise<Server> {

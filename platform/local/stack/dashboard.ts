@@ -1,29 +1,31 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-/** What the thread of the dashboard is started with. */
+/** The `workerData` of the dashboard's worker thread. */
 export interface DashboardData {
   /** Absolute path. */
   readonly dataDir: string;
   readonly statusPort: number;
   readonly dashboardPort: number;
-  /** The service's address, without a path. */
+  /** The API's base URL, without a path. */
   readonly url: string;
-  /** Whether the stack has links, which can be cut. */
+  /**
+   * Whether the stack was started with `--links`, so that the dashboard can partition processes.
+   */
   readonly canCut: boolean;
 }
 
-/** What the dashboard asks of the supervisor: to cut a part off, or to join it again. */
+/** A request from the dashboard to the supervisor to partition or reconnect a process. */
 export interface DashboardRequest {
   readonly part: string;
   readonly isCut: boolean;
 }
 
 export interface DashboardOptions {
-  /** Path of the program. */
+  /** The path of the worker's script. */
   readonly worker: string;
   readonly data: DashboardData;
-  /** Adds an event. */
+  /** Adds an event to the supervisor's event log. */
   readonly say: (text: string) => void;
   readonly cut: (request: DashboardRequest) => void;
 }
@@ -31,9 +33,9 @@ export interface DashboardOptions {
 const RESTART_AFTER_MS = 1000;
 
 /**
- * Serves the dashboard in a thread of the supervisor: there it outlives everything that it breaks,
- * and cannot delay the supervisor. A thread that fails is started again.
- * @returns stops the thread
+ * Serves the dashboard from a worker thread of the supervisor. There it survives the faults that it
+ * injects, and cannot block the supervisor. A failed thread is restarted.
+ * @returns a function that stops the thread
  */
 export async function openDashboard({
   worker,

@@ -22,7 +22,7 @@ import {
 } from './data-directory.ts';
 
 let directory: string;
-/** Of its passwords. */
+/** The path of the directory's secrets.json. */
 let path: string;
 beforeEach(() => {
   directory = temporaryDirectory('holdfast-folder-');
@@ -33,7 +33,7 @@ function assertRefused(action: () => unknown, message: RegExp): void {
   assert.throws(action, (error) => error instanceof Problem && message.test(error.message));
 }
 
-test('the first start makes the directory, with passwords that only its owner can read', () => {
+test('the first start creates the data directory, with passwords that only its owner can read', () => {
   const dataDir = join(directory, 'deep', 'data');
   openDataDirectory(dataDir);
   assert.deepEqual(readdirSync(dataDir).sort(), ['holdfast.json', 'logs', 'secrets.json']);
@@ -45,7 +45,7 @@ test('the first start makes the directory, with passwords that only its owner ca
   assert.ok(secrets.every((secret) => /^[\w-]{32}$/.test(secret)));
 });
 
-test('a directory of an older version gets the passwords that it lacks', () => {
+test('adds missing passwords to a data directory of an older release', () => {
   openDataDirectory(directory);
   const { redis_service: _, ...old } = JSON.parse(readFileSync(path, 'utf8')) as Partial<
     Record<string, string>
@@ -63,7 +63,7 @@ test('a later start keeps the passwords', () => {
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
-test('a first start that was interrupted after the passwords is continued', () => {
+test('resumes a first start that was interrupted after writing the passwords', () => {
   openDataDirectory(directory);
   for (const name of ['holdfast.json', 'logs']) rmSync(join(directory, name), { recursive: true });
   const before = readFileSync(path, 'utf8');
@@ -72,7 +72,7 @@ test('a first start that was interrupted after the passwords is continued', () =
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
-test('a directory of another format is refused, and one that does not say it', () => {
+test('rejects a data directory whose format is different or unreadable', () => {
   openDataDirectory(directory);
   for (const text of ['{"format":2}', '{"format":10}', 'half of i']) {
     writeFileSync(join(directory, 'holdfast.json'), text);
@@ -85,7 +85,7 @@ test('a directory of another format is refused, and one that does not say it', (
   openDataDirectory(directory);
 });
 
-test('a directory with other files is refused', () => {
+test('rejects a non-empty directory that is not a data directory', () => {
   mkdirSync(join(directory, 'photos'));
   assertRefused(
     () => openDataDirectory(directory),
@@ -94,7 +94,7 @@ test('a directory with other files is refused', () => {
   assert.equal(isDataDirectory(directory), false);
 });
 
-test('missing passwords are not replaced: the data was made with the old ones', () => {
+test('reports missing passwords instead of regenerating them', () => {
   openDataDirectory(directory);
   for (const text of ['{"redis":"x"}', 'null']) {
     writeFileSync(path, text);
@@ -107,7 +107,7 @@ test('missing passwords are not replaced: the data was made with the old ones', 
   assertRefused(() => readSecrets(path), /contains the passwords of this installation/);
 });
 
-test('the password of the backups is made once, and stays when another one is given', () => {
+test('the backup password is generated once, and is kept under another key when it is replaced', () => {
   openDataDirectory(directory);
   const before = readSecrets(path);
   const { password, isNew } = backupPassword(path);
@@ -142,7 +142,7 @@ test(
   },
 );
 
-test('a full disk is refused, with the space that is needed', () => {
+test('rejects a disk with too little free space, and reports the required space', () => {
   assertRefused(
     () => checkSpace('/data', 120_000_000, 300_000_000),
     /^Not enough disk space for \/data: 120 MB free, 300 MB required\. .* --data\.$/,

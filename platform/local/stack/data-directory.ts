@@ -9,19 +9,22 @@ import type { RedisPasswords } from '../../../servers/redis/settings.ts';
 import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
-/** The version of the directory's layout, in `holdfast.json`. This program can use no other one. */
+/**
+ * The version of the data directory's layout, as recorded in `holdfast.json`. No other version is
+ * supported.
+ */
 const FORMAT = 1;
 
-const START_ANEW = 'or delete the data with npx holdfast reset';
+const RESET_HINT = 'or delete the data with npx holdfast reset';
 
-/** @throws Problem when the directory has another format, or does not say it */
+/** @throws Problem if `holdfast.json` declares another format, or none */
 function checkFormat(path: string): void {
   const text = readFileSync(path, 'utf8');
   if (new RegExp(`"format": ?${FORMAT}\\b`).test(text)) return;
   throw new Problem(
     `${path} does not declare "format": ${FORMAT}, the data format of this holdfast ` +
       'version. Use the version that created it, choose another directory with --data, ' +
-      `${START_ANEW}.`,
+      `${RESET_HINT}.`,
     { code: 'UNSUPPORTED_VERSION' },
   );
 }
@@ -30,7 +33,7 @@ const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
 
 /**
  * Refuses a disk with too little space.
- * @param freeBytes that this user may still use
+ * @param freeBytes the space available to this user
  * @throws Problem
  */
 export function checkSpace(dataDir: string, freeBytes: number, leastBytes: number): void {
@@ -62,13 +65,13 @@ export function checkPath(dataDir: string, deepest: string = dataDir): void {
   );
 }
 
-/** Whether a directory was made by holdfast. No other may be removed. */
+/** Whether holdfast created this directory. Other directories must never be deleted. */
 export const isDataDirectory = (dataDir: string): boolean =>
   existsSync(pathsIn(dataDir).description);
 
 /**
- * Reads an existing directory, and changes nothing.
- * @throws Problem when it has foreign files, another format, or no passwords
+ * Validates an existing directory without changing it.
+ * @throws Problem if it has unrelated files, another format, or no passwords
  */
 export function checkContents(dataDir: string): void {
   const paths = pathsIn(dataDir);
@@ -85,9 +88,10 @@ export function checkContents(dataDir: string): void {
 }
 
 /**
- * Opens a data directory. The first start makes it, with its passwords.
+ * Opens a data directory. The first start creates it and generates the passwords.
  * @param dataDir absolute path
- * @throws Problem when it cannot be used: another format, foreign files, no rights, no space
+ * @throws Problem if it has another format or unrelated files, or permissions or disk space are
+ * lacking
  */
 export function openDataDirectory(dataDir: string): void {
   const paths = pathsIn(dataDir);
@@ -98,7 +102,7 @@ export function openDataDirectory(dataDir: string): void {
     checkContents(dataDir);
     checkSpace(dataDir, freeBytes(dataDir), LEAST_FREE_BYTES[isFirst ? 'first' : 'later']);
     addSecrets(paths.secrets, isFirst ? SECRET_KEYS : ADDED_LATER);
-    // Comes last: a directory that has it has its passwords, too.
+    // holdfast.json is written after the passwords, so its presence guarantees that they exist.
     if (isFirst) describe(dataDir);
     mkdirSync(paths.logs, { recursive: true, mode: 0o700 });
   } catch (error) {
@@ -120,11 +124,14 @@ export interface Secrets {
   readonly cookie: string;
 }
 
-/** All of `secrets.json`. */
+/** Reads `secrets.json` without validating it. */
 export const storedSecrets = (path: string): Stored =>
   JSON.parse(readFileSync(path, 'utf8')) as Stored;
 
-/** Makes the secrets of these names that are missing. Servers were made with the others. */
+/**
+ * Generates those of the named secrets that are missing. Existing ones are kept, because the
+ * servers were initialized with them.
+ */
 function addSecrets(path: string, names: readonly string[]): void {
   const secrets = existsSync(path) ? storedSecrets(path) : {};
   const missing = names.filter((name) => secrets[name] === undefined);
@@ -144,7 +151,7 @@ export function readSecrets(path: string): Secrets {
   } catch (cause) {
     throw new Problem(
       `Cannot read ${path}, which contains the passwords of this installation. Restore ` +
-        `the file, ${START_ANEW}.`,
+        `the file, ${RESET_HINT}.`,
       { code: 'INVALID_DATA_DIRECTORY', cause },
     );
   }
@@ -152,7 +159,7 @@ export function readSecrets(path: string): Secrets {
     const secret = found?.[name];
     if (typeof secret === 'string' && secret !== '') return secret;
     throw new Problem(
-      `${path} has no password for ${name}. Restore the complete file, ${START_ANEW}.`,
+      `${path} has no password for ${name}. Restore the complete file, ${RESET_HINT}.`,
       { code: 'INVALID_DATA_DIRECTORY' },
     );
   };
@@ -164,15 +171,16 @@ export function readSecrets(path: string): Secrets {
     supervisor: take(USERS.supervisor),
     root: take('root'),
   };
-  // Missing where a stack of an older version still runs. The next start adds it.
+  // `redis_service` is missing while a stack of an older release is still running. The next start
+  // adds it.
   const redis = { password: take('redis'), servicePassword: found?.['redis_service'] ?? '' };
   return { mysql, redis, cookie: take('cookie') };
 }
 
 /**
- * The password of the backup repository, which is kept in `secrets.json`, too.
- * @param given replaces the one that is there. The old one stays in the file under another name: it
- *   may be the only way into older backups
+ * Returns the backup repository's password from `secrets.json`, and generates one if there is none.
+ * @param given replaces the stored password. The old one stays in the file under another key,
+ * because older backups may need it.
  * @throws Problem when the secrets cannot be read or written
  */
 export function backupPassword(

@@ -29,7 +29,10 @@ export function writeJson(path: string, value: unknown, next = `${path}.next`): 
   }
 }
 
-/** Only the supervisor may write: the compare-and-swap is atomic because it is synchronous. */
+/**
+ * A store in a JSON file. Only the supervisor may write it: the compare-and-swap is synchronous,
+ * and so is atomic only within one process.
+ */
 export function jsonStore<T>(path: string, load: (path: string) => T): Store<T> {
   const versionOf = (value: T): string =>
     createHash('sha256')

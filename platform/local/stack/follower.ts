@@ -7,14 +7,14 @@ import { followerSpec } from './specs/programs.ts';
 export const localKeeper = (dataDir: string, basePort: number): FollowerKeeper =>
   new FollowerKeeper(loginFile(dataDir), portsFrom(basePort).follower);
 
-/** Has the supervisor run the process `follower` during a migration. */
+/** Runs the `follower` process under the supervisor while a migration is in progress. */
 export function superviseFollower(keeper: FollowerKeeper, host: Host): void {
   const { dataDir, supervisor, signal } = host;
   const spec = followerSpec(dataDir, portsFrom(host.parts().config.basePort).follower);
   void keeper.run({
     start() {
       supervisor.start(spec);
-      // A stack that stops ends its processes itself, in order.
+      // When the whole stack stops, the supervisor already stops all processes in order.
       return () => (signal.aborted ? Promise.resolve() : supervisor.remove(spec.name));
     },
     log: (text) => supervisor.say('supervisor', 'MAINTENANCE', text),

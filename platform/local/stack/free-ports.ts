@@ -7,9 +7,9 @@ import type { LocalConfig } from './config.ts';
 import { allPorts } from './layout.ts';
 
 /**
- * Listens on a port, so that no other program can.
- * @param setting the one that changes this port
- * @returns the server that holds it; undefined when another program has the port
+ * Reserves a port by listening on it.
+ * @param setting the setting that changes this port, for the error message
+ * @returns the listening server, or undefined if another program uses the port
  */
 export async function hold(port: number, setting = 'PORT'): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy());
@@ -35,14 +35,15 @@ async function isForwarded(server: Server, port: number): Promise<boolean> {
   const socket = connect(port, LOOPBACK).on('error', () => undefined);
   socket.setTimeout(FORWARDED_MS, () => socket.destroy());
   await new Promise((resolve) => socket.end().resume().on('close', resolve));
-  // After a stall of this process, the timeout fires before the connection is accepted.
+  // If this process stalled, the timeout fires before the pending connection is accepted, so wait
+  // one more event loop turn.
   await setImmediate();
   return !hasArrived;
 }
 
 /**
- * Says which ports are taken.
- * @param setting moves them, such as `PORT=NUMBER`
+ * The error message for ports that are in use.
+ * @param setting the setting that changes these ports, such as `PORT=NUMBER`
  */
 export function takenText(
   taken: readonly { readonly port: number; readonly name: string }[],
@@ -57,11 +58,11 @@ export function takenText(
 }
 
 /**
- * Checks that every port of the stack is free, and holds the service's until nginx starts: several
- * nginx can share a port, so two stacks that start at the same moment would answer each other's
- * clients.
- * @returns releases the service's port
- * @throws Problem that names the ports that are taken, and the setting that moves them
+ * Checks that every port of the stack is free, and reserves the API's port until nginx starts.
+ * nginx binds with SO_REUSEPORT, so two stacks that start concurrently would otherwise serve each
+ * other's clients.
+ * @returns a function that releases the API's port
+ * @throws Problem that names the ports in use, and the setting that changes them
  */
 export async function claimPorts({
   httpPort,

@@ -3,15 +3,15 @@ import type { StackStatus } from '../../status/view.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import type { StackParts } from './specs/parts.ts';
 
-/** What the local adapter needs of a started stack. */
+/** The interface of a started stack that the local maintenance adapter uses. */
 export interface Host {
   readonly dataDir: string;
   readonly supervisor: Supervisor;
-  /** What the processes were last configured from. */
+  /** The configuration, secrets and programs with which the processes were last configured. */
   readonly parts: () => StackParts;
   readonly commit: (parts: StackParts) => void;
   readonly status: () => Promise<StackStatus>;
-  /** A further shard; undefined until it has started. */
+  /** Returns an additional shard, or undefined until it has started. */
   readonly shard: (shard: number) => Host | undefined;
   readonly shards: Shards;
   readonly signal: AbortSignal;

@@ -3,7 +3,7 @@ import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { Counts } from '../../../config/sections/counts.ts';
 
-/** The environment for the processes of the stack: this one's, without what npm adds to it. */
+/** The environment that child processes inherit: this process's own, without npm's variables. */
 export const inherited = (): Record<string, string> =>
   Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) =>
@@ -14,7 +14,7 @@ export const inherited = (): Record<string, string> =>
 /** How many processes there are of each kind, with the default settings. */
 export const COUNTS = { mysql: 3, redis: 3, sentinel: 3, web: 2, nginx: 2 } as const;
 
-/** A process's name and its number among its kind. */
+/** A process's name, and its index among the processes of its kind. */
 export interface NumberedProcess {
   readonly name: string;
   readonly index: number;
@@ -35,11 +35,16 @@ export function numbered(kind: keyof typeof COUNTS, counts?: Counts): readonly N
 const span = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
-/** After the tenth, Koa processes use the gaps between the other ports, so that none of those moves. */
+/**
+ * Port offsets of the Koa processes. Beyond the first ten they fill the gaps between other ports,
+ * so that no other port changes.
+ */
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
 const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];
 
-/** `config/sections/gateway.ts` has 6 and 7. */
+/**
+ * The offsets 6 and 7 are taken by the gateway's client ports. See `config/sections/gateway.ts`.
+ */
 const GATEWAY_METRICS_OFFSETS = [29, 39, 78];
 
 function offsetAt(offsets: readonly number[], index: number): number {
@@ -50,10 +55,10 @@ function offsetAt(offsets: readonly number[], index: number): number {
 
 const SUPERVISOR_OFFSET = 70;
 
-/** The base port of a stack, from the port of its supervisor's status. */
+/** Derives a stack's base port from its supervisor's status port. */
 export const baseOf = (statusPort: number): number => statusPort - SUPERVISOR_OFFSET;
 
-/** Every port of the stack but the service's, from its base port. */
+/** The ports that are derived from the base port. The API's port is configured separately. */
 export const portsFrom = (base: number) =>
   ({
     mysql: (index: number) => base + index,
@@ -73,7 +78,7 @@ export const portsFrom = (base: number) =>
     keepalived: (index: number) => base + 85 + index,
   }) as const;
 
-/** The same ports as a list, each with what listens on it. */
+/** Lists the stack's ports, each with the name of the process that listens on it. */
 export function allPorts(
   base: number,
   counts?: Counts,
@@ -109,7 +114,7 @@ export const pathsIn = (dataDir: string) =>
     description: join(dataDir, 'holdfast.json'),
     secrets: join(dataDir, 'secrets.json'),
     initialisedMark: join(dataDir, 'initialised'),
-    /** The archive, and copies that are being made. */
+    /** The binary log archive, and full backups in progress. */
     backup: join(dataDir, 'backup'),
     /** Which MySQL each member runs, during and after `holdfast upgrade-mysql`. */
     mysqlUpgrade: join(dataDir, 'mysql-upgrade.json'),
@@ -119,7 +124,10 @@ export const pathsIn = (dataDir: string) =>
     migration: join(dataDir, 'migration.json'),
     /** The counts that `holdfast scale` has set. */
     scale: join(dataDir, 'scale.json'),
-    /** Addresses that the Koa processes poll: directly, or through links. */
+    /**
+     * The file of Redis addresses that the Koa processes poll. A second file has the links'
+     * addresses.
+     */
     redisAddresses: (isLinked: boolean) =>
       join(dataDir, `redis-addresses${isLinked ? '-linked' : ''}`),
     record: join(dataDir, 'supervisor.json'),

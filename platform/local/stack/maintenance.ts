@@ -6,7 +6,10 @@ import { isStalled, operationStatus, type RecordStore } from '../../../maintenan
 import { refusal } from '../../../maintenance/request.ts';
 import { recordFile } from './file-store.ts';
 
-/** Runs the reconciler in the supervisor, and keeps reloads apart from its operations. */
+/**
+ * Runs the reconciler inside the supervisor, and keeps reloads from overlapping with its
+ * operations.
+ */
 export class Maintenance {
   readonly #store: RecordStore;
   readonly #mutex = new Mutex();
@@ -27,7 +30,7 @@ export class Maintenance {
     }).run();
   }
 
-  /** Records the request of a command. */
+  /** Records an operation that the CLI requests. */
   readonly write: RecordStore['write'] = async (record, version) => {
     if (this.#isStarted) return await this.#store.write(record, version);
     throw new Problem('The stack is still starting. Retry later.', { code: 'OPERATION_REFUSED' });
@@ -40,7 +43,8 @@ export class Maintenance {
 
   /**
    * Makes a change while the reconciler is suspended.
-   * @throws Problem during an operation, unless that is stalled and may need this change
+   * @throws Problem during an operation, unless the operation is stalled, since it may need this
+   * change to continue
    */
   async exclusively<T>(change: () => Promise<T>): Promise<T> {
     const { value: record } = await this.#store.read();

@@ -14,15 +14,15 @@ import { pathsIn } from './layout.ts';
 import { withScaledCounts } from './scaled-counts.ts';
 import type { StackParts } from './specs/parts.ts';
 
-/** What `holdfast reload` adds to the sources that the stack was started with. */
+/** The settings that `holdfast reload` adds to the sources that the stack was started with. */
 export interface ReloadRequest {
   readonly settings?: string | undefined;
   readonly set: readonly string[];
-  /** The settings in its own environment. */
+  /** The settings variables from the environment of the reload command. */
   readonly env: Variables;
 }
 
-/** A line of the response to a change. The last one has `done` or `error`. */
+/** One line of the supervisor's streamed response. The last line has `done` or `error`. */
 export type ReloadReport =
   | { readonly step: string }
   | { readonly warning: string }
@@ -30,9 +30,10 @@ export type ReloadReport =
   | { readonly error: string; readonly code: string; readonly problems?: readonly string[] };
 
 /**
- * The password of the backups. A new one is generated and stored.
- * @param warn told where a new one is, in short lines, since a terminal cuts long ones
- * @returns undefined without backups
+ * Returns the backup password, and generates and stores one if there is none.
+ * @param warn prints where a new password is stored. The lines are short, because the terminal
+ * truncates long ones.
+ * @returns undefined if backups are off
  */
 export function prepareBackups(
   dataDir: string,
@@ -50,7 +51,10 @@ export function prepareBackups(
   return password;
 }
 
-/** Lets MySQL check `mysql.config`: during an upgrade, both series. @throws ConfigError */
+/**
+ * Validates `mysql.config` with mysqld. During an upgrade, both series must accept it.
+ * @throws ConfigError
+ */
 export async function validateForMembers(
   parts: Pick<StackParts, 'programs' | 'upgrade'>,
   { settings }: LocalConfig,
@@ -67,7 +71,7 @@ export async function validateForMembers(
 export async function reloadedParts(
   parts: StackParts,
   request: ReloadRequest,
-  tell: (report: ReloadReport) => void,
+  send: (report: ReloadReport) => void,
 ): Promise<StackParts> {
   const { sources, linkPort } = parts.config;
   const loaded = loadLocalConfig({
@@ -76,9 +80,9 @@ export async function reloadedParts(
     set: [...(sources.set ?? []), ...request.set],
     env: { ...(sources.env ?? process.env), ...request.env },
   });
-  // `start --links` sets it too.
+  // Keeps the running `linkPort`, because it may come from `start --links` instead of the settings.
   const config = withScaledCounts({ ...loaded, linkPort }, parts.dataDir);
-  for (const warning of config.warnings) tell({ warning });
+  for (const warning of config.warnings) send({ warning });
   const changed = changedPaths(parts.config, config);
   const fixed = changed.filter((path) => fieldAt(path)?.node.needsRestart === true);
   if (fixed.length > 0)
@@ -95,10 +99,10 @@ export async function reloadedParts(
   prepareGatewayTls(parts.dataDir, config.settings);
   if (!config.settings.databaseOnly)
     await prepareEdge(parts.dataDir, config.settings, parts.config.settings);
-  if (changed.length > 0) tell({ step: `changed: ${changed.join(', ')}` });
+  if (changed.length > 0) send({ step: `changed: ${changed.join(', ')}` });
   return {
     ...parts,
     config,
-    backupPassword: prepareBackups(parts.dataDir, config, (warning) => tell({ warning })),
+    backupPassword: prepareBackups(parts.dataDir, config, (warning) => send({ warning })),
   };
 }

@@ -7,7 +7,7 @@ import type { StackStatus } from '../../status/view.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 
-/** What a rollout needs of its stack. */
+/** The dependencies of a rollout. */
 export interface Rollout {
   readonly supervisor: Supervisor;
   readonly status: () => Promise<StackStatus>;
@@ -17,7 +17,10 @@ export interface Rollout {
   readonly signal: AbortSignal;
 }
 
-/** MySQL first: it is the most likely to reject a setting. */
+/**
+ * The order in which processes are updated. MySQL is first, because it is the most likely to reject
+ * a setting.
+ */
 const ORDER: readonly ProcessKind[] = [
   'mysql',
   'operator',
@@ -31,15 +34,20 @@ const ORDER: readonly ProcessKind[] = [
   'relay',
 ];
 
-/** For a process to start, and a member to catch up. */
+/** The timeout for a process to start, and for a member to catch up. */
 const HEALTHY_MS = 300_000;
 const POLL_MS = 200;
-/** The operator refuses a switchover while a busy primary is late with a response. */
+/**
+ * A switchover is retried, because the operator refuses it while a busy primary is slow to respond.
+ */
 const SWITCHOVER_ATTEMPTS = 3;
-/** For nginx and the MySQL clients to notice that a process is back. */
+/** The time that nginx and the MySQL clients need to notice that a process is back. */
 const SETTLE_MS = 1000;
 
-/** A gateway takes new settings without a restart, and flow control may be what MySQL needs. */
+/**
+ * Gateways may be updated while MySQL is unhealthy: they need no restart, and changing flow control
+ * may be the fix.
+ */
 const needsHealthyMysql = (kind: ProcessKind): boolean => kind !== 'gateway';
 
 const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boolean =>
@@ -48,13 +56,13 @@ const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boo
 
 /**
  * Applies new specs to a running stack, one process at a time. The primary is restarted after the
- * replicas, and only once it has handed over. Processes that are up to date are left alone.
+ * replicas, and only after a switchover. Processes that are up to date are left alone.
  * @returns the number of processes that changed
- * @throws Problem when the stack is not healthy, or a process fails. That one is rolled back.
+ * @throws Problem if the stack is not healthy, or if a process fails, which is then rolled back
  */
 export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): Promise<number> {
   const { supervisor, report } = rollout;
-  // The follower depends on no setting.
+  // The follower is never removed here, because it runs independently of the settings.
   const removed = supervisor.specs.filter(
     ({ name, kind }) => kind !== 'follower' && !specs.some((spec) => spec.name === name),
   );

@@ -28,10 +28,10 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
 
 const FIXED: readonly ProcessKind[] = ['mysql', 'operator', 'backup', 'follower'];
 const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web'];
-/** nginx, and whatever accompanies each nginx. */
+/** The process kinds in front of the backends: nginx, keepalived, the relay and the gateway. */
 const EDGE = STOP_ORDER.filter((kind) => ![...FIXED, ...BACKENDS].includes(kind));
 
-/** The Koa processes poll the Redis addresses once a second. */
+/** The time for the Koa processes to notice new Redis addresses, which they poll once a second. */
 const DISCOVERY_MS = 1500;
 
 const namesOf = (specs: readonly ProcessSpec[]): string => specs.map(({ name }) => name).join(', ');
@@ -48,7 +48,10 @@ const without = (
 const ofKind = (specs: readonly ProcessSpec[], kind: ProcessKind): readonly ProcessSpec[] =>
   specs.filter((spec) => spec.kind === kind);
 
-/** New processes run before clients learn of them, and clients leave old ones before they stop. */
+/**
+ * Scales the tiers of a local stack. New processes start before clients are routed to them, and
+ * clients are routed away from old ones before those stop.
+ */
 export const localTiers = (host: Host): Tiers => ({
   check: (counts) => check(host, counts),
   observe: (tier) =>
@@ -64,7 +67,8 @@ export const localTiers = (host: Host): Tiers => ({
     storeCounts(config, dataDir);
     host.commit({ ...host.parts(), config });
     const added = without(stackSpecs(host.parts()), supervisor.specs);
-    // What an earlier Sentinel of that name knew is stale, and so is its password.
+    // An earlier Sentinel of the same name may have left a file with stale state and a stale
+    // password.
     for (const { name } of ofKind(added, 'sentinel')) forgetMaster(pathsIn(dataDir).process(name));
     if (added.length > 0) report(`starting ${namesOf(added)}`);
     for (const spec of added) supervisor.start(spec);
@@ -104,7 +108,7 @@ function replicasOf({ supervisor: { processes } }: Host, tier: Tier): readonly R
   });
 }
 
-/** Points all clients at the processes of `parts`, and removes the others. */
+/** Routes all clients to the configured processes, and removes the surplus processes. */
 async function route(parts: StackParts, scaling: Scaling): Promise<void> {
   const { supervisor } = scaling;
   const specs = stackSpecs(parts);
@@ -131,7 +135,8 @@ async function updateRemaining(
     else if (EDGE.includes(spec.kind)) changed.push(spec);
   }
   if (changed.length > 0) report(`reloading ${namesOf(changed)}`);
-  // Together: one after the other, all keep-alive clients would end up on the same nginx.
+  // Reloads them all at once. If they were reloaded in turn, all keep-alive clients would end up on
+  // the same nginx.
   const reloadable = changed.filter(({ reload }) => reload !== undefined);
   await Promise.all(reloadable.map((spec) => supervisor.replace(spec)));
   for (const spec of changed.filter(({ reload }) => reload === undefined))
@@ -148,7 +153,7 @@ async function shrinkSentinelGroup(
   if (servers.length > 0) {
     const { password } = readSecrets(pathsIn(parts.dataDir).secrets).redis;
     const master = await currentMaster(endpointsOf('sentinel', parts.config), password);
-    // Replicas first, so that the handover cannot choose one of them.
+    // Surplus replicas are removed first, so that the handover cannot promote one of them.
     await remove(
       servers.filter(({ port }) => port !== master?.port),
       scaling,

@@ -12,7 +12,7 @@ const file = join(directory, 'scale.json');
 const load = (...set: string[]) =>
   withScaledCounts(loadLocalConfig({ env: {}, directory, set }), directory);
 
-test('a stored count applies until its own setting changes', () => {
+test('a count from holdfast scale applies until the corresponding setting changes', () => {
   storeCounts(withCounts(load(), { web: 5, redis: 4 }), directory);
   assert.deepEqual(load().counts, { web: 5, edge: 2, redis: 4, sentinel: 3 });
   assert.deepEqual(load().effective.get('web.replicas'), { value: 5, source: 'holdfast scale' });
@@ -26,7 +26,7 @@ test('a stored count applies until its own setting changes', () => {
   assert.equal(existsSync(file), false);
 });
 
-test('an edited file is validated', () => {
+test('validates a manually edited scale.json', () => {
   writeFileSync(file, '\uFEFF{ "web": { "count": 4, "setting": 2 } }\r\n');
   assert.equal(load().counts.web, 4);
   for (const text of ['{', '[]', '{ "web": { "count": "4", "setting": 2 } }']) {

@@ -9,8 +9,8 @@ import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
 /*
- * `scale.json` in the data directory: the counts that `holdfast scale` has set, each with the value
- * that its setting had then. A count applies until the setting has another value.
+ * `scale.json` in the data directory stores the counts that `holdfast scale` has set, each with the
+ * value of its setting at that time. A stored count applies until that setting changes.
  */
 
 const SOURCE = 'holdfast scale';
@@ -75,7 +75,7 @@ export function withScaledCounts(config: LocalConfig, dataDir: string): LocalCon
  */
 export function storeCounts(config: LocalConfig, dataDir: string): void {
   const { counts, configuredCounts, settings } = config;
-  // They apply again when the API is back.
+  // Keeps the stored counts, so that they apply again when the API is re-enabled.
   if (settings.databaseOnly) return;
   const { scale: path } = pathsIn(dataDir);
   const entries = TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(

@@ -9,7 +9,10 @@ import type { StackParts } from './specs/parts.ts';
 import { backupSpec, gatewaySpec, operatorSpec, webSpec } from './specs/programs.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
-/** Passwords may change while the stack runs: each start uses those of that moment. */
+/**
+ * Wraps a spec so that each start and stop rereads the passwords, which may be rotated while the
+ * stack runs.
+ */
 function withPasswordsOfNow(
   parts: StackParts,
   make: (parts: StackParts) => ProcessSpec,

@@ -7,14 +7,14 @@ import { claimPorts, takenText } from './free-ports.ts';
 import { allPorts, baseOf, portsFrom } from './layout.ts';
 import { wholeStatus, type KnownStatus } from './status.ts';
 
-test('every port of the stack is another one, within the span from the base port', () => {
+test("the stack's ports are distinct and within PORT_SPAN of the base port", () => {
   const ports = allPorts(18_000).map(({ port }) => port);
   assert.equal(new Set(ports).size, 22);
   assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   assert.equal(baseOf(portsFrom(18_000).supervisor), 18_000);
 });
 
-test('the largest stack fits into the span, and moves no port', () => {
+test('the largest stack fits into PORT_SPAN without changing the default ports', () => {
   const gateways = [18_006, 18_007, ...[0, 1, 2].map(portsFrom(18_000).gatewayMetrics)];
   const ports = [...allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port), ...gateways];
   assert.deepEqual([ports.length, new Set(ports).size], [82, 82]);
@@ -26,7 +26,7 @@ test('the largest stack fits into the span, and moves no port', () => {
   );
 });
 
-test('taken ports are named with the setting that moves them', () => {
+test('the error for ports in use names them and the setting that changes them', () => {
   const two = [
     { port: 18_000, name: 'mysql-0' },
     { port: 18_010, name: 'mysql-0' },
@@ -51,7 +51,7 @@ test('two stacks that start at the same moment do not get the same port', async 
   await assert.rejects(claimPorts({ httpPort: port, basePort }), { name: 'Problem', message });
 });
 
-test('while nothing runs the status has no roles', async () => {
+test('the status shows no roles while no process is running', async () => {
   const known: KnownStatus = {
     url: 'http://127.0.0.1:8000',
     dataDir: '/data',

@@ -54,14 +54,14 @@ import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus } from './status.ts';
 import { runStep } from './step.ts';
 
-/** A stack that is ready for a change. */
+/** The state of a stack that has been started. */
 interface Running {
   readonly supervisor: Supervisor;
   readonly parts: StackParts;
 }
 
 type Report = (step: string) => void;
-type Tell = (report: ReloadReport) => void;
+type Send = (report: ReloadReport) => void;
 
 /** A stack that this process supervises. */
 export class Stack {
@@ -72,12 +72,12 @@ export class Stack {
   readonly #startedAt = new Date();
   #supervisor: Supervisor | undefined;
   #server: Server | undefined;
-  /** What the processes were last configured from. */
+  /** The configuration, secrets and programs with which the processes were last configured. */
   #parts: StackParts | undefined;
   /** The reload that is in progress. */
   #change: Promise<string> | undefined;
   #isSetUp = false;
-  /** The status that is being put together, for all who ask at the same time. */
+  /** The status request in flight, which concurrent callers share. */
   #asked: Promise<StackStatus> | undefined;
   #readySeconds: number | null = null;
   readonly #stopping = new AbortController();
@@ -86,7 +86,7 @@ export class Stack {
   readonly #maintenance: Maintenance;
   readonly #follower: FollowerKeeper;
 
-  /** @param bringUp starts a further shard */
+  /** @param bringUp starts an additional shard */
   constructor(config: LocalConfig, dataDir: string, bringUp: (options: BringUp) => Promise<Stack>) {
     this.config = config;
     this.dataDir = dataDir;
@@ -96,7 +96,7 @@ export class Stack {
     this.#growth = new LocalShards(() => this.host, this.#shards);
   }
 
-  /** The address of the service, without a path; empty with `databaseOnly`. */
+  /** The API's base URL, without a path; empty with `databaseOnly`. */
   get url(): string {
     return this.config.settings.databaseOnly ? '' : `http://${LOOPBACK}:${this.config.httpPort}`;
   }
@@ -106,9 +106,9 @@ export class Stack {
   }
 
   /**
-   * Serves the live page.
-   * @param links with them, the page can cut parts off
-   * @returns stops serving it
+   * Serves the dashboard.
+   * @param links if given, the dashboard can partition processes
+   * @returns a function that stops the dashboard
    */
   openPage(worker: string, links: Links | undefined): Promise<() => Promise<void>> {
     const { supervisor: statusPort, page: dashboardPort } = portsFrom(this.config.basePort);
@@ -133,8 +133,8 @@ export class Stack {
     this.#server = await serveControl(statusPort, {
       status: () => this.status(),
       token: () => operatorToken(readSecrets(pathsIn(this.dataDir).secrets).mysql.supervisor),
-      reload: (request, tell) =>
-        this.#exclusively((running) => this.#reload(running, request, tell)),
+      reload: (request, send) =>
+        this.#exclusively((running) => this.#reload(running, request, send)),
       checkUpgrade: (to) => checkPrograms(this.#running.parts, to),
       writeRecord: this.#maintenance.write,
       migration: () => this.#follower.report(),
@@ -168,7 +168,7 @@ export class Stack {
         signal: this.#stopping.signal,
       }),
     );
-    // They reject only when the stack stops.
+    // The setup steps retry forever, and reject only when the stack stops.
     void Promise.allSettled(setups).then(() => (this.#isSetUp = true));
   }
 
@@ -180,7 +180,10 @@ export class Stack {
     });
   }
 
-  /** Whether the primary has its schema and time zones, and a gateway, if there are any, runs. */
+  /**
+   * Whether the primary has its schema and time zones, and at least one gateway runs if any are
+   * configured.
+   */
   get servesSql(): boolean {
     const gateways = (this.#supervisor?.processes ?? []).filter(({ kind }) => kind === 'gateway');
     const isReachable = gateways.length === 0 || gateways.some(({ state }) => state === 'running');
@@ -211,7 +214,7 @@ export class Stack {
     };
   }
 
-  /** Only on shard 0, whose reconciler serves all shards. */
+  /** Call this only on shard 0, whose reconciler serves all shards. */
   startReconciler(): void {
     superviseFollower(this.#follower, this.host);
     this.#maintenance.start({
@@ -221,24 +224,27 @@ export class Stack {
     });
   }
 
-  /** Starts the processes of the further shards that the data directory has. */
+  /** Starts the processes of the additional shards that exist in the data directory. */
   async startShards(report: Report): Promise<void> {
     for (const shard of furtherShards(storedShards(this.dataDir)))
       await this.#shards.start(this.#running.parts, shard, report);
   }
 
-  /** Migrates all shards, adds those of the settings, and completes an interrupted addition. */
+  /**
+   * Migrates all shards, adds any more that the settings require, and completes an interrupted
+   * addition.
+   */
   async growShards(report: Report): Promise<void> {
     const { shards } = this.#running.parts.config.settings.mysql;
     const count = Math.max(shards, storedShards(this.dataDir));
-    // A shard that is in use is waited for like shard 0.
+    // If the shards are already in use, waits for them without a timeout, as for shard 0.
     const isInUse = hasJoined(shardDirectory(this.dataDir, count - 1));
     const operation = isInUse ? { ...addShards, timeoutMs: Infinity } : addShards;
     await runInline(operation, { kind: 'shards', count }, this.#inline('shards', report));
   }
 
   /**
-   * The part of a reload that a further shard does.
+   * Applies a reloaded configuration to an additional shard.
    * @returns the number of processes that changed
    */
   async reconfigure(config: LocalConfig, report: Report): Promise<number> {
@@ -263,15 +269,16 @@ export class Stack {
     return await this.#change;
   }
 
-  async #reload(running: Running, request: ReloadRequest, tell: Tell): Promise<string> {
-    const parts = await reloadedParts(running.parts, request, tell);
+  async #reload(running: Running, request: ReloadRequest, send: Send): Promise<string> {
+    const parts = await reloadedParts(running.parts, request, send);
     const stored = storedShards(this.dataDir);
     const { shards } = parts.config.settings.mysql;
     checkShards(this.dataDir, parts.config);
     if (shards < Math.min(stored, running.parts.config.settings.mysql.shards))
-      tell({ warning: `mysql.shards is ${shards}, but all ${stored} stay: none can be removed.` });
-    const report = (step: string): void => tell({ step });
-    // Counts first, with the old settings: only the rollout can take a bad setting back.
+      send({ warning: `mysql.shards is ${shards}, but all ${stored} stay: none can be removed.` });
+    const report = (step: string): void => send({ step });
+    // Scales first, still with the old settings, because only the rollout can roll back a bad
+    // setting.
     const isScaled = await this.#scaleTo(parts.config, report);
     const count = (await this.#rollOut(parts, report)) + (await this.#shards.reload(parts, report));
     const isGrown = shards > 1 && !hasJoined(shardDirectory(this.dataDir, shards - 1));
@@ -374,16 +381,17 @@ export class Stack {
     };
   }
 
-  /** Adds an event of the supervisor's own. */
+  /** Logs an event that is attributed to the supervisor itself. */
   say(code: SupervisorEventCode, text: string): void {
     this.#supervisor?.say('supervisor', code, text);
   }
 
-  /** Stops all processes in order. A second call joins the first. */
+  /** Stops all processes in order. A second call waits for the same shutdown. */
   async stop(onStop: (kind: ProcessKind) => void): Promise<void> {
     this.#stopping.abort(new Error('The stack stops'));
     await this.#supervisor?.stop((kind) => {
-      // The web processes have drained by then.
+      // The other shards stop together with shard 0's MySQL, when the web processes have already
+      // drained.
       if (kind === 'mysql') this.#shards.stop().catch(() => undefined);
       onStop(kind);
     });

@@ -25,8 +25,8 @@ const STATUS_TIMEOUT_MS = 1000;
 const GATEWAY_TIMEOUT_MS = 300;
 
 /**
- * Adds what the other processes say to what the supervisor knows.
- * @param redisPassword the servers are asked with it
+ * Completes the supervisor's own status by querying the other processes.
+ * @param redisPassword used to query the roles of the Redis servers
  */
 export async function wholeStatus(
   known: KnownStatus,
@@ -87,15 +87,16 @@ async function statusOf<T>(process: ProcessStatus | undefined): Promise<T | null
 }
 
 /**
- * @param question.via as in {@link RedisRequest}
- * @returns null when the server does not answer in time
+ * Queries the replication role of a Redis server.
+ * @param request.via as in {@link RedisRequest}
+ * @returns null if the server does not respond in time
  */
 export async function redisRole(
   port: number,
   request: Omit<RedisRequest, 'commands'>,
 ): Promise<string | null> {
-  const asked = askRedis({ host: LOOPBACK, port }, { ...request, commands: ['ROLE'] });
-  const [role] = (await asked.catch(() => [null])) as readonly (string | null)[];
+  const reply = askRedis({ host: LOOPBACK, port }, { ...request, commands: ['ROLE'] });
+  const [role] = (await reply.catch(() => [null])) as readonly (string | null)[];
   return role === 'slave' ? 'replica' : (role ?? null);
 }
 

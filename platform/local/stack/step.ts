@@ -7,33 +7,36 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { rotateLog } from '../supervisor/log-file.ts';
 import type { Launch } from '../supervisor/spec.ts';
 
-/** EX_CONFIG: another attempt would fail too. The reason is the last line on standard error. */
+/**
+ * The exit code EX_CONFIG, which means that a retry would fail too. The reason is the last line on
+ * standard error.
+ */
 const REFUSED = 78;
 const PAUSE_MS = 1000;
 
 /** An idempotent program that prepares MySQL. */
 export interface Step {
-  /** The subject of a sentence. */
+  /** A description of the step, used as the subject in messages such as "… failed". */
   readonly what: string;
   /** Called for each attempt, since passwords may change. */
   readonly launch: () => Launch;
   readonly logFile: string;
-  /** Told when an attempt fails. */
+  /** Called with a message when an attempt fails. */
   readonly report: (text: string) => void;
-  /** Gets each line of its standard output. */
+  /** Called for each line of the program's standard output. */
   readonly onLine?: (line: string) => void;
-  /** Retries even when the program refuses for good. */
+  /** Retries even after the program reports a permanent failure. */
   readonly isEndless?: boolean;
   readonly signal: AbortSignal;
 }
 
 /**
  * Runs a program until it succeeds.
- * @throws Problem when it refuses for good; an AbortError
+ * @throws Problem if the program reports a permanent failure, or an AbortError
  */
 export async function runStep(step: Step): Promise<void> {
   const { what, report, signal } = step;
-  let told: string | undefined;
+  let lastReported: string | undefined;
   for (;;) {
     const problem = await runOnce(step).catch((error: unknown) => {
       if (error instanceof Problem && step.isEndless !== true) throw error;
@@ -41,9 +44,9 @@ export async function runStep(step: Step): Promise<void> {
     });
     if (problem === undefined) return;
     signal.throwIfAborted();
-    if (problem !== told)
+    if (problem !== lastReported)
       report(`${what} failed (${problem}) and will be retried; see npx holdfast logs migrations`);
-    told = problem;
+    lastReported = problem;
     await sleep(PAUSE_MS, undefined, { signal });
   }
 }
@@ -52,18 +55,18 @@ function log(path: string, line: string): void {
   try {
     appendFileSync(path, `${line}\n`, { mode: 0o640 });
   } catch {
-    // A full disk costs the line, not the step.
+    // On a full disk the log line is dropped, so that the step does not fail.
   }
 }
 
-/** @returns what went wrong */
+/** @returns a description of the failure, or undefined on success */
 async function runOnce(step: Step): Promise<string | undefined> {
   const { launch, logFile, onLine, signal } = step;
   signal.throwIfAborted();
   const { argv, env } = launch();
   const [program = '', ...args] = argv;
   rotateLog(logFile);
-  // By the channel it notices when this process is killed.
+  // The IPC channel lets the child detect when this process is killed.
   const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const;
   const child = spawn(program, args, { env, detached: true, stdio: [...stdio], signal });
   let reason = '';

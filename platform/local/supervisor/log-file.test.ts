@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { olderPart, openLog, rotateLog } from './log-file.ts';
 
-test('a log that is too large is moved aside, and its process writes on', (t) => {
+test('rotates a log that exceeds the limit, while its process keeps writing to it', (t) => {
   const directory = temporaryDirectory('holdfast-log-');
   const path = join(directory, 'web-0.log');
   const file = openLog(path);
@@ -19,6 +19,6 @@ test('a log that is too large is moved aside, and its process writes on', (t) =>
   assert.equal(readFileSync(olderPart(path), 'utf8'), 'first\nsecond\n');
 });
 
-test('a log that does not exist yet is not moved', () => {
+test('does not rotate a log that does not exist yet', () => {
   assert.equal(rotateLog('/nowhere/web-0.log', 0), false);
 });

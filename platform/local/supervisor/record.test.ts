@@ -21,20 +21,20 @@ const RECORD = {
   processes: [PROCESS],
 } as const;
 
-test('a record comes back as it was written, and without a file there is none', () => {
+test('reads back a written record, and returns undefined if there is no file', () => {
   assert.equal(readRecord(path), undefined);
   writeRecord(path, RECORD);
   assert.deepEqual(readRecord(path), RECORD);
 });
 
-test('after a power cut, which may leave half a record, nothing runs', () => {
+test('treats a record that was truncated by a power loss as absent', () => {
   for (const text of ['', '{"superv', '\0\0']) {
     writeFileSync(path, text);
     assert.equal(readRecord(path), undefined);
   }
 });
 
-test('a directory in its place is refused', () => {
+test("reports an error if the record's path is a directory", () => {
   rmSync(path, { force: true });
   mkdirSync(path);
   assert.throws(() => readRecord(path), {

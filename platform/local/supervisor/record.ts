@@ -12,15 +12,18 @@ import {
 import type { ProcessKind } from '../../status/process.ts';
 import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 
-/** A process as it is found again after its supervisor was killed. */
+/** The data needed to find a process again after its supervisor was killed. */
 export interface RecordedProcess extends Identity {
   readonly name: string;
   readonly kind: ProcessKind;
-  /** Its program, by which its workers are known when it is gone itself. */
+  /** The process's executable, which identifies its orphaned workers after it has exited. */
   readonly program: string;
 }
 
-/** `supervisor.json`: who supervises a data directory, and which processes it has started. */
+/**
+ * The content of `supervisor.json`: the supervisor of a data directory, and the processes that it
+ * has started.
+ */
 export interface SupervisorRecord {
   readonly supervisor: Identity;
   /** The port of the supervisor's status. */
@@ -30,21 +33,21 @@ export interface SupervisorRecord {
 
 /**
  * Reads the record of a data directory.
- * @returns undefined when its last supervisor stopped in order, or there never was one
+ * @returns undefined if the last supervisor shut down cleanly, or none has ever run
  * @throws Problem when the file cannot be read
  */
 export function readRecord(path: string): SupervisorRecord | undefined {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as SupervisorRecord;
   } catch (error) {
-    // Half a record is left only by a power cut, and then nothing runs any more.
+    // Only a power loss can leave a truncated record, and no process survives that.
     if (error instanceof SyntaxError) return undefined;
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw diskProblem(error, 'Reading what runs', path);
   }
 }
 
-/** Writes the record. A kill at any moment leaves the old one or the new one. */
+/** Writes the record atomically. */
 export function writeRecord(path: string, record: SupervisorRecord): void {
   const next = `${path}.next`;
   try {
@@ -58,7 +61,7 @@ export function writeRecord(path: string, record: SupervisorRecord): void {
 /** Removes the record, once everything has stopped. */
 export const removeRecord = (path: string): void => rmSync(path, { force: true });
 
-/** The record of a supervisor that runs now. */
+/** Returns the record only if its supervisor is still running. */
 export function runningRecord(path: string): SupervisorRecord | undefined {
   const record = readRecord(path);
   return record !== undefined && isAlive(record.supervisor) ? record : undefined;
@@ -68,10 +71,10 @@ export function runningRecord(path: string): SupervisorRecord | undefined {
 export type HowToStop = Partial<Pick<ProcessSpec, 'askToStop' | 'stopTimeoutMs'>>;
 
 /**
- * Ends what a killed supervisor left running, in the order of a normal stop. A process that only
- * has the pid of a recorded one is left alone.
- * @param how how to stop the process of this name
- * @param onEnd called before each process is ended
+ * Stops the orphans of a killed supervisor, in the order of a normal shutdown. An unrelated process
+ * that has reused a recorded PID is left alone.
+ * @param how returns how to stop the process with this name
+ * @param onEnd called before each process is stopped
  */
 export async function endLeftovers(
   processes: readonly RecordedProcess[],
@@ -98,8 +101,8 @@ async function untilGone(process: RecordedProcess): Promise<void> {
 }
 
 /**
- * Ends workers that outlived their first process. While they live no other process gets its pid,
- * so a group whose first process lives, or that runs another program, is somebody else's.
+ * Kills workers that outlived their process group's leader. The leader's PID cannot be reused while
+ * they live, so a group that has a live leader, or that runs another program, is not ours.
  */
 function endWorkers({ pid: group, program }: RecordedProcess): void {
   const members = groupMembers(group);

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Restarts } from './restarts.ts';
 
-test('the first restart is at once, the next ones after growing pauses', () => {
+test('restarts immediately the first time, and then with exponential backoff', () => {
   const restarts = new Restarts();
   const pauses = Array.from({ length: 8 }, () => restarts.pauseAfter(0, 'nothing'));
   assert.deepEqual(pauses, [0, 500, 1000, 2000, 4000, 8000, 15_000, 15_000]);
   assert.equal(restarts.count, 8);
 });
 
-test('after ten seconds of answers the pauses start again, and a wish has none', () => {
+test('the backoff resets after ten healthy seconds, and a requested restart has no delay', () => {
   const restarts = new Restarts();
   const ends = [
     [0, 'nothing'],

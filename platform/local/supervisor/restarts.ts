@@ -1,25 +1,25 @@
-/** Milliseconds before the first, second, … restart in a row; the last one is repeated. */
+/** The delay before each consecutive restart, in milliseconds. The last value repeats. */
 const PAUSES_MS: readonly number[] = [0, 500, 1000, 2000, 4000, 8000, 15_000];
 
-/** After so many milliseconds of answering, the next end counts as the first one again. */
+/** The backoff is reset once a process has been responsive for this many milliseconds. */
 const HEALTHY_MS = 10_000;
 
-/** Counts the ends of a process, and says how long to wait before each restart. */
+/** Counts the exits of a process, and computes the backoff before each restart. */
 export class Restarts {
   #count = 0;
-  /** Ends since the process last answered for {@link HEALTHY_MS}. */
+  /** The number of failures since the process was last responsive for {@link HEALTHY_MS}. */
   #failures = 0;
 
-  /** All restarts so far. */
+  /** The total number of restarts. */
   get count(): number {
     return this.#count;
   }
 
   /**
-   * The process has ended.
-   * @param respondedMs milliseconds since its first answer; 0 when it never answered
-   * @param asked `restart`: its exit code asks for a restart
-   * @returns milliseconds before the next start
+   * Records that the process has exited.
+   * @param respondedMs milliseconds since its first response, or 0 if it never responded
+   * @param asked `restart` if its exit code requests a restart
+   * @returns the delay before the next start, in milliseconds
    */
   pauseAfter(respondedMs: number, asked: 'restart' | 'nothing'): number {
     this.#count += 1;

@@ -1,38 +1,50 @@
 import type { CpuUse } from '../../../common/system/processes.ts';
 
-/** An observer that needs longer between two looks delays its own probes. The excess does not count. */
+/**
+ * If two polls are further apart than this, the supervisor's own probes are late too, so the excess
+ * is not counted against the process.
+ */
 const LATE_MS = 300;
-/** Above this time between two looks the observer itself must have slept, and blames nobody. */
+/**
+ * If two polls are further apart than this, the supervisor itself was suspended, and the
+ * measurement restarts.
+ */
 const STALL_MS = 750;
-/** How long a silent process is observed before it counts as frozen. */
+/** How long an unresponsive process must be idle before it counts as frozen. */
 export const OBSERVED_MS = 1000;
-/** A process that uses less processor time than this meanwhile is frozen. */
+/** A process that uses less CPU time than this during `OBSERVED_MS` is frozen. */
 const WORKING_MS = 30;
 
-/** How long a process has not answered, and whether it works. All times are in milliseconds. */
+/**
+ * Tracks how long a process has not responded, and whether it is using CPU. All times are in
+ * milliseconds.
+ */
 export class Silence {
   #heardAt: number;
   #lookedAt: number;
-  /** Since when, and from what processor time on, it has hardly worked. */
+  /** When the process became almost idle, and its CPU time at that moment. */
   #idle: { readonly since: number; readonly usedMs: number } | undefined;
 
-  /** Its CPU time when it was first found silent. */
+  /** The process's CPU time when it was first found unresponsive. */
   #usedBeforeMs: number | undefined;
 
-  /** The process is expected to answer from now on. */
+  /** @param now the time from which the process is expected to respond */
   constructor(now: number) {
     this.#heardAt = now;
     this.#lookedAt = now;
   }
 
-  /** The process answered. */
+  /** Records a response from the process. */
   heard(now: number): void {
     this.#heardAt = Math.max(this.#heardAt, now);
     this.#idle = undefined;
     this.#usedBeforeMs = undefined;
   }
 
-  /** Must be called every 250 ms. @returns the time without an answer */
+  /**
+   * Must be called every 250 ms.
+   * @returns the time without a response
+   */
   look(now: number): number {
     if (now - this.#lookedAt > STALL_MS) this.heard(now);
     else this.#heardAt = Math.min(now, this.#heardAt + Math.max(0, now - this.#lookedAt - LATE_MS));
@@ -40,14 +52,17 @@ export class Silence {
     return Math.max(0, now - this.#heardAt);
   }
 
-  /** Whether it waits for a CPU, and has had too little time on one to respond within `timeoutMs`. */
+  /**
+   * Whether the process is waiting for a CPU, and has had too little CPU time to respond within
+   * `timeoutMs`.
+   */
   isStarved({ usedMs, isRunnable }: CpuUse, timeoutMs: number): boolean {
     this.#usedBeforeMs ??= usedMs;
     if (isRunnable) this.#idle = undefined;
     return isRunnable && usedMs - this.#usedBeforeMs < timeoutMs / 4;
   }
 
-  /** @param usedMs processor time that the process has used since its start */
+  /** @param usedMs the CPU time that the process has used since it started */
   isFrozen(now: number, usedMs: number): boolean {
     if (this.#idle === undefined || usedMs - this.#idle.usedMs >= WORKING_MS)
       this.#idle = { since: now, usedMs };

@@ -1,6 +1,6 @@
 import type { ProcessKind } from '../../status/process.ts';
 
-/** Kinds in the order of stopping: clients before the servers that they use. */
+/** The order in which process kinds are stopped: clients before the servers that they use. */
 export const STOP_ORDER: readonly ProcessKind[] = [
   'nginx',
   'keepalived',
@@ -15,93 +15,121 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'redis',
 ];
 
-/** A TCP port on {@link LOOPBACK}, or an HTTP path there. */
+/** A health check on {@link LOOPBACK}, by TCP or HTTP. */
 export interface Probe {
   readonly port: number;
-  /** With a path any HTTP answer to GET counts; without one a connection does. */
+  /**
+   * With a path, any HTTP response to a GET passes. Without one, a successful TCP connection
+   * passes.
+   */
   readonly path?: string;
 }
 
-/** How long a process may be silent before it is killed, in milliseconds. */
+/** How long a process may be unresponsive before it is killed, in milliseconds. */
 export interface Patience {
-  /** While it uses no processor time: it is frozen. */
+  /** The timeout for a frozen process, which uses no CPU. */
   readonly silentMs: number;
-  /** While it works: it may have too much to do, and a restart would not change that. */
+  /**
+   * The timeout for a process that is using CPU. It may just be overloaded, which a restart would
+   * not fix.
+   */
   readonly busyMs: number;
-  /** True while somebody has paused it on purpose: it is not killed meanwhile. */
+  /** Returns true while the process is paused on purpose, and so must not be killed. */
   readonly isPaused?: () => boolean;
 }
 
-/** How to start a process this time. */
+/** The command line and environment for one start of a process. */
 export interface Launch {
   /** Program and arguments. */
   readonly argv: readonly string[];
   /** The whole environment. */
   readonly env: Readonly<Record<string, string>>;
-  /** Events for the status, such as that data was replaced. */
+  /** Events to show in the status, for example that the data directory was replaced. */
   readonly events?: readonly string[];
 }
 
-/** How a run failed. */
+/** The details of a process's failure. */
 export interface Ending {
-  /** Milliseconds since the process first answered; 0 when it never did. */
+  /** Milliseconds since the process first responded, or 0 if it never did. */
   readonly respondedMs: number;
-  /** Whether SIGKILL ended it. */
+  /** Whether the process was killed by SIGKILL. */
   readonly wasKilled: boolean;
-  /** Why it could not be started. */
+  /** The error message, if the process could not be started. */
   readonly error?: string;
 }
 
 /** Diagnoses and repairs a process that a restart alone does not heal. */
 export interface Recovery {
-  /** What is wrong and what to do, to follow the name of the process. */
+  /** The diagnosis and its remedy, worded to follow the process's name in a sentence. */
   readonly problem: string | undefined;
   /** Called before each start. */
   readonly starting: () => void;
-  /** Polled every {@link everyMs} while the process runs. True: it is killed to be repaired. */
+  /**
+   * Polled every {@link everyMs} while the process runs. If it returns true, the process is killed
+   * for a repair.
+   */
   readonly mustStop: (signal: AbortSignal) => Promise<boolean>;
   readonly everyMs: number;
-  /** Called after each failure, before the next start. @returns events */
+  /**
+   * Called after each failure, before the next start.
+   * @returns events to show in the status
+   */
   readonly failed: (ending: Ending, signal: AbortSignal) => Promise<readonly string[]>;
 }
 
-/** Everything that the supervisor knows of a process. It knows nothing of roles. */
+/**
+ * How the supervisor runs a process. The supervisor is unaware of roles such as primary and
+ * replica.
+ */
 export interface ProcessSpec {
   readonly name: string;
   readonly kind: ProcessKind;
   readonly cwd: string;
   /** The port that the status shows. */
   readonly port: number;
-  /** The program for people, such as `MySQL 9.7.4`. */
+  /** The program's name and version for display, such as `MySQL 9.7.4`. */
   readonly version?: string;
-  /** Gets all output, in append mode. */
+  /** The file to which standard output and standard error are appended. */
   readonly logFile: string;
   /** Logs that the process opens itself, in append mode. They are rotated like `logFile`. */
   readonly otherLogs?: readonly string[];
-  /** Prepares each start, restarts too. An error counts as a failed start. */
+  /** Prepares each start, including restarts. An error counts as a failed start. */
   readonly launch: (signal: AbortSignal) => Launch | Promise<Launch>;
-  /** The settings that `launch` uses, as text. A reload updates the process when it changes. */
+  /**
+   * A serialization of the settings that `launch` uses. A reload updates the process if it has
+   * changed.
+   */
   readonly revision?: string;
-  /** Applies these settings to a running process. Without it, the process is restarted. */
+  /**
+   * Applies this spec to a running process. Without this hook, the process is restarted instead.
+   */
   readonly reload?: (pid: number) => void | Promise<void>;
-  /** Sends its clients to the other processes, before a scale-down stops it. */
+  /** Moves the process's clients to other processes, before a scale-down stops it. */
   readonly drain?: () => Promise<void>;
-  /** Precedes a restart with a new spec. Never rejects. */
+  /** Called before a restart with a new spec. Never rejects. */
   readonly beforeRestart?: () => Promise<void>;
-  /** Asks the process to end, by SIGTERM unless given. After an error it is killed at once. */
+  /**
+   * Starts a graceful shutdown. The default sends SIGTERM. If this hook throws, the process is
+   * killed immediately.
+   */
   readonly askToStop?: (pid: number) => Promise<void>;
-  /** So long the process may take to end after `askToStop`, ms. Then its group gets SIGKILL. */
+  /**
+   * Milliseconds that the process has to exit after `askToStop`, before its process group gets
+   * SIGKILL.
+   */
   readonly stopTimeoutMs: number;
-  /** Answers once the process is up: then its state is `running`. */
+  /** The readiness probe. Once it passes, the process's state is `running`. */
   readonly ready: Probe;
-  /** Asked while the process runs. Without it the process is never killed for silence. */
+  /** The liveness probe. Without it, the process is never killed for being unresponsive. */
   readonly alive?: Probe & Patience;
   /**
-   * Exit codes with which the process asks to be started again, such as mysqld's 16 after a CLONE:
-   * that is done at once, and is no failure.
+   * Exit codes with which the process requests a restart, such as mysqld's 16 after a CLONE. Such a
+   * restart is immediate, and does not count as a failure.
    */
   readonly restartCodes?: readonly number[];
   readonly recovery?: Recovery;
-  /** Runs beside each run of the process, until the signal is aborted at its end. */
+  /**
+   * A background task that runs alongside the process. Its signal aborts when the process exits.
+   */
   readonly housekeeping?: (signal: AbortSignal, pid: number) => Promise<unknown>;
 }

@@ -17,18 +17,18 @@ import { Restarts } from './restarts.ts';
 import type { Ending, Launch, ProcessSpec, Recovery } from './spec.ts';
 import { watch, type Health } from './watch.ts';
 
-/** Called by a {@link Supervised}. */
+/** The callbacks of a {@link Supervised} process. */
 export interface Listener {
-  /** Its pid, state or health has changed. */
+  /** Called when the process's PID, state or health changes. */
   readonly onChange: () => void;
-  /** Something happened, such as `ended by SIGKILL`. */
+  /** Called for each event, such as `ended by SIGKILL`. */
   readonly onEvent: (code: SupervisorEventCode, text: string) => void;
 }
 
-/** The process while it runs. */
+/** One execution of the process, from its start to its exit. */
 interface Run extends Identity {
   readonly program: string;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly startedAt: number;
   health: Health;
 }
@@ -40,14 +40,14 @@ interface Outcome extends Omit<Ending, 'respondedMs'> {
 
 const NOT_STARTED: Outcome = { asked: 'nothing', wasKilled: false };
 
-/** One process, started again whenever it ends, until it is stopped. */
+/** A process that is restarted whenever it exits, until it is stopped. */
 export class Supervised {
-  /** May be replaced; the next start uses the new one. */
+  /** The spec may be replaced at any time. The next start uses the new one. */
   spec: ProcessSpec;
   readonly #listener: Listener;
   readonly #restarts = new Restarts();
   #state: State = 'stopped';
-  /** When the current run first answered. */
+  /** When the current run first passed its readiness probe. */
   #respondedAt: number | undefined;
   #run: Run | undefined;
   /** Settles when the current run has ended. */
@@ -64,23 +64,22 @@ export class Supervised {
     return this.#state;
   }
 
-  /** All restarts so far. */
+  /** The total number of restarts. */
   get restarts(): number {
     return this.#restarts.count;
   }
 
-  /** The current run; undefined between two. */
+  /** The current run, or undefined while the process is not running. */
   get run(): Readonly<Run> | undefined {
     return this.#run;
   }
 
-  /** Starts the process. */
   start(): void {
     this.#enter('starting');
     this.#over = this.#live();
   }
 
-  /** Stops the process for good, and resolves when nothing of its group is left. */
+  /** Stops the process without restarting it. Resolves when its whole process group has exited. */
   async stop(): Promise<void> {
     this.#enter('stopped');
     clearTimeout(this.#pause);
@@ -100,7 +99,7 @@ export class Supervised {
     this.#listener.onChange();
   }
 
-  /** One run, from its preparation to the timer of the next one. Never rejects. */
+  /** Prepares and runs the process once, and then schedules its restart. Never rejects. */
   async #live(): Promise<void> {
     this.#respondedAt = undefined;
     const { signal } = (this.#preparing = new AbortController());
@@ -158,8 +157,8 @@ export class Supervised {
     const { cwd, logFile, recovery } = this.spec;
     for (const event of events) this.#listener.onEvent('DATA_PREPARED', event);
     const log = openLog(logFile);
-    // In a process group of its own: Ctrl-C then reaches only the supervisor, which stops the
-    // processes one after the other.
+    // The child gets its own process group, so that Ctrl-C reaches only the supervisor, which then
+    // stops the processes in order.
     const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', log, log] });
     closeSync(log);
     const ended = new Promise<Outcome>((resolve, reject) => {
@@ -186,7 +185,8 @@ export class Supervised {
       return await ended;
     } finally {
       over.abort();
-      // The workers of a killed nginx would go on answering beside the next run.
+      // Kills the rest of the group. The workers of a killed nginx would otherwise keep serving
+      // after its restart.
       signalGroup(run.pid, 'SIGKILL');
       this.#run = undefined;
     }

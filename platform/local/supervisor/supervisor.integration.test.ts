@@ -22,7 +22,7 @@ import { Supervisor } from './supervisor.ts';
 const LIMIT = { timeout: 30_000 };
 const SERVER = `require('node:http').createServer((q, s) => s.end('ok')).listen(+process.env.PORT, '127.0.0.1');`;
 const DEAF = `${SERVER} process.on('SIGTERM', () => {});`;
-/** A master with a worker that outlives it, as nginx's do. */
+/** A master process with a worker that outlives it, like the workers of nginx. */
 const MASTER = `require('node:child_process').spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']); ${SERVER}`;
 
 let directory: string;
@@ -75,54 +75,62 @@ const pidOf = (name: string): number => {
   return pid;
 };
 
-test('a killed process is started again at once, in a group of its own', LIMIT, async () => {
-  supervisor.start(await specOf('web-0', SERVER));
-  await running('web-0');
-  const first = pidOf('web-0');
-  assert.deepEqual(
-    groupMembers(first).map(({ pid }) => pid),
-    [first],
-  );
-  process.kill(first, 'SIGKILL');
-  await waitFor('another pid', () => ![null, first].includes(status('web-0').pid));
-  await running('web-0');
-  assert.equal(status('web-0').restarts, 1);
-  assert.deepEqual(texts(), [
-    'web-0 ended by SIGKILL',
-    `web-0 is running again, pid ${pidOf('web-0')}`,
-  ]);
-});
+test(
+  'a process runs in its own process group, and is restarted immediately after a kill',
+  LIMIT,
+  async () => {
+    supervisor.start(await specOf('web-0', SERVER));
+    await running('web-0');
+    const first = pidOf('web-0');
+    assert.deepEqual(
+      groupMembers(first).map(({ pid }) => pid),
+      [first],
+    );
+    process.kill(first, 'SIGKILL');
+    await waitFor('another pid', () => ![null, first].includes(status('web-0').pid));
+    await running('web-0');
+    assert.equal(status('web-0').restarts, 1);
+    assert.deepEqual(texts(), [
+      'web-0 ended by SIGKILL',
+      `web-0 is running again, pid ${pidOf('web-0')}`,
+    ]);
+  },
+);
 
-test('a frozen process is killed, a busy one later, others never', LIMIT, async () => {
-  const busy = `${SERVER} process.on('SIGUSR2', () => { for (;;); });`;
-  for (const [name, script] of [
-    ['web-0', SERVER],
-    ['web-1', busy],
-  ] as const) {
-    const watched = await specOf(name, script);
-    supervisor.start({ ...watched, alive: { ...watched.ready, silentMs: 2000, busyMs: 4000 } });
-  }
-  supervisor.start(await specOf('mysql-0', SERVER, { kind: 'mysql' }));
-  const names = ['web-0', 'web-1', 'mysql-0'];
-  await Promise.all(names.map(running));
-  await waitFor('health is known', () =>
-    ['web-0', 'web-1'].every((name) => status(name).health === 'ok'),
-  );
-  const [frozen = 0, working = 0, unwatched = 0] = names.map(pidOf);
-  for (const pid of [frozen, unwatched]) process.kill(pid, 'SIGSTOP');
-  process.kill(working, 'SIGUSR2');
-  await waitFor(
-    'the end of both',
-    () => status('web-0').pid !== frozen && status('web-1').pid !== working,
-  );
-  const [first = '', second = ''] = texts().filter((text) => text.endsWith('is killed'));
-  assert.match(first, /^web-0 did not respond for [23]\./);
-  assert.match(second, /^web-1 did not respond for ([4-9]|\d\d)\./);
-  assert.equal(status('mysql-0').pid, unwatched);
-  process.kill(unwatched, 'SIGCONT');
-});
+test(
+  'kills a frozen process first, a busy one later, and never one without a liveness probe',
+  LIMIT,
+  async () => {
+    const busy = `${SERVER} process.on('SIGUSR2', () => { for (;;); });`;
+    for (const [name, script] of [
+      ['web-0', SERVER],
+      ['web-1', busy],
+    ] as const) {
+      const watched = await specOf(name, script);
+      supervisor.start({ ...watched, alive: { ...watched.ready, silentMs: 2000, busyMs: 4000 } });
+    }
+    supervisor.start(await specOf('mysql-0', SERVER, { kind: 'mysql' }));
+    const names = ['web-0', 'web-1', 'mysql-0'];
+    await Promise.all(names.map(running));
+    await waitFor('health is known', () =>
+      ['web-0', 'web-1'].every((name) => status(name).health === 'ok'),
+    );
+    const [frozen = 0, working = 0, unwatched = 0] = names.map(pidOf);
+    for (const pid of [frozen, unwatched]) process.kill(pid, 'SIGSTOP');
+    process.kill(working, 'SIGUSR2');
+    await waitFor(
+      'the end of both',
+      () => status('web-0').pid !== frozen && status('web-1').pid !== working,
+    );
+    const [first = '', second = ''] = texts().filter((text) => text.endsWith('is killed'));
+    assert.match(first, /^web-0 did not respond for [23]\./);
+    assert.match(second, /^web-1 did not respond for ([4-9]|\d\d)\./);
+    assert.equal(status('mysql-0').pid, unwatched);
+    process.kill(unwatched, 'SIGCONT');
+  },
+);
 
-test('workers that outlive their master are ended before its restart', LIMIT, async () => {
+test('orphaned workers are killed before their master is restarted', LIMIT, async () => {
   supervisor.start(await specOf('nginx-0', MASTER, { kind: 'nginx' }));
   await running('nginx-0');
   const master = pidOf('nginx-0');
@@ -132,7 +140,7 @@ test('workers that outlive their master are ended before its restart', LIMIT, as
   await waitFor('no worker of the first is left', () => groupMembers(master).length === 0);
 });
 
-test('all stop in order, and one that does not stop is killed', LIMIT, async () => {
+test('stops processes in order, and kills one that ignores SIGTERM', LIMIT, async () => {
   for (const [name, kind] of [
     ['redis-0', 'redis'],
     ['mysql-0', 'mysql'],
@@ -152,11 +160,11 @@ test('all stop in order, and one that does not stop is killed', LIMIT, async () 
   assert.equal(existsSync(join(directory, 'supervisor.json')), false);
 });
 
-test('a process that asks for a restart gets it without a pause', LIMIT, async () => {
-  const asked: number[] = [];
+test('a process that exits with a restart code is restarted without backoff', LIMIT, async () => {
+  const stopRequests: number[] = [];
   const script = `${SERVER} process.on('SIGUSR2', () => process.exit(16)); process.on('SIGHUP', () => process.exit(0));`;
   const askToStop = async (pid: number): Promise<void> => {
-    asked.push(pid);
+    stopRequests.push(pid);
     process.kill(pid, 'SIGHUP');
   };
   supervisor.start(
@@ -175,10 +183,10 @@ test('a process that asks for a restart gets it without a pause', LIMIT, async (
   );
   const last = pidOf('mysql-0');
   await supervisor.stop();
-  assert.deepEqual(asked, [last]);
+  assert.deepEqual(stopRequests, [last]);
 });
 
-test('a start that fails is an event, and is tried again', LIMIT, async () => {
+test('a failed start is logged as an event and retried', LIMIT, async () => {
   let attempts = 0;
   const spec = await specOf('web-0', SERVER);
   const launch: ProcessSpec['launch'] = async (signal) => {
@@ -197,7 +205,7 @@ test('a start that fails is an event, and is tried again', LIMIT, async () => {
   assert.equal(status('web-1').state, 'backing-off');
 });
 
-test('the record names the supervisor and every living process', LIMIT, async () => {
+test('supervisor.json lists the supervisor and every running process', LIMIT, async () => {
   supervisor.start(await specOf('web-0', SERVER));
   await running('web-0');
   assert.deepEqual(
@@ -207,7 +215,7 @@ test('the record names the supervisor and every living process', LIMIT, async ()
   assert.equal(runningRecord(join(directory, 'supervisor.json'))?.supervisor.pid, process.pid);
 });
 
-test('a record that could not be written is written later, and said once', LIMIT, async () => {
+test('a failed write of supervisor.json is reported once and retried', LIMIT, async () => {
   const path = join(directory, 'supervisor.json');
   mkdirSync(`${path}.next`);
   supervisor.start(await specOf('web-0', SERVER));
@@ -230,51 +238,55 @@ test('a record whose supervisor is gone does not count as running', () => {
   assert.equal(runningRecord(path), undefined);
 });
 
-test('what a killed supervisor left is ended, but no other process', LIMIT, async (context) => {
-  const ports = await freePorts(3);
-  const children = [SERVER, SERVER, MASTER].map((script, index) =>
-    spawn(process.execPath, ['-e', script], {
-      detached: true,
-      stdio: 'ignore',
-      env: { PORT: String(ports[index]) },
-    }),
-  );
-  context.after(() => {
-    for (const { pid } of children)
-      if (pid !== undefined && groupMembers(pid).length > 0) process.kill(-pid, 'SIGKILL');
-  });
-  const [left, reused, master] = children.map(({ pid }) => pid ?? 0) as [number, number, number];
-  await waitFor('the worker runs', () => groupMembers(master).length === 2);
-  const program = groupMembers(left)[0]?.program ?? '';
-  const recorded = (name: string, pid: number, born: string | undefined): RecordedProcess => ({
-    name,
-    kind: 'nginx',
-    pid,
-    born: born ?? '',
-    program,
-  });
-  const processes = [
-    recorded('nginx-0', left, identify(left)?.born),
-    recorded('nginx-1', reused, 'another time'),
-    recorded('nginx-2', master, identify(master)?.born),
-  ];
-  process.kill(master, 'SIGKILL');
-  await waitFor('the master is gone', () => identify(master) === undefined);
-  const asked: number[] = [];
-  const askToStop = async (pid: number): Promise<void> => {
-    asked.push(pid);
-    process.kill(pid, 'SIGTERM');
-  };
-  await endLeftovers(
-    processes,
-    () => ({ askToStop, stopTimeoutMs: 5000 }),
-    () => {},
-  );
-  assert.deepEqual(asked, [left]);
-  assert.equal(identify(left), undefined);
-  assert.notEqual(identify(reused), undefined);
-  await waitFor('its worker is gone', () => groupMembers(master).length === 0);
-});
+test(
+  'stops the orphans of a killed supervisor, but no unrelated process',
+  LIMIT,
+  async (context) => {
+    const ports = await freePorts(3);
+    const children = [SERVER, SERVER, MASTER].map((script, index) =>
+      spawn(process.execPath, ['-e', script], {
+        detached: true,
+        stdio: 'ignore',
+        env: { PORT: String(ports[index]) },
+      }),
+    );
+    context.after(() => {
+      for (const { pid } of children)
+        if (pid !== undefined && groupMembers(pid).length > 0) process.kill(-pid, 'SIGKILL');
+    });
+    const [left, reused, master] = children.map(({ pid }) => pid ?? 0) as [number, number, number];
+    await waitFor('the worker runs', () => groupMembers(master).length === 2);
+    const program = groupMembers(left)[0]?.program ?? '';
+    const recorded = (name: string, pid: number, born: string | undefined): RecordedProcess => ({
+      name,
+      kind: 'nginx',
+      pid,
+      born: born ?? '',
+      program,
+    });
+    const processes = [
+      recorded('nginx-0', left, identify(left)?.born),
+      recorded('nginx-1', reused, 'another time'),
+      recorded('nginx-2', master, identify(master)?.born),
+    ];
+    process.kill(master, 'SIGKILL');
+    await waitFor('the master is gone', () => identify(master) === undefined);
+    const stopRequests: number[] = [];
+    const askToStop = async (pid: number): Promise<void> => {
+      stopRequests.push(pid);
+      process.kill(pid, 'SIGTERM');
+    };
+    await endLeftovers(
+      processes,
+      () => ({ askToStop, stopTimeoutMs: 5000 }),
+      () => {},
+    );
+    assert.deepEqual(stopRequests, [left]);
+    assert.equal(identify(left), undefined);
+    assert.notEqual(identify(reused), undefined);
+    await waitFor('its worker is gone', () => groupMembers(master).length === 0);
+  },
+);
 
 test('the output of a process is in its log file', LIMIT, async () => {
   supervisor.start(

@@ -6,19 +6,18 @@ import { removeRecord, writeRecord, type RecordedProcess } from './record.ts';
 import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 import { Supervised } from './supervised.ts';
 
-const LOOK_AFTER_FILES_MS = 1000;
+const FILE_MAINTENANCE_MS = 1000;
 const EVENTS_KEPT = 100;
 
 /** Something that happened to a process. */
 export interface SupervisorEvent {
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
   readonly name: string;
   readonly code: SupervisorEventCode;
   readonly text: string;
 }
 
-/** What a supervisor needs. */
 export interface SupervisorOptions {
   readonly self: Identity;
   readonly statusPort: number;
@@ -37,7 +36,7 @@ export class Supervisor {
   readonly #files: NodeJS.Timeout;
   /** The pids in the record as it was last written. */
   #recordedPids = '';
-  /** The last problem with each file, so that it is said once. */
+  /** The last write error of each file, so that it is reported only once. */
   readonly #problems = new Map<string, string>();
   #stopping: Promise<void> | undefined;
 
@@ -45,7 +44,7 @@ export class Supervisor {
   constructor(options: SupervisorOptions) {
     this.#options = options;
     this.#writeRecord([]);
-    this.#files = setInterval(() => this.#lookAfterFiles(), LOOK_AFTER_FILES_MS);
+    this.#files = setInterval(() => this.#lookAfterFiles(), FILE_MAINTENANCE_MS);
   }
 
   /** Starts a process and keeps it running. Does nothing once {@link stop} was called. */
@@ -66,7 +65,8 @@ export class Supervisor {
     const { run, state } = process;
     if (spec.reload !== undefined && run !== undefined && state === 'running') {
       const old = process.spec;
-      // First: a process that crashes during the reload must restart with the new settings.
+      // The spec is replaced first, so that a process that crashes during the reload restarts with
+      // the new settings.
       process.spec = spec;
       try {
         await spec.reload(run.pid);
@@ -87,7 +87,7 @@ export class Supervisor {
     this.#named(spec.name).spec = spec;
   }
 
-  /** Drains and stops a process, and forgets it. */
+  /** Drains and stops a process, and removes it from supervision. */
   async remove(name: string): Promise<void> {
     const process = this.#named(name);
     this.#leaving.add(process);
@@ -140,7 +140,8 @@ export class Supervisor {
   }
 
   /**
-   * Stops everything in order, and removes the record. A second call joins the first.
+   * Stops all processes in order, and removes the record. A second call waits for the same
+   * shutdown.
    * @param onStop called before each kind of process is stopped
    */
   stop(onStop: (kind: ProcessKind) => void = () => {}): Promise<void> {
@@ -159,7 +160,10 @@ export class Supervisor {
     removeRecord(this.#options.recordPath);
   }
 
-  /** Writes down what runs, at once: a process that is not in the record is not found again. */
+  /**
+   * Records the running processes immediately. An unrecorded process could not be found after the
+   * supervisor is killed.
+   */
   #record(): void {
     const processes = this.#processes.flatMap(({ spec: { name, kind }, run }) =>
       run === undefined ? [] : [{ name, kind, pid: run.pid, born: run.born, program: run.program }],
@@ -177,7 +181,7 @@ export class Supervisor {
     writeRecord(recordPath, { supervisor, statusPort, processes });
   }
 
-  /** On a full disk, what could not be written is written as soon as there is room. */
+  /** Rotates the logs, and retries writing the record in case the disk was full. */
   #lookAfterFiles(): void {
     this.#record();
     const logs = this.#processes.flatMap(({ spec }) => [spec.logFile, ...(spec.otherLogs ?? [])]);

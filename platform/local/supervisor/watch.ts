@@ -5,38 +5,47 @@ import type { CpuUse } from '../../../common/system/processes.ts';
 import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 
-/** Milliseconds between two probes of a process that starts, and the time for each answer. */
+/** The interval and the timeout of the readiness probe, in milliseconds. */
 const START_EVERY_MS = 100;
 const START_RESPONSE_MS = 5000;
-/** A process with a liveness probe must answer for the first time within this; in milliseconds. */
+/** A process with a liveness probe must become ready within this many milliseconds. */
 const START_TIMEOUT_MS = 60_000;
-/** Milliseconds between two looks at a running process. It is asked at every second look. */
-const LOOK_EVERY_MS = 250;
-/** The status calls a process silent after two probes without an answer; in milliseconds. */
+/**
+ * The interval between checks of a running process, in milliseconds. Every second check sends a
+ * probe.
+ */
+const POLL_MS = 250;
+/**
+ * The status shows a process as unresponsive after this many milliseconds, which is two missed
+ * probes.
+ */
 const SILENT_AFTER_MS = 1200;
 
-/** What the probes say of a process. */
+/** A process's health according to its probes. `silent` means unresponsive. */
 export type Health = 'ok' | 'silent' | 'unknown';
 
-/** Called by {@link watch}, never after its signal. */
+/** The callbacks of {@link watch}. None is called after the signal has aborted. */
 export interface Watcher {
   readonly onReady: () => void;
   readonly onHealth: (health: Health) => void;
-  /** The process was silent for too long, in milliseconds. This is the last call. */
+  /**
+   * Called when the process has been unresponsive for too long, with the duration. No callback
+   * follows it.
+   */
   readonly onSilent: (ms: number) => void;
 }
 
-/** What is asked. */
+/** The probes and the CPU usage of a watched process. */
 export interface Watched {
   readonly ready: Probe;
   readonly alive?: Probe & Patience;
-  /** Read only while the process is silent. */
+  /** Called only while the process is unresponsive. */
   readonly cpuUse: () => CpuUse;
 }
 
 /**
- * Watches a process from its start on: first until it is ready, then until it falls silent.
- * @param signal ends the watch, as when the process has ended
+ * Probes a new process until it is ready, and then until it becomes unresponsive.
+ * @param signal ends the watch, for example when the process has exited
  */
 export async function watch(
   watched: Watched,
@@ -63,20 +72,20 @@ async function watchSilence(
   signal: AbortSignal,
 ): Promise<void> {
   const silence = new Silence(performance.now());
-  const ask = async (): Promise<void> => {
-    // Asked again before the last answer: each says that the process works, however late it is.
+  const probe = async (): Promise<void> => {
+    // Probes may overlap. Even a late response shows that the process is alive.
     if (await responds(alive, alive.busyMs)) silence.heard(performance.now());
   };
-  for (let looks = 0; ; looks += 1) {
-    if (looks % 2 === 0) void ask();
-    await pause(LOOK_EVERY_MS, signal);
+  for (let polls = 0; ; polls += 1) {
+    if (polls % 2 === 0) void probe();
+    await pause(POLL_MS, signal);
     if (signal.aborted) return;
     const now = performance.now();
     const isPaused = alive.isPaused?.() === true;
     if (isPaused) silence.heard(now);
     const ms = silence.look(now);
     watcher.onHealth(isPaused || ms > SILENT_AFTER_MS ? 'silent' : 'ok');
-    if (ms < alive.silentMs - OBSERVED_MS - LOOK_EVERY_MS) continue;
+    if (ms < alive.silentMs - OBSERVED_MS - POLL_MS) continue;
     const use = alive.cpuUse();
     if (silence.isStarved(use, alive.busyMs)) continue;
     const isFrozen = silence.isFrozen(now, use.usedMs);
@@ -88,9 +97,9 @@ const pause = (ms: number, signal: AbortSignal): Promise<void> =>
   sleep(ms, undefined, { signal }).catch(() => undefined);
 
 /**
- * Asks once, on a connection of its own: a kept one would not show that new clients get in. Any
- * answer counts, since it shows that the process lives.
- * @param timeoutMs milliseconds for the answer
+ * Sends one probe on a new connection, because a reused one would not show that new clients can
+ * connect. Any response counts as success.
+ * @param timeoutMs the timeout for the response
  */
 export function responds({ port, path }: Probe, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {

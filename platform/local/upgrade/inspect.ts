@@ -19,7 +19,8 @@ import { canFetch, fetchProducts } from '../programs/fetch.ts';
 import { releaseOf } from './record.ts';
 
 /**
- * Finds the MySQL to upgrade to, and has the supervisor check its settings against it.
+ * Finds the MySQL binaries to upgrade to, and has the supervisor validate the stack's settings with
+ * them.
  * @param directory the value of `--to`
  */
 export async function inspectPrograms(

@@ -8,24 +8,27 @@ import { writeJson } from '../stack/file-store.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 
 /**
- * Which MySQL each member on this machine runs, from the beginning of an upgrade until a start
- * finds the new series by itself.
+ * Records which MySQL binaries each local member runs. It exists from the beginning of an upgrade
+ * until `holdfast start` finds the new series by default.
  */
 export interface UpgradeRecord {
   readonly from: MysqlPrograms;
   readonly to: MysqlPrograms;
-  /** The members that start with `to`. */
+  /** The members that run the new binaries (`to`). */
   readonly assigned: readonly string[];
   readonly isFinished: boolean;
 }
 
 interface WithPrograms {
-  /** What the start has found on PATH, or downloaded. */
+  /** The programs that `holdfast start` found on PATH or downloaded. */
   readonly programs: MysqlPrograms;
   readonly upgrade?: UpgradeRecord | undefined;
 }
 
-/** The MySQL programs of a member, or else of the backups, which change last. */
+/**
+ * The MySQL programs of a member. Without a member, returns those for backups, which are upgraded
+ * last.
+ */
 export function mysqlOf({ programs, upgrade }: WithPrograms, member = ''): MysqlPrograms {
   const isNew = upgrade?.isFinished === true || upgrade?.assigned.includes(member) === true;
   const { mysqld, mysql, mysqlbinlog } = (isNew ? upgrade?.to : upgrade?.from) ?? programs;
@@ -62,7 +65,10 @@ export function pendingIn(record: UpgradeRecord | undefined): Upgrade | undefine
   return { from: record.from.mysqld.version, to: releaseOf(record.to), assigned: record.assigned };
 }
 
-/** The members that a pending upgrade has not reached. A corrupt record must not stop the operator. */
+/**
+ * The members that a pending upgrade has not reached yet. Empty if the record is corrupt, so that
+ * the operator can still start.
+ */
 export function outdatedMembers(dataDir: string): readonly string[] {
   try {
     const pending = pendingIn(readUpgrade(dataDir));
@@ -73,7 +79,7 @@ export function outdatedMembers(dataDir: string): readonly string[] {
   }
 }
 
-/** @param record undefined deletes it */
+/** @param record pass undefined to delete the file */
 export function writeUpgrade(dataDir: string, record: UpgradeRecord | undefined): void {
   const path = pathsIn(dataDir).mysqlUpgrade;
   try {
@@ -91,7 +97,8 @@ export async function isInstalled({ mysqld }: MysqlPrograms): Promise<boolean> {
 }
 
 /**
- * The record for a start. What the start has found replaces the recorded programs of its series.
+ * Refreshes the upgrade record at startup: the programs just found replace the recorded ones of the
+ * same series.
  * @throws Problem when a series that a member needs is no longer installed
  */
 export async function upgradeAtStart(

@@ -11,7 +11,7 @@ import { stackSpecs } from '../stack/specs.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
 import { isInstalled, mysqlOf, pendingIn, writeUpgrade, type UpgradeRecord } from './record.ts';
 
-/** The MySQL programs of the members that this process supervises. */
+/** Upgrades and reverts the MySQL binaries of the members that this process supervises. */
 export function localReleases(host: Host): Releases {
   const recorded = (): UpgradeRecord => {
     const { upgrade } = host.parts();
@@ -64,12 +64,13 @@ function recordUpgrade(parts: StackParts, record: Omit<UpgradeRecord, 'from'> | 
     }
   }
   writeUpgrade(parts.dataDir, upgrade);
-  // The start may have found the new series, which no member may run after a rollback.
+  // After a rollback, pins the old binaries, because `holdfast start` may have found the new
+  // series.
   const programs = record === null ? { ...parts.programs, ...mysqlOf(parts) } : parts.programs;
   return { ...parts, programs, upgrade };
 }
 
-/** Stores the record, and restarts the members and the backup process whose MySQL it changes. */
+/** Stores the record, and restarts each member or backup process whose MySQL version changes. */
 async function apply(
   { supervisor, parts, commit }: Host,
   record: Omit<UpgradeRecord, 'from'> | null,

@@ -23,7 +23,10 @@ const subnet = (name: string, octet: number): Subnet => ({
 export const FRONT: Subnet = subnet('front', 0);
 export const BACK: Subnet = subnet('back', 1);
 
-/** Every possible nginx has a namespace from the start, so scaling changes nothing for the others. */
+/**
+ * The indexes of all possible nginx processes. Each gets a namespace at startup, so scaling does
+ * not affect the others.
+ */
 export const NODES: readonly number[] = Array.from(
   { length: MAX_COUNTS.local.edge },
   (_, index) => index,

@@ -8,28 +8,33 @@ export interface Endpoint {
 
 /** `relay.json`. A port has the same number on both sides of the relay. */
 export interface RelayFile {
-  /** The command line that enters the hub namespace, without the command. */
+  /** The command prefix that runs a program in the hub namespace. */
   readonly enterHub: readonly string[];
-  /** Ports on the host's loopback interface, and where each leads in the hub. */
+  /**
+   * Endpoints in the hub to which the same ports on the host's loopback interface are forwarded.
+   */
   readonly inbound: readonly Endpoint[];
-  /** Ports in the hub that lead to the host's loopback interface. */
+  /** Endpoints in the hub that are forwarded to the host's loopback interface. */
   readonly outbound: readonly Endpoint[];
-  /** The relay responds here itself. It is one of `inbound`, so a probe passes both processes. */
+  /**
+   * The relay's own health endpoint. It is also in `inbound`, so a probe passes through both relay
+   * processes.
+   */
   readonly health: Endpoint;
 }
 
-/** What the two processes of the relay send each other. */
+/** An IPC message between the relay's two processes. */
 export type RelayMessage =
-  /** With a listening socket: forward its connections there. */
+  /** Comes with a listening socket, whose connections the receiver must forward to `to`. */
   | { readonly kind: 'forward'; readonly to: Endpoint }
-  /** Listen there, and send the socket back. */
+  /** Requests that the receiver listen on `on`, and send the socket back. */
   | { readonly kind: 'listen'; readonly on: Endpoint }
   | { readonly kind: 'close'; readonly port: number };
 
 /**
  * Opens a listening socket for a process in another network namespace. A socket stays in the
  * namespace in which it was created.
- * @param send passes it on, and calls `sent` afterward
+ * @param send passes the socket to the other process, and then calls `sent`
  */
 export async function listenFor(
   endpoint: Endpoint,
@@ -40,7 +45,9 @@ export async function listenFor(
   send(server, () => server.close());
 }
 
-/** Copies a connection in both directions, including its end or reset. Nothing is retried. */
+/**
+ * Proxies a connection in both directions, including a half-close or a reset. Nothing is retried.
+ */
 export function forward(client: Socket, to: Endpoint): void {
   const upstream = connect({ ...to, allowHalfOpen: true, noDelay: true });
   client.allowHalfOpen = true;

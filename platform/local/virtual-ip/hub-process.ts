@@ -1,9 +1,8 @@
+/* The half of the relay that runs in the hub namespace. See relay-process.ts. */
 import type { Server } from 'node:net';
 import { LOOPBACK } from '../../../common/names.ts';
 import { EXIT } from '../../../common/terminal/command.ts';
 import { forward, listenFor, type RelayMessage } from './forward.ts';
-
-/* The half of the relay that runs in the hub namespace. See relay-process.ts. */
 
 const servers = new Map<number, Server>();
 

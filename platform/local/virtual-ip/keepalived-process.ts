@@ -1,3 +1,7 @@
+/*
+ * The supervised process `keepalived-N`. It runs the virtual IP's agent in the network namespace of
+ * its nginx. The only argument is the agent's directory.
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Problem } from '../../../common/errors/problem.ts';
 import { errorText, EXIT, print } from '../../../common/terminal/command.ts';
@@ -5,9 +9,7 @@ import { runAgent, type AgentOptions } from '../../../servers/keepalived/agent.t
 import type { NodeSettings } from '../../../servers/keepalived/node.ts';
 import { agentFilesIn } from './node.ts';
 
-/* `keepalived-N`: the agent, inside the namespace of its nginx. Its argument is its directory. */
-
-/** `agent.json`. */
+/** The content of `agent.json`. */
 export interface AgentFile extends Pick<AgentOptions, 'programs' | 'listen'> {
   readonly node: NodeSettings;
 }

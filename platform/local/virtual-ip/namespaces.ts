@@ -3,8 +3,9 @@ import { openSync } from 'node:fs';
 import { RunError, type Program } from '../../../common/system/run.ts';
 
 /**
- * Lets nginx listen on any port, and the relay reuse its source ports. Neither is essential, and
- * `/proc/sys` is read-only in containers.
+ * A script that holds a new namespace open. Its sysctls let nginx listen on any port, and the relay
+ * reuse source ports. Errors are ignored, because neither is essential and `/proc/sys` is read-only
+ * in containers.
  */
 const HOLD = `{
   echo 0 > /proc/sys/net/ipv4/ip_unprivileged_port_start
@@ -15,9 +16,12 @@ exec cat`;
 
 /** A network namespace, with the user namespace that owns it. It lasts as long as this process. */
 export class Namespace {
-  /** A process inside it, until {@link release}. `ip` needs one to move an interface there. */
+  /**
+   * The PID of a placeholder process in the namespace, valid until {@link release}. `ip` needs it
+   * to move an interface there.
+   */
   readonly pid: number;
-  /** Ends that process. */
+  /** Ends the placeholder process. */
   readonly release: () => void;
   readonly #user: string;
   readonly #net: string;
@@ -32,7 +36,8 @@ export class Namespace {
   }
 
   /**
-   * @param sibling shares its user namespace; default: a new one, in which this user is root
+   * @param sibling a namespace whose user namespace to share. By default a new one is created, in
+   * which this user is root.
    * @throws RunError when the system refuses
    */
   static create(sibling?: Namespace): Promise<Namespace> {
@@ -51,13 +56,16 @@ export class Namespace {
     }).then(() => new Namespace(holder.pid ?? 0, () => holder.stdin.end()));
   }
 
-  /** The command line that runs a command inside, as the mapped root and with the same pid. */
+  /**
+   * Wraps a command so that it runs in the namespace as the mapped root, without a fork that would
+   * change its PID.
+   */
   enter(argv: readonly string[]): readonly string[] {
     const namespaces = [`--user=${this.#user}`, `--net=${this.#net}`];
     return ['nsenter', ...namespaces, '--preserve-credentials', ...argv];
   }
 
-  /** A program that runs inside. */
+  /** Wraps a program so that it runs in the namespace. */
   program(program: Program): Program {
     return { ...program, command: this.enter(program.command) };
   }

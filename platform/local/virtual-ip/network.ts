@@ -16,13 +16,14 @@ import { refusal, thisSystem } from './refusal.ts';
 export interface VirtualNetwork {
   readonly programs: VrrpPrograms;
   readonly hub: Namespace;
-  /** By the index of the nginx. */
+  /** The namespace of each nginx, by index. */
   readonly nodes: readonly Namespace[];
 }
 
 const hubCommands = (nodes: readonly Namespace[], virtualIp: string): readonly string[] => [
   ...[FRONT, BACK].flatMap(({ name, hub }, number) => [
-    // Without a MAC address of its own, a bridge changes it whenever a port leaves.
+    // The bridge gets a fixed MAC address, because it would otherwise change whenever a port is
+    // removed.
     `link add name ${name} address 02:00:00:00:00:0${number + 1} up type bridge`,
     `address add ${hub}/24 dev ${name}`,
     ...nodes.flatMap(({ pid }, index) => [
@@ -50,7 +51,10 @@ async function connect({ programs, hub, nodes }: VirtualNetwork, virtualIp: stri
   await Promise.all(nodes.map((node, index) => configure(node, nodeCommands(index))));
 }
 
-/** Tries what the processes will need, so that a refusal is explained once and not retried. */
+/**
+ * Tests the kernel features that the processes need, so that a failure is explained once instead of
+ * causing restart loops.
+ */
 async function verify({ programs, hub }: VirtualNetwork, config: LocalConfig): Promise<void> {
   await run(hub.enter(unprivileged(['true'])));
   const kernel = new KernelState({ ...programs, nft: hub.program(programs.nft) });

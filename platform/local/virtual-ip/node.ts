@@ -28,7 +28,7 @@ export function nodeSettings(config: LocalConfig, index: number): NodeSettings {
     advertMs: virtualIp.advertMs,
     ports: clientPortsIn(config),
     serve: true,
-    // A user namespace does not grant it.
+    // A user namespace does not permit real-time scheduling.
     realtime: false,
     keepsTtl: true,
     healthUrls: [healthUrlOf(index)],
@@ -42,10 +42,10 @@ export function nodeSettings(config: LocalConfig, index: number): NodeSettings {
 /** The files in the directory of a `keepalived-N`, other than keepalived's own. */
 export const agentFilesIn = (directory: string) =>
   ({
-    /** What the agent polls. */
+    /** The settings file that the agent polls. */
     settings: join(directory, 'agent.json'),
     pid: join(directory, 'agent.pid'),
-    /** Exists while its nginx is stopping. */
+    /** A marker file that exists while the agent's nginx is stopping. */
     leaving: join(directory, 'leaving'),
   }) as const;
 
@@ -54,7 +54,7 @@ export function isPaused(directory: string): boolean {
   try {
     return stateOf(Number(readFileSync(agentFilesIn(directory).pid, 'utf8'))) === 'stopped';
   } catch {
-    // It has not started yet.
+    // The agent has not started yet.
     return false;
   }
 }

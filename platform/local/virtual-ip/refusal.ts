@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { Problem } from '../../../common/errors/problem.ts';
 
-/** What decides whether this user may create and configure namespaces. */
+/** The system properties that determine whether this user may create and configure namespaces. */
 export interface SystemFacts {
   readonly platform: string;
   readonly isContainer: boolean;

@@ -1,3 +1,9 @@
+/*
+ * The supervised process `relay`, which connects the host to the virtual IP's network namespaces.
+ * The host has no route into them, so this process and its child in the hub (hub-process.ts)
+ * exchange listening sockets. Each accepts connections from the other's namespace, and forwards
+ * them within its own. The argument is the path of `relay.json`, which is reread on SIGHUP.
+ */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Server, Socket } from 'node:net';
@@ -5,12 +11,6 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { EXIT } from '../../../common/terminal/command.ts';
 import { forward, listenFor, type RelayFile, type RelayMessage } from './forward.ts';
-
-/*
- * `relay`: the host has no route into the namespaces, so this process and its child in the hub
- * exchange listening sockets. Each accepts connections from the other side and forwards them on its
- * own. The argument is the path of `relay.json`, which SIGHUP reads again.
- */
 
 const [file = ''] = process.argv.slice(2);
 const read = (): RelayFile => JSON.parse(readFileSync(file, 'utf8')) as RelayFile;
@@ -22,7 +22,7 @@ const hub = spawn(program, [...args, process.execPath, main], {
   stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
 });
 hub.once('exit', () => process.exit(EXIT.failed));
-const tell = (message: RelayMessage): boolean => hub.send(message);
+const sendToHub = (message: RelayMessage): boolean => hub.send(message);
 
 function respondHealthy(probe: Socket): void {
   probe.on('error', () => undefined).resume();
@@ -36,7 +36,7 @@ async function updateInbound(): Promise<void> {
   for (const port of open) {
     if (inbound.some((to) => to.port === port)) continue;
     open.delete(port);
-    tell({ kind: 'close', port });
+    sendToHub({ kind: 'close', port });
   }
   for (const to of inbound.filter(({ port }) => !open.has(port))) {
     open.add(to.port);
@@ -54,8 +54,8 @@ hub.on('message', (message: RelayMessage, server: Server) => {
     return;
   }
   server.on('connection', respondHealthy);
-  // This socket was requested last. Clients are accepted only once nginx can reach Koa.
+  // The health socket was requested last, so nginx can now reach Koa, and clients may be accepted.
   process.on('SIGHUP', () => void updateInbound());
   void updateInbound();
 });
-for (const on of [...outbound, health]) tell({ kind: 'listen', on });
+for (const on of [...outbound, health]) sendToHub({ kind: 'listen', on });

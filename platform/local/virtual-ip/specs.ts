@@ -18,12 +18,17 @@ import { unprivileged, type Namespace } from './namespaces.ts';
 import type { VirtualNetwork } from './network.ts';
 import { agentFilesIn, clientPortsIn, isPaused, nodeSettings } from './node.ts';
 
-/** For the agent to notice that its nginx is leaving, and for a backup to take over. */
+/**
+ * The time for the agent to notice that its nginx is stopping, and for a VRRP backup to take over.
+ */
 const HANDOVER_MS = 500;
 
-/** Killing the relay breaks every connection. */
+/** The relay gets longer liveness timeouts, because killing it breaks every connection. */
 const RELAY_PATIENCE: Patience = { silentMs: 3000, busyMs: 15_000 };
-/** Their probes pass the relay, which must be replaced first. VRRP covers a frozen nginx meanwhile. */
+/**
+ * The liveness timeouts of nginx and keepalived. Their probes go through the relay, so a hung relay
+ * must time out first. Meanwhile VRRP routes around a frozen nginx.
+ */
 const NODE_PATIENCE: Patience = { silentMs: 6000, busyMs: 20_000 };
 
 const nodeLaunch = (source: string, argument: string): Launch => ({
@@ -31,7 +36,7 @@ const nodeLaunch = (source: string, argument: string): Launch => ({
   env: { NODE_COMPILE_CACHE: join(CACHE_DIR, 'compiled'), ...inherited() },
 });
 
-/** Atomic, since the file may be read at any moment. */
+/** Writes atomically, because the file may be read at any moment. */
 function writeJson(path: string, content: object): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o750 });
@@ -92,7 +97,7 @@ function relaySpec({ dataDir, config }: StackParts, { hub }: VirtualNetwork): Pr
 interface Node {
   readonly index: number;
   readonly namespace: Namespace;
-  /** Of its keepalived. */
+  /** The directory of the node's keepalived process. */
   readonly directory: string;
 }
 
@@ -138,12 +143,12 @@ function nginxInNamespace(parts: StackParts, { index, namespace, directory }: No
   const webPorts = portsOfWeb(parts.config).map((port) => `${BACK.hub}:${port}`);
   const spec = nginxSpec(parts, index, { address: '0.0.0.0', webPorts });
   const { leaving } = agentFilesIn(directory);
-  /** New connections go to another nginx before this one drains its own. */
+  /** Moves the virtual IP to another nginx before this one drains its connections. */
   const handOver = async (): Promise<void> => {
     try {
       writeFileSync(leaving, '');
     } catch {
-      // On a full disk, the address moves when nginx has exited.
+      // If a full disk prevents the marker file, the address moves only once nginx has exited.
       return;
     }
     await sleep(HANDOVER_MS);

@@ -15,10 +15,13 @@ import type { ProcessStatus } from '../../status/process.ts';
 
 const STATUS_TIMEOUT_MS = 1000;
 
-/** The last events of each agent, by port, so that they remain while it is paused. */
+/**
+ * The last events of each agent, by port. They are cached so that the status keeps them while an
+ * agent is paused.
+ */
 const lastEvents = new Map<number, readonly VirtualIpEvent[]>();
 
-/** What an agent reports; null when it is down or paused. */
+/** Queries an agent's status. Returns null if the agent is down or paused. */
 export async function agentStatus({
   pid,
   port,
@@ -28,7 +31,9 @@ export async function agentStatus({
   return status as AgentStatus | null;
 }
 
-/** Who holds the address, and the events of all agents; undefined when the virtual IP is off. */
+/**
+ * The holder of the virtual IP, and the events of all agents. Undefined if the virtual IP is off.
+ */
 export async function observeVirtualIp(
   settings: VirtualIpSettings | undefined,
   processes: readonly ProcessStatus[],

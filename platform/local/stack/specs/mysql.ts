@@ -16,7 +16,7 @@ import { readSecrets, type Secrets } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackParts } from './parts.ts';
 
-/** How a member is stopped, also one that a killed supervisor left running. */
+/** The hooks that stop a member. They also work for an orphan of a killed supervisor. */
 export function mysqlStop(
   mysql: Program,
   adminPort: number,
@@ -69,7 +69,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
   const launch = async (signal: AbortSignal): Promise<Launch> => {
     const password = readSecrets(pathsIn(dataDir).secrets).mysql.supervisor;
     const peers = { mysql, adminPorts: peersOf(parts, name), password };
-    // A member whose data was lost starts empty. The operator copies the data to it.
+    // A member whose data was lost starts empty, and the operator re-seeds it.
     const { argv, env, events } = await prepareMember({ ...start, peers, signal });
     return { argv, env: { ...inherited(), ...env }, events };
   };

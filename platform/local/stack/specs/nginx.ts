@@ -46,10 +46,11 @@ export function nginxSpec(
     logFile: pathsIn(dataDir).log(name),
     launch: () => ({ argv: prepareNginx(nginx, settings), env: { ...inherited(), ...nginx.env } }),
     revision: JSON.stringify(settings),
-    // A restart would reset the connections that wait in its listen queue.
+    // nginx is reloaded in place, because a restart would reset the connections in its listen
+    // queue.
     reload: (pid) => reloadNginx(nginx, settings, pid),
     drain: () => drainNginx(settings.directory),
-    // SIGQUIT: requests under way are finished, within the settings' worker_shutdown_timeout.
+    // On SIGQUIT, nginx finishes the requests in flight, within worker_shutdown_timeout.
     askToStop: async (pid) => signalProcess(pid, 'SIGQUIT'),
     stopTimeoutMs: 7000,
     ready: probe,

@@ -6,7 +6,7 @@ import type { VirtualNetwork } from '../../virtual-ip/network.ts';
 import type { LocalConfig } from '../config.ts';
 import { type Secrets } from '../data-directory.ts';
 
-/** When a process that serves HTTP counts as hung. */
+/** The default timeouts after which a process that serves HTTP is considered hung. */
 export const PATIENCE: Patience = { silentMs: 2000, busyMs: 10_000 };
 
 export interface StackParts {
@@ -14,15 +14,15 @@ export interface StackParts {
   readonly dataDir: string;
   readonly config: LocalConfig;
   readonly secrets: Secrets;
-  /** Only those of MySQL with `databaseOnly`. */
+  /** The server binaries. With `databaseOnly`, only MySQL's are present. */
   readonly programs: Programs | MysqlPrograms;
   /** Overrides the MySQL of `programs`: see `mysqlOf`. */
   readonly upgrade?: UpgradeRecord | undefined;
-  /** Undefined: there is no virtual IP. */
+  /** Undefined if the virtual IP is off. */
   readonly network?: VirtualNetwork | undefined;
-  /** How many shards the web processes know. Undefined: 1. */
+  /** The number of shards that the web processes are configured with. Default: 1. */
   readonly shards?: number;
-  /** Undefined: there are no backups. */
+  /** Undefined if backups are off. */
   readonly backupPassword: string | undefined;
 }
 

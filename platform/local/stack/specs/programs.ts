@@ -25,13 +25,18 @@ import { PATIENCE, type StackParts } from './parts.ts';
 interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopTimeoutMs'> {
   readonly file: string;
   readonly env: Readonly<Record<string, string>>;
-  /** Read at each start. A change needs no restart. */
+  /**
+   * Additional variables that are computed at each start. Changing them does not trigger a restart.
+   */
   readonly envAtStart?: () => OwnProgram['env'];
   readonly nodeOptions?: readonly string[];
   readonly patience?: Patience;
 }
 
-/** V8's own limits let garbage pile up: the operator would take 145 MB instead of 62. */
+/**
+ * Node options for a small heap. With V8's defaults, garbage accumulates and the operator uses 145
+ * MB instead of 62.
+ */
 const SMALL = ['--max-semi-space-size=1', '--optimize-for-size'];
 
 export const GATEWAY_NODE_OPTIONS: readonly string[] = ['--max-semi-space-size=4'];
@@ -44,7 +49,7 @@ function ownLaunch(
   const path = programPath(file);
   if (!existsSync(path))
     throw new Problem(`${path} is missing: reinstall holdfast.`, { code: 'PROGRAM_MISSING' });
-  // With the compiled code of an earlier start, Node starts a third of a second faster.
+  // The compile cache makes Node start a third of a second faster.
   const cache = { NODE_COMPILE_CACHE: join(CACHE_DIR, 'compiled') };
   const argv = [process.execPath, ...nodeOptions, path];
   return { argv, env: { ...cache, ...inherited(), HOST: LOOPBACK, ...env } };
@@ -71,7 +76,8 @@ function specForAllShards(parts: StackParts, { env, ...program }: OwnProgram): P
   const { dataDir, shards = 1 } = parts;
   return {
     ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
-    // Without the passwords of the shards: their rotation restarts the process itself.
+    // The revision omits the shards' passwords, because a password rotation already restarts the
+    // process.
     revision: JSON.stringify({ ...env, shards }),
   };
 }
@@ -191,7 +197,7 @@ export function gatewaySpec(parts: StackParts, index: number): ProcessSpec {
   });
   return {
     ...spec,
-    // The environment has only settings that a reload refuses to change.
+    // The revision omits `env`, which has only settings that a reload refuses to change.
     revision: JSON.stringify({ ...reloadable(parts), shards }),
     launch: (signal) => {
       writeVariables(directory, gatewayVariables(parts), 'remove');
@@ -202,7 +208,7 @@ export function gatewaySpec(parts: StackParts, index: number): ProcessSpec {
   };
 }
 
-/** The program that creates the gateway's stored procedures on a shard, and ends. */
+/** The one-shot program that creates the gateway's stored procedures on a shard. */
 export const gatewayInstallLaunch = (
   { dataDir, config }: { readonly dataDir: string; readonly config: { readonly basePort: number } },
   shard: number,
@@ -232,15 +238,18 @@ function accessTo({ dataDir, config }: StackParts, shard: number): OwnProgram['e
   };
 }
 
-/** The program that migrates a cluster and prepares it as that shard. */
+/** The program that migrates a cluster's schema and initializes it as the given shard. */
 export const shardMigrationLaunch = (parts: StackParts, shard: number): Launch =>
   ownLaunch('service/migrate.ts', { ...accessTo(parts, shard), SHARD: String(shard) });
 
-/** The program that makes the service write to all of `parts.shards`. */
+/** The program that makes the API start writing to all shards. */
 export const growLaunch = (parts: StackParts): Launch =>
   ownLaunch('service/shards/grow-process.ts', { ...accessTo(parts, 0), ...shardVariables(parts) });
 
-/** The programs that prepare the database at each start and end, by what they do. */
+/**
+ * The one-shot programs that prepare the database at each start, keyed by a description for
+ * messages.
+ */
 export function setupLaunches(parts: StackParts): Readonly<Record<string, Launch>> {
   const { settings } = parts.config;
   return {

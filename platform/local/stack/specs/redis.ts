@@ -7,7 +7,7 @@ import type { LocalConfig } from '../config.ts';
 import { inherited, numbered, pathsIn, portsFrom } from '../layout.ts';
 import { apiPrograms, type StackParts } from './parts.ts';
 
-/** What all Redis servers and Sentinels have in common. */
+/** The spec fields that all Redis servers and Sentinels share. */
 function redisBase(
   parts: StackParts,
   name: string,
@@ -41,7 +41,7 @@ export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
   const { dataDir, config, secrets } = parts;
   const { redisServer } = apiPrograms(parts);
   const [firstMaster = self] = endpointsOf('redis', config);
-  // Without Sentinels each server is a master of its own.
+  // Without Sentinels, each server is an independent master.
   const roles =
     config.cacheLayer === 'sentinel'
       ? { sentinels: endpointsOf('sentinel', config), firstMaster }
