@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { Archive } from './archive.ts';
 import { rangesOf } from './catalog.ts';
 
-/** Has transactions 19, 38 and 39. */
+/** A binlog that contains transactions 19, 38 and 39. */
 const BINLOG = join(import.meta.dirname, 'testing/three-transactions.binlog');
 const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
 
@@ -24,13 +24,13 @@ beforeEach(() => {
   directory = temporaryDirectory('holdfast-archive-');
 });
 
-/** As if a stream had written a binlog. */
+/** Adds a binlog to the archive's directory, as if it had been streamed from the member. */
 const receive = (archive: Archive, member: string): void =>
   copyFileSync(BINLOG, `${archive.nextPrefix(member)}binlog.000001`);
 const binlogs = (): readonly string[] => readdirSync(join(directory, 'binlogs'));
 const covered = (archive: Archive): string => formatGtidSet(archive.covered);
 
-/** Has a binlog of mysql-1, and then one of each of these members. */
+/** Creates an archive with one binlog from mysql-1, followed by one from each of `others`. */
 function archiveWithBinlog(...others: readonly string[]): Archive {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18:20-37`));
@@ -40,7 +40,7 @@ function archiveWithBinlog(...others: readonly string[]): Archive {
   return archive;
 }
 
-test('an archive has what came before it and what has arrived, also when opened again', () => {
+test('covers the starting GTID set and the received transactions, also after reopening', () => {
   assert.equal(covered(archiveWithBinlog()), `${UUID}:1-39`);
   const again = Archive.open(directory, '9.7.4');
   assert.equal(covered(again), `${UUID}:1-39`);
@@ -49,13 +49,13 @@ test('an archive has what came before it and what has arrived, also when opened 
   assert.deepEqual(binlogs(), ['000001-mysql-1-binlog.000001', '000002-mysql-2-binlog.000001']);
 });
 
-test('what a power cut has taken from the last binlog is missing, and streamed again', () => {
+test('does not count transactions that a power failure truncated from the last binlog', () => {
   archiveWithBinlog();
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1500);
   assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-38`);
 });
 
-test('what follows a binlog that a power cut has shortened is streamed again', () => {
+test('discards the binlogs that follow one that a power failure truncated', () => {
   archiveWithBinlog('mysql-2');
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1500);
   const again = Archive.open(directory, '9.7.4');
@@ -63,7 +63,7 @@ test('what follows a binlog that a power cut has shortened is streamed again', (
   assert.equal(covered(again), `${UUID}:1-38`);
 });
 
-test('a binlog that lost whole transactions ends the archive and its restorable time', () => {
+test('ends the archive and its restorable range at a binlog that lost whole transactions', () => {
   const archive = archiveWithBinlog('mysql-2');
   archive.wasComplete(Date.parse('2100-01-01'));
   archive.save();
@@ -74,7 +74,7 @@ test('a binlog that lost whole transactions ends the archive and its restorable 
   assert.equal(section?.until, section?.files[0]?.to);
 });
 
-/** Gives transaction 39 the `server_id` of the file's writer, as after its promotion. */
+/** Makes transaction 39 originate on the member that sent the binlog, as after its promotion. */
 function promoteSender(): void {
   const bytes = readFileSync(BINLOG);
   bytes.writeUInt32LE(bytes.readUInt32LE(4 + 5), 1161 + 5);
@@ -82,7 +82,7 @@ function promoteSender(): void {
 }
 
 for (const isRestarted of [false, true]) {
-  test(`takes a sender's own transaction only from another member; restart: ${isRestarted}`, () => {
+  test(`archives a transaction only from a member other than its origin; restart: ${isRestarted}`, () => {
     const first = Archive.open(directory, '9.7.4');
     first.begin(parseGtidSet(`${UUID}:1-18:20-37`));
     receive(first, 'mysql-1');
@@ -104,13 +104,13 @@ for (const isRestarted of [false, true]) {
   });
 }
 
-test("keeps a sender's own transaction that an earlier release has listed", () => {
+test('keeps a transaction that an earlier release archived directly from its origin', () => {
   archiveWithBinlog();
   promoteSender();
   assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-39`);
 });
 
-test('a new section is one also after the process was killed', () => {
+test('persists a new section immediately, so that it survives a killed process', () => {
   const archive = archiveWithBinlog();
   archive.begin(parseGtidSet(`${UUID}:1-50`));
   assert.equal(Archive.open(directory, '9.7.4').catalog.sections.length, 2);
@@ -127,7 +127,7 @@ test('an idle period before a gap stays restorable', () => {
   assert.deepEqual(rangesOf(archive.catalog), [{ from: 1, to: 9 }]);
 });
 
-test('what a loss has undone keeps no binlog', () => {
+test('does not retain a binlog for transactions that a failover discarded', () => {
   const archive = archiveWithBinlog('mysql-2');
   archive.note({ epoch: 2, undone: `${UUID}:39` });
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-38` };
@@ -136,7 +136,7 @@ test('what a loss has undone keeps no binlog', () => {
   assert.equal(archive.catalog.sections[0]?.before, copy.executed, 'the copy leads to it');
 });
 
-test('a binlog that somebody has removed ends a section, and the next one begins behind it', () => {
+test('splits a section in two at a binlog that was deleted externally', () => {
   const archive = archiveWithBinlog('mysql-2', 'mysql-0');
   assert.deepEqual(archive.splitAtLost(), []);
   const gone = '000002-mysql-2-binlog.000001';
@@ -156,7 +156,7 @@ test('a binlog that somebody has removed ends a section, and the next one begins
   assert.equal(covered(archive), `${UUID}:1-39`);
 });
 
-test('what is missing between archived transactions is a hole, what comes later is not', () => {
+test('reports a hole for missing transactions between archived ones, but not after them', () => {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18`));
   receive(archive, 'mysql-1');
@@ -166,7 +166,7 @@ test('what is missing between archived transactions is a hole, what comes later 
   assert.equal(archive.hasHole(parseGtidSet(`${UUID}:1-50`)), true);
 });
 
-test('binlogs go when every daily copy has all of them, but not the one that grows', () => {
+test('expires binlogs that every daily backup contains, except the one being written', () => {
   const archive = archiveWithBinlog('mysql-2');
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3 };
   archive.setCopies([{ ...copy, executed: `${UUID}:1-38` }]);
@@ -190,7 +190,7 @@ function receiveBacklog(): string {
   return path;
 }
 
-test('a backlog is parsed in slices', async () => {
+test('parses a large backlog of binlog data in slices', async () => {
   const archive = archiveWithBinlog();
   receiveBacklog();
   archive.look();
@@ -200,7 +200,7 @@ test('a backlog is parsed in slices', async () => {
   assert.equal(archive.catalog.sections[0]?.files[0]?.bytes, 6_711_832);
 });
 
-test('after a restart, a backlog is parsed in slices and cut where it is damaged', async () => {
+test('after a restart, parses the backlog in slices and truncates it where it is corrupt', async () => {
   const archive = archiveWithBinlog();
   appendFileSync(receiveBacklog(), Buffer.alloc(500));
   receive(archive, 'mysql-2');

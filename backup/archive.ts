@@ -43,16 +43,16 @@ const CATALOG = 'archive.json';
 const BINLOGS = 'binlogs';
 const EXPIRED = 'expired';
 
-/** What is uploaded of an archive's directory. */
+/** The entries of the archive directory that are uploaded to the repository. */
 export const UPLOADED = [CATALOG, BINLOGS] as const;
 
-/** The name of a binlog in the directory, and in an upload of it. */
+/** Returns a binlog's relative path, both in the archive directory and in an uploaded snapshot. */
 export const binlogPath = (name: string): string => `${BINLOGS}/${name}`;
 
-/** What was written within so long before a power cut may not be on the disk, ms. */
+/** Data written within this period before a power failure may not have reached the disk. */
 const UNSURE_MS = 60_000;
 
-/** A binlog that may still grow. */
+/** The parsing state of a binlog that may still be appended to. */
 interface Growing {
   readonly name: string;
   readonly reader: BinlogReader;
@@ -62,22 +62,30 @@ interface Growing {
 }
 
 /**
- * The binlogs of one cluster in a directory, in the order in which they came. It accepts only
- * transactions that their sender has replayed: MySQL can log one that no applier can execute.
+ * A directory of one cluster's binlogs, in the order in which they were received.
+ *
+ * The archive accepts a transaction only from a member that has applied it as a replica, never from
+ * the member where it originated: MySQL can log a transaction that no applier can execute.
  */
 export class Archive {
   readonly directory: string;
   #catalog: Catalog;
   #covered: GtidTally;
   #growing: Growing | undefined;
-  /** How many streams have written here. */
+  /** The number of binlog streams that have written to this directory. */
   #streams: number;
-  /** Files of an earlier process that have yet to be read again, in order. */
+  /** Files left by an earlier process that still have to be checked for corruption, in order. */
   #unsure: readonly string[];
   #isBehind = false;
-  /** What an earlier process listed. Releases up to 0.3.0 also listed a sender's own transactions. */
+  /**
+   * The transactions that an earlier process listed in the catalog. Releases up to 0.3.0 also
+   * listed transactions that originated on the sending member.
+   */
   readonly #inherited: GtidSet;
-  /** Nothing is read beyond this transaction until {@link cutAtOwn}. */
+  /**
+   * A transaction that originated on the sending member. Parsing stops there until {@link cutAtOwn}
+   * is called.
+   */
   #own: { readonly name: string; readonly transaction: Transaction } | undefined;
 
   private constructor(directory: string, catalog: Catalog) {
@@ -99,7 +107,10 @@ export class Archive {
     this.look();
   }
 
-  /** Files that are as they were noted. Others are read again, and cut where they are damaged. */
+  /**
+   * Returns the files that are old enough for their catalog entries to be trusted after a power
+   * failure. The others are parsed again, and truncated where they are corrupt.
+   */
   #certain(files: readonly BinlogFile[]): readonly BinlogFile[] {
     const paths = files.map(({ name }) => this.#pathOf(name));
     const times = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
@@ -125,14 +136,14 @@ export class Archive {
     return existsSync(join(directory, CATALOG));
   }
 
-  /** What is known of the archive in a directory. */
+  /** Reads the catalog of the archive in a directory. */
   static read(directory: string): Catalog {
     return JSON.parse(readFileSync(join(directory, CATALOG), 'utf8')) as Catalog;
   }
 
   /**
-   * Opens the archive of a directory, or begins one.
-   * @param mysql version of the cluster's servers
+   * Opens the archive in a directory, or creates an empty one.
+   * @param mysql the MySQL version of the cluster
    */
   static open(directory: string, mysql: string): Archive {
     mkdirSync(join(directory, BINLOGS), { recursive: true, mode: 0o700 });
@@ -147,20 +158,20 @@ export class Archive {
     return this.#catalog;
   }
 
-  /** Whether the catalog still lacks files that an earlier process may have listed. */
+  /** Whether files from an earlier process still have to be checked and added to the catalog. */
   get isRecovering(): boolean {
     return this.#unsure.length > 0;
   }
 
-  /** Everything that is in the binlogs of the last section, and before them. */
+  /** All transactions that are in the binlogs of the last section or that precede them. */
   get covered(): GtidSet {
     return this.#covered.set;
   }
 
   /**
-   * Whether the archive lacks transactions in the middle. If they were streamed now, they would be
-   * stored after later ones.
-   * @param executed what a member has
+   * Whether transactions are missing from the middle of the archive. If they were streamed now,
+   * they would be stored out of order.
+   * @param executed a member's `gtid_executed`
    */
   hasHole(executed: GtidSet): boolean {
     const { covered } = this;
@@ -169,7 +180,7 @@ export class Archive {
     );
   }
 
-  /** The binlogs that have something beyond a set, as absolute paths. */
+  /** Returns the absolute paths of the binlogs that contain transactions not in `executed`. */
   pathsBeyond(executed: GtidSet): readonly string[] {
     return (this.#catalog.sections.at(-1)?.files ?? [])
       .filter(({ gtids }) => !contains(executed, parseGtidSet(gtids)))
@@ -183,14 +194,14 @@ export class Archive {
     this.#catalog = { ...this.#catalog, sections: [...sections, section] };
     this.#covered = new GtidTally(before);
     this.#growing = undefined;
-    // If this process were killed now, the next one would add new files to the old section.
+    // Save now: if this process were killed, its successor would add new files to the old section.
     this.save();
   }
 
   /**
-   * Ends a section where a file is gone, as after somebody has freed space, and begins another one
-   * behind it.
-   * @returns the names of such files
+   * Splits sections at binlogs that no longer exist, for example because an administrator deleted
+   * them to free disk space.
+   * @returns the names of the missing files
    */
   splitAtLost(): readonly string[] {
     const there = new Set(this.#names);
@@ -210,16 +221,16 @@ export class Archive {
     return lost;
   }
 
-  /** Where the next stream writes to: the beginning of its files' paths. */
+  /** Allocates the path prefix for the files of the next binlog stream. */
   nextPrefix(member: string): string {
     this.#streams += 1;
     return join(this.directory, BINLOGS, `${String(this.#streams).padStart(6, '0')}-${member}-`);
   }
 
   /**
-   * Reads a slice of what the stream has added to the files since the last call, and lists it.
-   * @returns whether there was anything
-   * @throws Error when a file that this process has received is damaged
+   * Parses one slice of the binlog data received since the last call, and updates the catalog.
+   * @returns whether there was new data
+   * @throws Error if a file that this process received is corrupt
    */
   look(): boolean {
     const { sections } = this.#catalog;
@@ -244,7 +255,7 @@ export class Archive {
         budget = this.#growing?.reader.hasMore ? 0 : budget - (file.bytes - known);
         [isNew, this.#isBehind] = [true, budget <= 0];
       }
-      // Empty files, and those that somebody has removed, are never read.
+      // Empty and deleted files are never parsed, so they would otherwise stay in this list.
       if (!this.#isBehind) this.#unsure = [];
     } finally {
       this.#noteSection({ files: [...files.values()] });
@@ -254,9 +265,9 @@ export class Archive {
   }
 
   /**
-   * Reads all that has arrived, without blocking the event loop.
-   * @param mostMs it returns after so long, even if there is more
-   * @returns whether there was anything
+   * Parses all received data, without blocking the event loop.
+   * @param mostMs the time after which to return even if data remains
+   * @returns whether there was new data
    */
   async catchUp(mostMs = Infinity): Promise<boolean> {
     const endMs = performance.now() + mostMs;
@@ -296,13 +307,14 @@ export class Archive {
   }
 
   /**
-   * Cuts off the end of a binlog that is damaged or half written. What is missing is streamed again.
-   * @returns its size
+   * Truncates a corrupt or partly written binlog after its last complete transaction. The missing
+   * transactions are streamed again.
+   * @returns the new size of the file
    */
   #recover({ name, reader: { whole } }: Growing, size: number): number {
     this.#unsure = this.#unsure.slice(this.#unsure.indexOf(name) + 1);
     if (whole >= size) return size;
-    // What follows it would be behind a gap.
+    // Later files would follow a gap, so discard them too.
     for (const later of this.#unsure) this.#expire(later);
     this.#unsure = [];
     truncateSync(this.#pathOf(name), whole);
@@ -310,19 +322,23 @@ export class Archive {
     return whole;
   }
 
-  /** Listed transactions are gone. The next read derives the time from those that are left. */
+  /**
+   * Resets the end of the restorable range after cataloged transactions were lost. The next {@link
+   * look} recomputes it from the remaining transactions.
+   */
   #noteLoss(): void {
     this.#noteSection({ until: 0 });
   }
 
-  /** Whether the stream has reached a transaction that originated on its sender. */
+  /** Whether the stream has reached a transaction that originated on the sending member. */
   get hasOwn(): boolean {
     return this.#own !== undefined;
   }
 
   /**
-   * Removes the sender's own transaction and all that follows it. The stream must have ended.
-   * @returns that transaction, which another member must supply
+   * Truncates the archive before the first transaction that originated on the sending member. The
+   * stream must have ended.
+   * @returns that transaction, which must be streamed from another member
    */
   cutAtOwn(): Transaction | undefined {
     if (this.#own === undefined) return undefined;
@@ -338,7 +354,9 @@ export class Archive {
     for (const later of this.#names.filter((one) => one > name)) this.#expire(later);
   }
 
-  /** Only moves it: deleting a day's binlogs would block the event loop. */
+  /**
+   * Moves a binlog aside for later deletion. Deleting a day's binlogs would block the event loop.
+   */
   #expire(name: string): void {
     mkdirSync(join(this.directory, EXPIRED), { recursive: true });
     const path = this.#pathOf(name);
@@ -350,7 +368,7 @@ export class Archive {
     return rm(join(this.directory, EXPIRED), { recursive: true, force: true });
   }
 
-  /** Notes that the archive had everything at a time. */
+  /** Records that the archive contains every transaction committed up to the given time. */
   wasComplete(at: number): void {
     this.#noteSection({ until: Math.max(at, this.#catalog.sections.at(-1)?.until ?? 0) });
   }
@@ -363,23 +381,23 @@ export class Archive {
     this.#catalog = { ...this.#catalog, sections: [...sections.slice(0, -1), changed] };
   }
 
-  /** Records the newest epoch of the cluster, and the transactions that a loss has undone. */
+  /** Records the cluster's latest epoch, and the transactions that a failover discarded. */
   note(known: Pick<Catalog, 'epoch' | 'undone'>): void {
     this.#catalog = { ...this.#catalog, ...known };
   }
 
-  /** Replaces the list of copies, and removes binlogs that none of the daily ones needs. */
+  /** Replaces the list of full backups, and expires the binlogs that no daily backup needs. */
   setCopies(copies: readonly Copy[]): void {
     const [first] = dailyOf(copies);
-    // No copy has what a loss has undone, and none needs it.
+    // No full backup contains or needs the transactions that a failover discarded.
     const undone = parseGtidSet(this.#catalog.undone);
     const oldest: GtidSet =
       first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
     const isLast = (section: Section): boolean => section === this.#catalog.sections.at(-1);
-    // Even without files, a section says until when its copy was current.
+    // Even a section without files records until when its full backup was current.
     const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalog, copy)));
     const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
-      // The last file of all may still grow.
+      // The newest file may still be appended to.
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
       const needed = old.findIndex(({ gtids }) => !contains(oldest, parseGtidSet(gtids)));
       const gone = needed < 0 ? old : old.slice(0, needed);

@@ -24,15 +24,15 @@ import { DamagedError } from './restic-errors.ts';
 import type { BackupView } from './status.ts';
 import { Uploader } from './uploader.ts';
 
-/** Between two looks at the members, ms. */
-const LOOK_MS = 1000;
-/** The last upload, before the process ends, may take so long, ms. */
+/** The interval between polls of the members. */
+const POLL_MS = 1000;
+/** The timeout for the final upload at shutdown. */
 const LAST_UPLOAD_MS = 8000;
 const DAY_MS = 24 * 3600 * 1000;
-/** From one full copy to the next, ms. */
+/** The interval between full backups. */
 const COPY_EVERY_MS = DAY_MS;
 const CHECKED_IN_DAYS = 7;
-/** From a failed full copy to the next try, ms. It doubles with each failure, up to the second. */
+/** The delay before retrying a failed full backup. It doubles up to `COPY_AGAIN_MOST_MS`. */
 const COPY_AGAIN_MS = 10_000;
 const COPY_AGAIN_MOST_MS = 10 * 60 * 1000;
 const EVENTS_KEPT = 20;
@@ -40,17 +40,16 @@ const OPEN_GAP =
   'New transactions cannot be restored until the next full backup is verified. It starts ' +
   'automatically while all members are healthy.';
 
-/** What {@link Archiver} needs. */
 export interface ArchiverOptions {
   readonly members: readonly MemberAddress[];
   readonly access: Access;
   readonly programs: { readonly mysqld: Program; readonly mysqlbinlog: Program };
   readonly repository: Repository;
-  /** Absolute path of a directory for the archive, and for copies while they are made. */
+  /** Absolute path of the working directory for the archive and for full backups in progress. */
   readonly directory: string;
-  /** From the end of an upload to the next, ms. */
+  /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
-  /** Told each event, for the log. */
+  /** Called to log each event. */
   readonly log: (code: BackupEventCode, text: string) => void;
 }
 
@@ -80,8 +79,8 @@ const PART_EVENTS = {
 } as const;
 
 /**
- * Archives a cluster: binlogs all the time, and full copies, each of which is brought back and
- * compared before it counts.
+ * The main loop of the backup process. It archives a cluster's binlogs continuously and takes full
+ * backups. A full backup is listed only after it was restored and compared with the live data.
  */
 export class Archiver {
   readonly #options: ArchiverOptions;
@@ -92,13 +91,13 @@ export class Archiver {
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
   #work: string | null = null;
-  /** Repository maintenance after a full backup. */
+  /** The status text of the repository maintenance that runs after a full backup. */
   #upkeep: string | null = null;
   #running: Promise<unknown> = Promise.resolve();
   #cleared: Promise<unknown> = Promise.resolve();
   #copying: Promise<string> | undefined;
   #isToCheck = false;
-  /** Since when checks find the repository corrupt, ms since 1970; otherwise 0. */
+  /** When an integrity check first found the repository corrupt (Unix time in ms), or 0. */
   #damagedAt = 0;
   #nextCopyAt = 0;
   #copyAgainMs = COPY_AGAIN_MS;
@@ -114,19 +113,19 @@ export class Archiver {
     this.#follower = new Follower({ archive, members, access, mysqlbinlog, say });
   }
 
-  /** Begins to archive binlogs, to upload them, and to make copies when they are due. */
+  /** Starts the loops that archive binlogs, upload them, and take full backups when due. */
   start(): void {
-    // Left by a process that was killed while it made one.
+    // Remove the files left by a process that was killed during a full backup.
     const left = rm(this.#copyDirectory, { recursive: true, force: true });
     this.#cleared = left.catch(() => undefined);
     this.#running = Promise.all([
-      this.#repeat(LOOK_MS, () => this.#look()),
+      this.#repeat(POLL_MS, () => this.#look()),
       this.#repeat(this.#options.uploadMs, () => this.#upload()),
-      this.#repeat(LOOK_MS, () => this.#maintain()),
+      this.#repeat(POLL_MS, () => this.#maintain()),
     ]);
   }
 
-  /** Uploads what there is, and ends. */
+  /** Stops the loops and uploads the remaining binlogs. */
   async stop(): Promise<void> {
     this.#over.abort(new Error('The backup process is shutting down.'));
     await this.#running;
@@ -158,8 +157,8 @@ export class Archiver {
   }
 
   /**
-   * Makes a full copy now, or joins the one that is being made.
-   * @returns what was done, once it is proven
+   * Takes a full backup now, or waits for the one in progress.
+   * @returns a summary for the user, once the backup is verified
    */
   copy(): Promise<string> {
     this.#copying ??= this.#copy().finally(() => {
@@ -193,7 +192,7 @@ export class Archiver {
     return join(this.#options.directory, 'copy');
   }
 
-  /** Notes whether a part works. A person is told when that changes. */
+  /** Sets or clears a component's problem, and records an event when it fails or recovers. */
   #settle(part: Part, problem: string | undefined): void {
     const before = this.#problems.get(part);
     if (problem === undefined) this.#problems.delete(part);
@@ -205,7 +204,7 @@ export class Archiver {
 
   async #look(): Promise<void> {
     const { problem } = this.#uploader;
-    // A copy may have failed for the same reason.
+    // Uploads have recovered. A full backup may have failed for the same reason, so retry it now.
     if (problem === undefined && this.#problems.has('upload')) this.#nextCopyAt = 0;
     this.#settle('upload', problem);
     try {
@@ -234,22 +233,22 @@ export class Archiver {
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
-    // A clock that was wrong may have dated it far in the future.
+    // An incorrect clock may have dated the last backup far in the future.
     const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
     if (isFresh && !this.#problems.has('copy')) return;
     await this.copy().catch(() => undefined);
   }
 
   /**
-   * Reads a part of the repository after each new copy: another one each day, so that all of it is
-   * read within a week.
+   * Checks the integrity of a subset of the repository after each full backup. The subset rotates
+   * daily, so the whole repository is read within a week.
    */
   async #checkWhenDue(): Promise<void> {
     if (!this.#isToCheck || this.#copying !== undefined) return;
     this.#isToCheck = false;
     const { repository } = this.#options;
     const { signal } = this.#over;
-    // What is forgotten need not be whole.
+    // Prune first, because corruption in expired snapshots does not matter.
     await this.#uploader.prune(signal);
     this.#upkeep = 'checking the integrity of the repository';
     const part = (Math.floor(Date.now() / DAY_MS) % CHECKED_IN_DAYS) + 1;
@@ -265,7 +264,7 @@ export class Archiver {
     const problem = failure?.message;
     const isNew = problem !== undefined && !this.#problems.has('check');
     this.#settle('check', problem);
-    // A new copy uploads again what it finds missing.
+    // A new full backup uploads the missing data again.
     if (isNew) await this.copy().catch(() => undefined);
   }
 
@@ -273,7 +272,7 @@ export class Archiver {
     const { programs, access, repository } = this.#options;
     const archive = this.#archive;
     const { signal } = this.#over;
-    // One that is away should not cost the members a copy.
+    // Check that the repository is reachable before putting the load of a clone on a member.
     await repository.find();
     await this.#cleared;
     const copy = await makeCopy({
@@ -289,7 +288,7 @@ export class Archiver {
       },
     });
     await this.#awaitBinlogs(copy);
-    // It counts once the repository knows of it.
+    // The backup is complete only once the catalog that lists it is uploaded.
     await this.#uploader.upload(signal, () => {
       const { catalog } = archive;
       archive.setCopies(copiesToKeep({ ...catalog, copies: [...catalog.copies, copy] }));
@@ -297,7 +296,10 @@ export class Archiver {
     return copy;
   }
 
-  /** The clone of a lagging replica reaches its own time only with the binlogs up to then. */
+  /**
+   * Waits until the binlogs are archived up to the time of the backup. The clone of a lagging
+   * replica cannot be restored to that time without them.
+   */
   async #awaitBinlogs(copy: Copy): Promise<void> {
     for (;;) {
       const { catalog } = this.#archive;
@@ -310,7 +312,7 @@ export class Archiver {
         );
       }
       this.#work = `waiting for the binary logs up to ${timeText(copy.takenAt)}`;
-      await sleep(LOOK_MS, undefined, { signal: this.#over.signal });
+      await sleep(POLL_MS, undefined, { signal: this.#over.signal });
     }
   }
 

@@ -19,16 +19,19 @@ import { cutOff } from '../mysql-client/cut-off.ts';
 import { driverOptions } from '../mysql-client/encryption.ts';
 import type { Access } from './members.ts';
 
-/* Writes the same files as `mysqlbinlog --raw`, for a GTID set that is too long for its arguments. */
+/*
+ * Writes the same files as `mysqlbinlog --raw`. Used when the GTID set to exclude is too long for a
+ * command-line argument.
+ */
 
-/** What {@link dumpBinlogs} needs. */
+/** Options for {@link dumpBinlogs}. */
 export interface Dump {
   readonly member: Member;
   readonly access: Access;
   readonly serverId: number;
   /** The transactions to leave out. */
   readonly without: GtidSet;
-  /** Precedes the name of each binary log in its path. */
+  /** The path prefix of each binary log file. */
   readonly prefix: string;
 }
 
@@ -37,7 +40,7 @@ const NAME_AT = HEADER + 8;
 const MAGIC_NUMBER = Buffer.from('\u00FEbin', 'latin1');
 
 /**
- * Streams a member's binary logs into files. Nothing is written after it has rejected.
+ * Streams a member's binary logs into files. Nothing is written after the promise has rejected.
  * @throws Error when the member ends the stream, a write fails, or the signal is aborted
  */
 export async function dumpBinlogs(dump: Dump, signal: AbortSignal): Promise<never> {
@@ -50,7 +53,7 @@ export async function dumpBinlogs(dump: Dump, signal: AbortSignal): Promise<neve
     flags: ['-LOCAL_FILES'],
     ...driverOptions(access.encryption),
   });
-  // The query or the loop below fails too.
+  // A connection error also fails the query or the loop below, which reports it.
   connection.on('error', () => undefined);
   try {
     await connection.promise().query("SET @source_binlog_checksum = 'CRC32'");
@@ -89,7 +92,7 @@ class BinlogFiles {
     const timestamp = event.readUInt32LE(0);
     const type = event[4];
     if (type === EVENT.heartbeat || type === EVENT.heartbeatV2) return;
-    // A Rotate event without a timestamp is in no file: it announces the next one.
+    // A Rotate event without a timestamp is not part of any file. It only names the next file.
     if (type === EVENT.rotate && timestamp === 0) {
       this.#nextName = event.toString('utf8', NAME_AT, event.length - CHECKSUM);
       return;
@@ -110,7 +113,7 @@ class BinlogFiles {
 
   async #flush(): Promise<void> {
     const bytes = Buffer.concat(this.#pending.splice(0));
-    // A file that somebody has removed must not come back without its beginning.
+    // No O_CREAT: a file that was deleted externally must not be recreated without its beginning.
     const flag = constants.O_WRONLY | constants.O_APPEND;
     if (bytes.length > 0) await appendFile(this.#path, bytes, { flag });
   }

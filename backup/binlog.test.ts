@@ -7,10 +7,10 @@ import { formatGtidSet, parseGtidSet } from '../common/gtid/set.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { cutBinlogs } from './replay.ts';
 
-/** Of a real member: CREATE TABLE migration, and two properties. */
+/** A binlog from a real member: CREATE TABLE migration, followed by two property writes. */
 const BINLOG = readFileSync(join(import.meta.dirname, 'testing/three-transactions.binlog'));
 const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
-/** Where the second and the third transaction begin, and the end. */
+/** The offsets of the second and third transactions, and of the end of the file. */
 const SECOND = 490;
 const THIRD = 1161;
 const END = 1832;
@@ -25,7 +25,7 @@ beforeEach(() => {
 
 const gtidsIn = (reader: BinlogReader): readonly string[] => [...reader.read()].map(gtidOf);
 
-test('each transaction has its name, its time and, if it changes tables, its text', () => {
+test("reads each transaction's GTID and commit time, and the statement text of DDL", () => {
   const [first, second, third] = [...new BinlogReader(path).read()];
   assert.equal(first === undefined ? '' : gtidOf(first), `${UUID}:19`);
   assert.equal(first?.committedAt, Date.parse('2026-12-17T16:34:46.567Z') + 0.843);
@@ -34,7 +34,7 @@ test('each transaction has its name, its time and, if it changes tables, its tex
   assert.deepEqual([third?.from, third?.to], [THIRD, END]);
 });
 
-test('a binlog that grows is read on, and never half a transaction', () => {
+test('resumes reading a growing binlog and never returns a partial transaction', () => {
   writeFileSync(path, BINLOG.subarray(0, THIRD + 100));
   const reader = new BinlogReader(path);
   assert.deepEqual(gtidsIn(reader), [`${UUID}:19`, `${UUID}:38`]);
@@ -45,12 +45,12 @@ test('a binlog that grows is read on, and never half a transaction', () => {
   assert.equal(reader.whole, END);
 });
 
-test('a damaged binlog is an error, not the end of the file', () => {
+test('throws on a corrupt binlog instead of treating it as the end of the file', () => {
   writeFileSync(path, Buffer.concat([BINLOG.subarray(0, SECOND), Buffer.alloc(500)]));
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 490/);
 });
 
-test('binlogs are cut before the first transaction that is not wanted, and at half ones', async () => {
+test('truncates binlogs before the first excluded or partial transaction', async () => {
   const torn = join(directory, 'torn');
   writeFileSync(torn, BINLOG.subarray(0, END - 1));
   const { paths, gtids, last, next } = await cutBinlogs([torn, path], ({ from }) => from === END);
@@ -63,7 +63,7 @@ test('binlogs are cut before the first transaction that is not wanted, and at ha
   assert.equal(statSync(path).size, SECOND);
 });
 
-test('transactions are collected in any order, beside those that are there', () => {
+test('GtidTally adds transactions to an existing set in any order', () => {
   const tally = new GtidTally(parseGtidSet(`${UUID}:1-3`));
   for (const number of [4, 5, 8, 7]) tally.add({ uuid: UUID, number });
   assert.equal(formatGtidSet(tally.set), `${UUID}:1-5:7-8`);
@@ -73,7 +73,7 @@ test('transactions are collected in any order, beside those that are there', () 
   );
 });
 
-/** Of a real replica. The expected values are those that mysqlbinlog prints. */
+/** A binlog from a real replica. The expected values come from the output of mysqlbinlog. */
 const TAGGED = readFileSync(join(import.meta.dirname, 'testing/tagged-transactions.binlog'));
 const SOURCE = 'e1440a2a-7b76-4fd7-a1a3-b851d64c833e';
 
@@ -91,7 +91,7 @@ test("reads tagged GTIDs among untagged ones, with the primary's commit times", 
   );
 });
 
-test('keeps the numbers of each tag apart when it cuts a binlog at a time', async () => {
+test('tracks GTID numbers per tag when truncating a binlog at a point in time', async () => {
   writeFileSync(path, TAGGED);
   const { gtids } = await cutBinlogs([path], ({ committedAt }) => committedAt > 1798297631866);
   assert.equal(formatGtidSet(gtids), `${SOURCE}:6:g1a2b3c_0_17:1-2`);
@@ -105,7 +105,7 @@ test('reports a corrupt tagged GTID event', () => {
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 418/);
 });
 
-test('cutting a large binlog lets the event loop run', async () => {
+test('does not block the event loop while truncating a large binlog', async () => {
   const many = Buffer.concat(Array.from({ length: 10_000 }, () => BINLOG.subarray(SECOND)));
   appendFileSync(path, many);
   let turns = 0;

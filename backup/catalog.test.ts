@@ -17,7 +17,7 @@ const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
 const HOUR = 3600 * 1000;
 const at = (hour: number): number => Date.parse('2026-12-17T00:00:00Z') + hour * HOUR;
 
-/** @param hours of its first and last transaction */
+/** @param hours the commit times of the file's first and last transactions */
 const file = (name: string, numbers: string, hours: readonly [number, number]): BinlogFile => ({
   name,
   bytes: 1000,
@@ -33,7 +33,7 @@ const copy = (snapshot: string, last: number, hour: number): Copy => ({
   bytes: 1,
 });
 
-/** Two copies; transactions 301 to 400 are lost, from 4 to 6 o'clock. */
+/** Two full backups, with a gap in the binlogs from 04:00 to 06:00 (transactions 301 to 400). */
 const CATALOG: Catalog = {
   format: 1,
   cluster: 'c',
@@ -51,27 +51,27 @@ const CATALOG: Catalog = {
   copies: [copy('first', 100, 1), copy('second', 450, 7)],
 };
 
-/** The copy of each way, and its binlogs. */
+/** Returns each restore plan as the name of its full backup followed by its binlogs. */
 const ways = (target: Target, catalog = CATALOG): readonly (readonly string[])[] =>
   plansFor(catalog, target).map(({ copy: { snapshot }, files }) => [
     snapshot,
     ...files.map(({ name }) => name),
   ]);
 
-test('what can be restored ends at a gap, and begins again with the next copy', () => {
+test('the restorable range ends at a gap and resumes at the next full backup', () => {
   assert.deepEqual(rangesOf(CATALOG), [
     { from: at(1), to: at(4) },
     { from: at(7), to: at(9) },
   ]);
 });
 
-test('a gap stays open until a copy follows it', () => {
+test('a gap stays open until the next full backup', () => {
   assert.deepEqual([gapsOf(CATALOG), needsCopy(CATALOG)], [[{ from: at(4), to: at(7) }], false]);
   const open = { ...CATALOG, copies: CATALOG.copies.slice(0, 1) };
   assert.deepEqual([gapsOf(open), needsCopy(open)], [[{ from: at(4), to: null }], true]);
 });
 
-test('binlogs do not continue a copy with undone transactions, or of another variant', () => {
+test('applies no binlogs to a backup that has discarded transactions or another variant', () => {
   const undone = { ...CATALOG, undone: `${UUID}:450` };
   const other = { ...CATALOG, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
   for (const catalog of [undone, other]) {
@@ -79,7 +79,7 @@ test('binlogs do not continue a copy with undone transactions, or of another var
   }
 });
 
-test('a restore takes the last copy before its target, and the binlogs up to it', () => {
+test('a restore uses the last full backup before the target and the binlogs up to it', () => {
   assert.deepEqual(ways('newest'), [['second', 'c']]);
   assert.deepEqual(ways({ at: at(8.5) }), [['second', 'c']]);
   assert.deepEqual(ways({ at: at(3) }), [['first', 'a', 'b']]);
@@ -88,20 +88,20 @@ test('a restore takes the last copy before its target, and the binlogs up to it'
   assert.deepEqual(ways({ before: `${UUID}:150` }), [['first', 'a']]);
 });
 
-test('nothing leads into a gap, before the first copy or behind the end', () => {
+test('finds no plan for a target in a gap, before the first backup or after the end', () => {
   const hours = [0.5, 5, 6.5, 10].map((hour) => ({ at: at(hour) }));
   const numbers = [60, 420, 999].map((number) => ({ before: `${UUID}:${number}` }));
   for (const target of [...hours, ...numbers]) assert.deepEqual(ways(target), []);
 });
 
-test('a transaction is named as it is shown, and nothing else is taken for one', () => {
+test('stateBefore normalizes a single GTID and rejects any other text', () => {
   assert.deepEqual(stateBefore(`${UUID.toUpperCase()}:7`), { before: `${UUID}:7` });
   assert.deepEqual(stateBefore(`${UUID}:G1_0:7`), { before: `${UUID}:g1_0:7` });
   for (const text of ['2026-12-17T10:17:10Z', `${UUID}:7-9`, UUID, ''])
     assert.throws(() => stateBefore(text), /^UsageError: Expected a GTID in the form/);
 });
 
-test('an earlier copy leads to the same end, but not over a gap', () => {
+test('offers earlier full backups as fallback plans, but not across a gap', () => {
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, copy('third', 460, 7.5)] };
   assert.deepEqual(ways('newest', catalog), [
     ['third', 'c'],
@@ -110,7 +110,7 @@ test('an earlier copy leads to the same end, but not over a gap', () => {
   assert.deepEqual(ways({ at: at(7.2) }, catalog), [['second', 'c']]);
 });
 
-test('a copy whose binlogs are gone can be restored as it is', () => {
+test('a full backup whose binlogs have expired can be restored to its own time', () => {
   const [, second] = CATALOG.sections;
   const late = { ...CATALOG, sections: second === undefined ? [] : [second] };
   assert.deepEqual(rangesOf(late), [
@@ -123,7 +123,7 @@ test('a copy whose binlogs are gone can be restored as it is', () => {
 const kept = (catalog: Catalog): readonly string[] =>
   copiesToKeep(catalog).map(({ snapshot }) => snapshot);
 
-test('of the copies the last of each of seven days stays, and of each of four weeks', () => {
+test('retains the last full backup of each of seven days and each of four weeks', () => {
   const copies = Array.from({ length: 60 }, (_, day) => [
     copy(`${day}`, 1, day * 24),
     copy(`${day} later`, 1, day * 24 + 1),
@@ -134,11 +134,11 @@ test('of the copies the last of each of seven days stays, and of each of four we
   );
 });
 
-test('a new copy does not take away the hours before it, nor those before a gap', () => {
+test('retains the first full backup of each section, so earlier hours stay restorable', () => {
   const later = [copy('third', 460, 7.5), copy('fourth', 470, 8)];
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, ...later] };
   assert.deepEqual(kept(catalog), ['first', 'second', 'fourth']);
-  // On the eighth day the copies of the first one are no longer kept.
+  // On the eighth day, the backups of the first day expire.
   const days = Array.from({ length: 7 }, (_, day) => copy(`day ${day}`, 480, 33 + day * 24));
   const week = { ...catalog, copies: [...catalog.copies, ...days] };
   assert.deepEqual(

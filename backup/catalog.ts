@@ -2,8 +2,8 @@ import { type GtidSet, contains, intersection, parseGtidSet, union } from '../co
 import { UsageError } from '../common/terminal/command.ts';
 
 /*
- * What a repository has of one cluster, and what can be restored from it. Times are milliseconds
- * since 1970, sets of transactions are in MySQL's text form.
+ * The catalog lists one cluster's full backups and binlogs, and determines what can be restored.
+ * Times are Unix time in milliseconds, and GTID sets are in MySQL's text format.
  */
 
 /** An archived binlog. */
@@ -11,31 +11,31 @@ export interface BinlogFile {
   readonly name: string;
   readonly bytes: number;
   readonly gtids: string;
-  /** Commits of its first and last transaction; 0 while it has none. */
+  /** The commit times of the file's first and last transactions, or 0 while it has none. */
   readonly from: number;
   readonly to: number;
 }
 
 /** Binlogs that follow each other without a gap. */
 export interface Section {
-  /** Every transaction before the first file. */
+  /** The GTID set of all transactions that precede the first file. */
   readonly before: string;
   readonly files: readonly BinlogFile[];
-  /** Every transaction that was committed up to then is in the files, or before them. */
+  /** Every transaction committed up to this time is in `files` or in `before`. */
   readonly until: number;
-  /** Of the members that applied them: see variant.ts. Default: empty. */
+  /** The data variant (see variant.ts) of the members that sent these binlogs. Default: empty. */
   readonly variant?: string;
 }
 
-/** A full copy that was restored and compared. */
+/** A full backup that was verified by a test restore. */
 export interface Copy {
-  /** Its id in the repository. */
+  /** The snapshot ID in the restic repository. */
   readonly snapshot: string;
-  /** It has nothing that was committed later. */
+  /** The backup contains no transaction that was committed after this time. */
   readonly takenAt: number;
   readonly provenAt: number;
   readonly executed: string;
-  /** Of the member that was cloned. Default: empty. */
+  /** The data variant (see variant.ts) of the member that was cloned. Default: empty. */
   readonly variant?: string;
   readonly bytes: number;
 }
@@ -43,31 +43,31 @@ export interface Copy {
 /** `archive.json`, which is uploaded together with the binlogs. */
 export interface Catalog {
   readonly format: 1;
-  /** Names the cluster in the repository. */
+  /** The ID of the cluster in the repository. */
   readonly cluster: string;
-  /** Version of its MySQL. */
+  /** The MySQL version of the cluster. */
   readonly mysql: string;
-  /** The highest epoch that it has had. */
+  /** The highest epoch that the cluster has reached. */
   readonly epoch: number;
-  /** Archived transactions that a failover with loss has undone: a restore skips them. */
+  /** Archived transactions that a failover with data loss discarded. A restore skips them. */
   readonly undone: string;
-  /** Oldest first, as are the copies. */
+  /** Both `sections` and `copies` are sorted oldest first. */
   readonly sections: readonly Section[];
   readonly copies: readonly Copy[];
 }
 
-/** A time from which on everything can be restored, and the last such time. */
+/** A period in which every point in time can be restored, including both ends. */
 export interface Range {
   readonly from: number;
   readonly to: number;
 }
 
-/** Up to where to restore: a time, included; a transaction, excluded; or everything there is. */
+/** The recovery target: a time (inclusive), a transaction (exclusive), or the latest state. */
 export type Target = { readonly at: number } | { readonly before: string } | 'newest';
 
 /**
- * The moment before a transaction.
- * @param text its name, as `holdfast backup changes` shows it
+ * Returns the recovery target just before a transaction.
+ * @param text the transaction's GTID, as `holdfast backup changes` prints it
  */
 export function stateBefore(text: string): Target {
   const before = text.trim().toLowerCase();
@@ -78,15 +78,15 @@ export function stateBefore(text: string): Target {
   );
 }
 
-/** One way to restore. */
+/** A restore plan: a full backup and the binlogs to apply to it. */
 export interface Plan {
   readonly copy: Copy;
-  /** Binlogs to apply, in this order; the last one up to the target. */
+  /** The binlogs to apply, in order. The last file is applied only up to the target. */
   readonly files: readonly BinlogFile[];
   readonly undone: GtidSet;
 }
 
-/** A time that can be typed in again. */
+/** Formats a time in a form that the CLI also accepts as input. */
 export const timeText = (ms: number): string =>
   new Date(Math.floor(ms)).toISOString().replace('.000Z', 'Z');
 
@@ -96,14 +96,15 @@ export const rangeText = ({ from, to }: Range): string =>
 export const gtidsOf = (section: Section): GtidSet =>
   union(parseGtidSet(section.before), ...section.files.map(({ gtids }) => parseGtidSet(gtids)));
 
-/** 0 if they have no transaction. */
+/** Returns the last commit time in the files, or 0 if they contain no transaction. */
 export const lastCommitOf = (files: readonly BinlogFile[]): number =>
   files.findLast(({ to }) => to > 0)?.to ?? 0;
 
-/** The binlogs that go on where a copy ends; none where those were removed already. */
+/** Returns the section whose binlogs continue a full backup, or undefined if they have expired. */
 export function sectionOf({ sections, undone }: Catalog, copy: Copy): Section | undefined {
   const executed = parseGtidSet(copy.executed);
-  // Later transactions may conflict with undone ones, which a restore cannot remove from a copy.
+  // A restore cannot remove discarded transactions from a full backup, and later transactions may
+  // conflict with them.
   if (intersection(parseGtidSet(undone), executed).size > 0) return undefined;
   return sections.findLast(
     ({ before, variant = '' }) =>
@@ -111,7 +112,7 @@ export function sectionOf({ sections, undone }: Catalog, copy: Copy): Section | 
   );
 }
 
-/** Whether the binlogs that are being archived cannot be restored without a new copy. */
+/** Whether the binlogs that are being archived cannot be restored without a new full backup. */
 export function needsCopy(catalog: Catalog): boolean {
   const copy = catalog.copies.at(-1);
   return copy === undefined || sectionOf(catalog, copy) !== catalog.sections.at(-1);
@@ -120,7 +121,7 @@ export function needsCopy(catalog: Catalog): boolean {
 const endOf = (catalog: Catalog, copy: Copy): number =>
   Math.max(copy.takenAt, sectionOf(catalog, copy)?.until ?? 0);
 
-/** From when to when every moment can be restored, oldest first. */
+/** Returns the periods that are available for point-in-time recovery, oldest first. */
 export function rangesOf(catalog: Catalog): readonly Range[] {
   const ranges: Range[] = [];
   for (const copy of catalog.copies) {
@@ -132,14 +133,17 @@ export function rangesOf(catalog: Catalog): readonly Range[] {
   return ranges;
 }
 
-/** A period that cannot be restored. Both of its ends can. */
+/** A period that cannot be restored. Its bounds are exclusive. */
 export interface Gap {
   readonly from: number;
-  /** Null: it lasts until the next full backup. */
+  /** Null if the gap is still open, which lasts until the next full backup. */
   readonly to: number | null;
 }
 
-/** Oldest first. The periods after weekly copies, whose binlogs have expired, are not included. */
+/**
+ * Returns the gaps, oldest first. The periods after weekly backups, whose binlogs have expired, do
+ * not count as gaps.
+ */
 export function gapsOf(catalog: Catalog): readonly Gap[] {
   const ranges = rangesOf(catalog);
   const { copies, sections } = catalog;
@@ -155,7 +159,7 @@ export function gapsOf(catalog: Catalog): readonly Gap[] {
 export const gapText = ({ from, to }: Gap): string =>
   `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
-/** How to get from one copy to a target; undefined where its binlogs do not lead there. */
+/** Plans a restore from one full backup. Returns undefined if its binlogs miss the target. */
 function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefined {
   const executed = parseGtidSet(copy.executed);
   const files = (sectionOf(catalog, copy)?.files ?? []).filter(
@@ -179,14 +183,14 @@ function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefine
   return last < 0 || contains(executed, gtid) ? undefined : upTo(last);
 }
 
-/** All ways to a target. The first one leaves least to apply. */
+/** Returns all restore plans for a target, starting with the one that has the least to replay. */
 export const plansFor = (catalog: Catalog, target: Target): readonly Plan[] =>
   catalog.copies
     .toReversed()
     .map((copy) => planFrom(catalog, copy, target))
     .filter((plan) => plan !== undefined);
 
-/** Any moment of the last so many days can be restored, and one of each of so many weeks. */
+/** The number of days of point-in-time recovery, and the number of weekly full backups to keep. */
 export const RETENTION = { days: 7, weeks: 4 } as const;
 
 const DAY_MS = 24 * 3600 * 1000;
@@ -194,15 +198,18 @@ const DAY_MS = 24 * 3600 * 1000;
 const dayOf = ({ takenAt }: Copy): number => Math.floor(takenAt / DAY_MS);
 const weekOf = (copy: Copy): number => Math.floor(dayOf(copy) / 7);
 
-/** The copies of the last days that have any: every moment since the first of them is kept. */
+/**
+ * Returns the full backups of the last `RETENTION.days` days that have a backup. Binlogs are
+ * retained from the first of these backups onward.
+ */
 export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
   const first = [...new Set(copies.map(dayOf))].slice(-RETENTION.days)[0] ?? 0;
   return copies.filter((copy) => dayOf(copy) >= first);
 }
 
 /**
- * The copies that stay: the last one of each day and of each week, and those with which binlogs
- * begin. Without these a new copy would take away the hours before it.
+ * Returns the full backups to retain: the last of each day and each week, and the first of each
+ * section. Without the latter, a new backup would make the preceding hours unrestorable.
  */
 export function copiesToKeep(catalog: Catalog): readonly Copy[] {
   const { copies } = catalog;

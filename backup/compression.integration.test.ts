@@ -17,7 +17,7 @@ import { startPrivateMysqld } from './private-mysqld.ts';
 import { cutBinlogs, replay } from './replay.ts';
 import { Stream } from './stream.ts';
 
-/* One archived binlog with compressed and uncompressed transactions, from a real member. */
+/* These tests share one binlog from a real member, with compressed and plain transactions. */
 
 const LIMIT = { timeout: 300_000 };
 
@@ -84,12 +84,12 @@ test('finds the end of every transaction, including XA', () => {
   assert.equal(transactions.at(-1)?.to, statSync(path).size);
 });
 
-test('does not archive transactions that their sender has not replayed', () => {
+test('does not archive transactions that originated on the sending member', () => {
   archive.look();
   assert.deepEqual([archive.hasOwn, archive.covered.size], [true, 0]);
 });
 
-test('lists mass changes alike in compressed and uncompressed transactions', async () => {
+test('lists bulk changes in both compressed and uncompressed transactions', async () => {
   const found = await Promise.all(transactions.map((one) => suspicionOf(path, one)));
   assert.deepEqual(
     found.filter((text) => text?.startsWith('CREATE') === false),
@@ -119,7 +119,7 @@ test('reads a 200 MB transaction in less than 100 MB of additional memory', asyn
   assert.ok(Number.parseInt(kiB, 10) < 100_000, `${kiB} KiB`);
 });
 
-test('detects a lost block inside a compressed transaction', () => {
+test('detects a zeroed block inside a compressed transaction', () => {
   const damaged = join(directory, 'damaged');
   const { from = 0, to = 0 } = transactions.at(-1) ?? {};
   writeFileSync(damaged, readFileSync(path).fill(0, to - 1000, to - 1000 + 512));
@@ -129,7 +129,7 @@ test('detects a lost block inside a compressed transaction', () => {
   assert.equal(reader.whole, from);
 });
 
-test('replays both kinds, and stops before a compressed transaction', LIMIT, async (t) => {
+test('replays plain and compressed transactions up to a compressed one', LIMIT, async (t) => {
   const own = memberDirectory(join(directory, 'restored'));
   await makeData(own.data, { mysqld });
   const { signal } = t;

@@ -38,12 +38,12 @@ const SETTINGS = {
   },
 } as const;
 
-/** Settings of the process that makes backups. */
+/** Settings of the backup process. */
 export type BackupConfig = Config<typeof SETTINGS>;
 
 /**
  * Reads all settings.
- * @throws ConfigError that names every wrong one
+ * @throws ConfigError that lists every invalid setting
  */
 export const backupConfig = (env: Readonly<Record<string, string | undefined>>): BackupConfig =>
   readConfig(SETTINGS, env);

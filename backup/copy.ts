@@ -21,40 +21,42 @@ import { executedOn } from './replay.ts';
 import type { Repository } from './repository.ts';
 import { verifyBackup } from './verify.ts';
 
-/** So much is read of a member each second, MiB: at that rate its clients notice nothing. */
+/** The bandwidth limit of the clone. At this rate, the donor's clients are not affected. */
 const MIB_PER_S = 100;
-const LOOK_EVERY_MS = 500;
-/** Looks at the members in a row that may find one missing. A blip must not cost hours of work. */
-const PATIENCE = 30;
-/** Room that must be left beside a copy, bytes. */
-const ROOM = 1_000_000_000;
-/** A copy gives up its space well before the archiving of binlogs would pause, bytes. */
-const LEAST_ROOM = 2 * LEAST_FREE_BYTES.later;
+const POLL_MS = 500;
+/**
+ * The number of consecutive polls that may find a member unavailable before the clone is canceled.
+ * A brief outage must not waste hours of work.
+ */
+const MAX_UNHEALTHY_POLLS = 30;
+/** The free disk space required in addition to the size of the backup, in bytes. */
+const HEADROOM_BYTES = 1_000_000_000;
+/** Below this many free bytes, a full backup is canceled, well before binlog archiving pauses. */
+const MIN_FREE_BYTES = 2 * LEAST_FREE_BYTES.later;
 
-/** What {@link makeCopy} needs. */
 export interface CopyOptions {
   readonly mysqld: Program;
   readonly access: Access;
   readonly archive: Archive;
   readonly follower: Follower;
   readonly repository: Repository;
-  /** Absolute path of a directory that is there for this alone. */
+  /** Absolute path of a scratch directory that nothing else uses. */
   readonly directory: string;
-  /** Told how far it is. */
+  /** Receives progress messages. */
   readonly report: (text: string) => void;
-  /** Ends it, and gives its reason. */
+  /** Cancels the backup, which then rejects with the signal's reason. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Makes a full copy, uploads it, brings it back and compares it with the living data.
- * @throws Problem when any of that fails: there is no new copy then
+ * Takes a full backup, uploads it, restores it and compares it with the live data.
+ * @throws Problem if any step fails, in which case there is no new backup
  */
 export async function makeCopy(options: CopyOptions): Promise<Copy> {
   const { directory } = options;
   const full = new AbortController();
   const signal = AbortSignal.any([options.signal, full.signal]);
-  const guard = setInterval(() => guardRoom(dirname(directory), full), LOOK_EVERY_MS);
+  const guard = setInterval(() => guardDiskSpace(dirname(directory), full), POLL_MS);
   try {
     await clear(directory);
     return await copyAndVerify({ ...options, signal });
@@ -67,7 +69,7 @@ export async function makeCopy(options: CopyOptions): Promise<Copy> {
   }
 }
 
-/** A process that was just killed may still create a file. */
+/** Removes a directory, with retries because a just-killed process may still create a file. */
 const clear = (directory: string): Promise<void> =>
   rm(directory, { recursive: true, force: true, maxRetries: 3 });
 
@@ -76,7 +78,7 @@ async function copyAndVerify(options: CopyOptions): Promise<Copy> {
   const report = (share: number): void =>
     options.report(`uploading the full backup: ${Math.round(share * 100)} %`);
   for (const { member } of options.follower.members) await checkEngines({ ...options, member });
-  await checkRoom(options);
+  await checkDiskSpace(options);
   const { member: donor, variant } = options.follower.replica;
   const path = await cloneReplica(options, donor);
   const takenAt = Date.now();
@@ -88,12 +90,15 @@ async function copyAndVerify(options: CopyOptions): Promise<Copy> {
   return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes, variant };
 }
 
-/** The estimate before a copy lacks undo logs, unused pages, and the binlogs of the next hours. */
-function guardRoom(disk: string, full: AbortController): void {
-  if (!existsSync(disk) || freeBytes(disk) >= LEAST_ROOM) return;
+/**
+ * Cancels the backup when disk space runs low. The initial size estimate omits undo logs, unused
+ * pages, and the binlogs that arrive during the backup.
+ */
+function guardDiskSpace(disk: string, full: AbortController): void {
+  if (!existsSync(disk) || freeBytes(disk) >= MIN_FREE_BYTES) return;
   full.abort(
     new Problem(
-      `The full backup was canceled because ${disk} has less than ${mega(LEAST_ROOM)} MB free. ` +
+      `The full backup was canceled because ${disk} has less than ${mega(MIN_FREE_BYTES)} MB free. ` +
         'Free disk space. The backup is retried automatically.',
       { code: 'DISK_FULL' },
     ),
@@ -102,9 +107,10 @@ function guardRoom(disk: string, full: AbortController): void {
 
 const mega = (bytes: unknown): string => (Number(bytes ?? 0) / 1e6).toFixed(0);
 
-/** The members may be on the same disk, and must never find it full. */
-async function checkRoom({ follower, access, directory, signal }: CopyOptions): Promise<void> {
-  const needed = (await sizeOf({ member: follower.replica.member, access, signal })) + ROOM;
+/** Checks that the backup fits on the disk. The members may share it, so it must never fill up. */
+async function checkDiskSpace({ follower, access, directory, signal }: CopyOptions): Promise<void> {
+  const needed =
+    (await sizeOf({ member: follower.replica.member, access, signal })) + HEADROOM_BYTES;
   const disk = dirname(directory);
   const free = freeBytes(disk);
   if (free >= needed) return;
@@ -119,9 +125,9 @@ const LIMITS = `SET GLOBAL clone_max_data_bandwidth = ${MIB_PER_S},
   GLOBAL clone_max_concurrency = 1, GLOBAL clone_autotune_concurrency = OFF`;
 
 /**
- * Copies the data of a replica by CLONE into another mysqld: the member needs no room for it, and
- * neither writes nor changes of tables wait.
- * @returns the path of the copy, which is a mysqld's data directory
+ * Clones a replica through a temporary mysqld. The replica needs no extra disk space, and neither
+ * writes nor DDL are blocked.
+ * @returns the path of the cloned data directory
  */
 async function cloneReplica(options: CopyOptions, member: Member): Promise<string> {
   const { mysqld, follower, access, signal } = options;
@@ -161,8 +167,8 @@ const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate
   FROM performance_schema.clone_progress`;
 
 /**
- * Tells how far the copy is, and ends it when a member may need one itself: MySQL makes only one
- * CLONE of a member at a time.
+ * Reports the clone's progress, and cancels the clone if a member may need a re-seed: a MySQL donor
+ * serves only one CLONE at a time.
  */
 async function watch(
   { query }: PrivateMysqld,
@@ -171,7 +177,7 @@ async function watch(
 ): Promise<void> {
   const { signal } = over;
   for (let missed = 0; !signal.aborted; missed = follower.isWhole ? 0 : missed + 1) {
-    if (missed > PATIENCE) {
+    if (missed > MAX_UNHEALTHY_POLLS) {
       over.abort(
         new Problem(
           'The full backup was canceled because a member is not replicating and may need ' +
@@ -186,11 +192,11 @@ async function watch(
       },
       () => undefined,
     );
-    await sleep(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
-/** @returns what the copy has */
+/** @returns the backup's `gtid_executed` */
 async function restoreAndVerify(options: CopyOptions, snapshot: string): Promise<string> {
   const { mysqld, repository, report, signal } = options;
   const directory = memberDirectory(options.directory);

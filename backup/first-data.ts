@@ -1,3 +1,9 @@
+/*
+ * Runs before mysqld in each MySQL pod of an installation that is created from a backup. The first
+ * member restores the backup to its volume. The other members wait for it and then start empty, and
+ * the operator seeds them.
+ */
+
 import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -22,12 +28,6 @@ import { backupPrograms } from '../servers/programs/installed.ts';
 import { type Target, stateBefore } from './catalog.ts';
 import { Repository } from './repository.ts';
 import { announcement, carryOut, findRestore, hasBackupBefore } from './restore.ts';
-
-/*
- * Runs in each MySQL pod of an installation that begins with the data of a backup, before MySQL
- * does. The first member's volume gets the data. The others wait until it is there, and then start
- * without any: the operator gives them a copy.
- */
 
 const SETTINGS = {
   name: textSetting('NAME', 'name of this MySQL member'),
@@ -56,8 +56,10 @@ const SETTINGS = {
   ),
 } as const;
 
-const LOOK_EVERY_MS = 1000;
-/** From a restore that failed to the next try, ms: Kubernetes would wait longer and longer. */
+const POLL_MS = 1000;
+/**
+ * The delay before retrying a failed restore. Exiting would incur the Kubernetes restart backoff.
+ */
 const AGAIN_MS = 10_000;
 
 const LOWER_CASE_NOTE =
@@ -88,7 +90,7 @@ function readPasswords(directory: string): Passwords {
 
 async function listens({ host, port }: MemberAddress): Promise<boolean> {
   const socket = connect({ host, port });
-  const signal = AbortSignal.timeout(LOOK_EVERY_MS);
+  const signal = AbortSignal.timeout(POLL_MS);
   const isThere = await once(socket, 'connect', { signal }).then(
     () => true,
     () => false,
@@ -102,14 +104,14 @@ async function waitForData(members: readonly MemberAddress[]): Promise<void> {
     'Waiting for the first member to restore the backup. This member will then be cloned ' +
       'from it.',
   );
-  while (!(await Promise.all(members.map(listens))).includes(true)) await sleep(LOOK_EVERY_MS);
+  while (!(await Promise.all(members.map(listens))).includes(true)) await sleep(POLL_MS);
 }
 
 async function restore(config: Config): Promise<void> {
   const { name, volume, repository: location, password, cluster } = config;
-  // Beside its place, and renamed once it is whole.
+  // Restore into a staging directory on the same volume, and rename the data once it is complete.
   const directory = memberDirectory(join(volume, 'restoring'));
-  // What an attempt before this one has left would take the room that this one needs.
+  // Files left by an earlier attempt would use the disk space that this attempt needs.
   rmSync(directory.root, { recursive: true, force: true });
   const { mysqld, restic } = await backupPrograms();
   const repository = new Repository({
@@ -127,11 +129,11 @@ async function restore(config: Config): Promise<void> {
   }
   const planned = await findRestore(repository, targetOf(config), cluster);
   for (const line of announcement(planned)) print(line);
-  let told = '';
+  let lastStep = '';
   const report = (what: string): void => {
     const step = what.replace(/:.*/, '');
-    if (step !== told) print(step);
-    told = step;
+    if (step !== lastStep) print(step);
+    lastStep = step;
   };
   const { signal } = new AbortController();
   const passwords = readPasswords(config.passwords);
@@ -146,7 +148,7 @@ async function restore(config: Config): Promise<void> {
 async function main(): Promise<void> {
   const config = readConfig(SETTINGS, environment());
   const { name, members, volume, state } = config;
-  // Never again once there has been data, whatever happens to it: the backup is older.
+  // Never restore again once the cluster has had data, even if it was lost: the backup is older.
   const hasBegun =
     existsSync(join(state, 'initialised')) || existsSync(memberDirectory(volume).data);
   if (hasBegun) return;
@@ -166,6 +168,6 @@ async function main(): Promise<void> {
   }
 }
 
-// Process 1 of a container ignores signals without a handler.
+// PID 1 in a container ignores signals for which it has no handler.
 process.once('SIGTERM', () => process.exit(1));
 await main();

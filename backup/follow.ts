@@ -22,48 +22,51 @@ import { type ArchivePosition, replicaOf, sourcesFor, whyNoSource } from './sour
 import { Stream } from './stream.ts';
 
 /**
- * A stream that brings nothing of what its member has for so long is replaced, ms. The next one
- * gets twice as long: a compressed transaction is written only once all of it has arrived.
+ * A stream that is behind and delivers nothing for this long is restarted. The timeout then
+ * doubles, because a compressed transaction is written only after all of it has arrived.
  */
 const BEHIND_MS = 20_000;
 const BEHIND_MOST_MS = 640_000;
-/** What the primary still lacks after so long was undone, and does not just wait there, ms. */
+/**
+ * An archived transaction that the primary still lacks after this long counts as discarded by a
+ * failover, rather than as waiting to commit.
+ */
 const UNDONE_MS = 10_000;
-/** The archive may lack something for so long before a person is told, ms. */
+/** How long the archive may lag behind the primary before a problem is reported. */
 const INCOMPLETE_MS = 30_000;
-/** At the end the last transactions may take so long to arrive, ms. */
+/** How long shutdown waits for the last transactions to arrive. */
 const LAST_MS = 2000;
-/** A backlog of binlogs is parsed for so long between two polls of the members, ms. */
+/** The maximum time spent parsing a backlog of binlogs between two polls of the members. */
 const PARSE_MS = 3000;
 
-/** What {@link Follower} needs. */
 export interface FollowerOptions {
   readonly archive: Archive;
   readonly members: readonly MemberAddress[];
   readonly access: Access;
   readonly mysqlbinlog: Program;
-  /** Notes something for people. */
+  /** Records an event for the log and the status. */
   readonly say: (code: BackupEventCode, text: string) => void;
 }
 
 /**
- * Keeps a stream from a replica into the archive, whoever that is at the moment. A replica has only
- * what at least two members have; a primary also sends commits that a failover may undo.
+ * Keeps a binlog stream running into the archive from any current replica. Replicas are preferred
+ * because their transactions exist on at least two members, whereas a primary also sends commits
+ * that a failover may discard.
  */
 export class Follower {
   readonly #options: FollowerOptions;
   readonly #pools: readonly Pool[];
   #open: readonly OpenMember[] = [];
   #stream: Stream | undefined;
-  /** When the archive last had everything, and when the stream last got on; monotonic, ms. */
+  /** When the archive was last caught up, and when the stream last made progress (monotonic ms). */
   #completeAt = performance.now();
   #movedAt = 0;
   #patienceMs = BEHIND_MS;
-  /** What the primary had at the last look, and when that was, ms since 1970. */
+  /** The primary's `gtid_executed` at the previous poll, and the time of that poll (Unix ms). */
   #polled: { readonly executed: GtidSet; readonly at: number } | undefined;
-  /** What the archive has and the primary lacks, and since when; monotonic, ms. */
+  /** The archived transactions that the primary lacks, and since when (monotonic ms). */
   #surplus = { set: '', since: 0 };
-  /** What the last stream said when it ended. */
+  /** The error output of the previous stream. */
   #lastError = '';
   readonly #cuts = new Map<string, Transaction>();
   #isInDoubt = false;
@@ -74,8 +77,8 @@ export class Follower {
   }
 
   /**
-   * The replica to copy, or to compare with; the primary has enough to do.
-   * @throws Problem while there is none
+   * The replica to clone or to compare with. This keeps the load of backups off the primary.
+   * @throws Problem if no replica is available
    */
   get replica(): OpenMember {
     const replica = replicaOf(this.#open, this.#position.variant);
@@ -87,12 +90,12 @@ export class Follower {
     );
   }
 
-  /** The members that served at the last look. */
+  /** The members that were serving clients at the last poll. */
   get members(): readonly OpenMember[] {
     return this.#open;
   }
 
-  /** Whether a member is a replica, and there is a primary. */
+  /** Whether the named member is a replica and the cluster has a primary. */
   isFollowing(name: string): boolean {
     return (
       this.#open.some(({ role }) => role === 'primary') &&
@@ -100,18 +103,21 @@ export class Follower {
     );
   }
 
-  /** Whether one is the primary and all others follow. */
+  /** Whether the cluster has a primary and all other members are replicating. */
   get isWhole(): boolean {
     const isAll = this.#open.length === this.#options.members.length;
     return isAll && this.#open.some(({ role }) => role === 'primary');
   }
 
-  /** Whether a failover may have undone archived transactions that a restore would not skip yet. */
+  /**
+   * Whether a failover may have discarded archived transactions that the catalog does not yet list
+   * as discarded.
+   */
   get isInDoubt(): boolean {
     return this.#isInDoubt;
   }
 
-  /** Why the archive lacks something, and what to do; undefined while all is well. */
+  /** Explains why archiving is behind and how to fix it. Undefined while archiving is healthy. */
   get problem(): string | undefined {
     const ms = performance.now() - this.#completeAt;
     if (ms < INCOMPLETE_MS) return undefined;
@@ -128,12 +134,15 @@ export class Follower {
     );
   }
 
-  /** The members may have their data on the same disk. Enough is left for them to start again. */
+  /** The members may share this disk, so the threshold leaves enough space for them to restart. */
   get #isDiskFull(): boolean {
     return freeBytes(this.#options.archive.directory) < LEAST_FREE_BYTES.later;
   }
 
-  /** Looks at the members and at what has arrived, and sees to the stream. To be called often. */
+  /**
+   * Polls the members, parses the received binlogs, and restarts the stream if needed. Call this
+   * periodically.
+   */
   async look(): Promise<void> {
     const { archive } = this.#options;
     const polledAt = Date.now();
@@ -148,11 +157,11 @@ export class Follower {
       );
     }
     const primary = this.#open.find(({ role }) => role === 'primary');
-    // What the primary had at the last look: the newest may still be on its way.
+    // Compare with the previous poll, because the newest transactions may still be in flight.
     const { executed, at } = this.#polled ?? {};
     const isComplete = executed !== undefined && contains(archive.covered, executed);
     if (isComplete && at !== undefined) archive.wasComplete(at);
-    // Without a primary nothing is written that could be missing.
+    // Without a primary there are no new writes, so the archive cannot lag.
     if (isComplete || primary === undefined) this.#completeAt = performance.now();
     if (isComplete) {
       this.#movedAt = performance.now();
@@ -163,7 +172,10 @@ export class Follower {
     await this.#keepStream();
   }
 
-  /** Nothing is archived after a binlog that cannot be parsed, so nothing more is downloaded. */
+  /**
+   * Parses the received binlogs. A parse error stops the stream, because nothing after the corrupt
+   * binlog can be archived.
+   */
   async #readArrived(): Promise<boolean> {
     try {
       return await this.#options.archive.catchUp(PARSE_MS);
@@ -190,7 +202,10 @@ export class Follower {
     for (const pool of this.#pools) pool.close();
   }
 
-  /** Notes the epoch, and what a failover has undone: only the archive has that. */
+  /**
+   * Records the primary's epoch, and the transactions that a failover discarded: those that are
+   * archived but missing from the primary.
+   */
   #compare({ epoch, executed, uuid }: OpenMember, archived: GtidSet): void {
     const { archive, say } = this.#options;
     const surplus = subtract(archived, executed);
@@ -206,7 +221,7 @@ export class Follower {
         `a failover discarded the archived transactions ${shown}; restores will skip them`,
       );
     }
-    // The primary's own commits may only be waiting for their acknowledgment.
+    // Transactions that originated on this primary may just be awaiting their semi-sync ACK.
     this.#isInDoubt = !contains(union(parseGtidSet(undone), ofServer(surplus, uuid)), surplus);
     archive.note({ epoch: Math.max(epoch, catalog.epoch), undone });
   }
@@ -235,7 +250,8 @@ export class Follower {
     const isSource = (one: OpenMember): boolean => one.member.name === name;
     const source = this.#open.find(isSource);
     if (source !== undefined && source.variant !== this.#position.variant) return true;
-    // It was promoted, or the replicas lacked binlogs that the archive has by now.
+    // Leave a primary that is no longer a valid source: it was promoted during the stream, or it
+    // has now supplied the binlogs that the replicas lacked.
     return source?.role === 'primary' && !this.#sources.some(isSource);
   }
 
@@ -256,7 +272,7 @@ export class Follower {
     );
   }
 
-  /** @param last whose stream has just ended: another comes first */
+  /** @param last the member whose stream has just ended; any other source is preferred */
   #start(last: string | undefined): Stream | undefined {
     const { archive, mysqlbinlog, access } = this.#options;
     const primary = this.#open.find(({ role }) => role === 'primary');

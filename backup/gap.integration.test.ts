@@ -13,7 +13,7 @@ import { slowTest } from '../testing/tiers.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
 import type { BackupView } from './status.ts';
 
-/* Transactions that a restore cannot replay. MYSQL_84_DIR is an installation of MySQL 8.4. */
+/* Tests transactions that a restore cannot replay. MYSQL_84_DIR must point to MySQL 8.4. */
 
 const OLD = process.env['MYSQL_84_DIR'] ?? '';
 const OPTIONS = { skip: OLD === '' && 'needs the setting MYSQL_84_DIR', timeout: 600_000 };
@@ -47,7 +47,7 @@ async function restorableNow(stack: TestStack): Promise<BackupView> {
   return status.backup ?? assert.fail();
 }
 
-/** Waits until some work has got both replicas re-seeded. */
+/** Runs `work`, then waits until both replicas have been re-seeded. */
 async function reseedBy(stack: TestStack, work: () => Promise<unknown>): Promise<void> {
   const uuids = (await stack.status()).operator?.members.map(({ serverUuid }) => serverUuid) ?? [];
   await work();
@@ -60,7 +60,10 @@ async function reseedBy(stack: TestStack, work: () => Promise<unknown>): Promise
   );
 }
 
-/** MySQL bug 102586: the log deletes a child that the applier's cascade has already deleted. */
+/**
+ * Triggers MySQL bug 102586: the binlog deletes a child row that the applier's cascade has already
+ * deleted.
+ */
 const breakAppliers = (stack: TestStack): Promise<void> =>
   reseedBy(stack, async () => {
     using root = await stack.connect();
@@ -70,7 +73,7 @@ const breakAppliers = (stack: TestStack): Promise<void> =>
     );
   });
 
-/** @returns the restored parents, or the error message */
+/** @returns the IDs in the restored `parent` table, or the error message */
 async function restored(stack: TestStack, at: string, signal: AbortSignal): Promise<string> {
   const data = join(temporaryDirectory('holdfast-gap-'), 'data');
   const { code, stderr } = await runCli(
@@ -86,7 +89,7 @@ async function restored(stack: TestStack, at: string, signal: AbortSignal): Prom
   return rows.map(({ id }) => String(id)).join();
 }
 
-/** Asserts that the status shows one gap, and that both of its sides can be restored. */
+/** Asserts that the status shows one gap, and that times before and after it can be restored. */
 async function assertGap(stack: TestStack, after: string, signal: AbortSignal): Promise<void> {
   const { restorableUntil, gaps = [], problem } = await restorableNow(stack);
   assert.equal(await restored(stack, restorableUntil ?? '', signal), after);
@@ -103,7 +106,7 @@ slowTest('a transaction that stops the appliers leaves a gap', OPTIONS, async (t
   await assertGap(stack, '2', t.signal);
 });
 
-slowTest('the gap is found after downtime of the backup and a switchover', OPTIONS, async (t) => {
+slowTest('detects the gap after backup downtime and a switchover', OPTIONS, async (t) => {
   const stack = await startStack(t);
   // The supervisor replaces a frozen process, so each replacement is frozen too.
   const signal = (name: NodeJS.Signals): void => {
@@ -120,7 +123,7 @@ slowTest('the gap is found after downtime of the backup and a switchover', OPTIO
   await assertGap(stack, '2', t.signal);
 });
 
-slowTest('keeping unlogged data leaves a gap', OPTIONS, async (t) => {
+slowTest('`data keep` with unlogged changes leaves a gap', OPTIONS, async (t) => {
   const stack = await startStack(t);
   const primary = await stack.primary();
   {

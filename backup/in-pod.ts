@@ -1,3 +1,5 @@
+/* The program that `npx holdfast --target kubernetes backup …` runs in the backup pod. */
+
 import { join } from 'node:path';
 import { Problem } from '../common/errors/problem.ts';
 import { fetchJson } from '../common/system/http.ts';
@@ -9,8 +11,6 @@ import { list } from './commands/list.ts';
 import { copyNow } from './commands/now.ts';
 import { backupConfig } from './config.ts';
 import { Repository } from './repository.ts';
-
-/* `npx holdfast --target kubernetes backup …` runs this in the pod that makes backups. */
 
 const STATUS_MS = 5000;
 
@@ -32,14 +32,14 @@ const REMEDY =
 
 type Options = Readonly<Record<string, unknown>>;
 
-const ORDERS: Readonly<Record<string, (options: Options) => Promise<number>>> = {
+const COMMANDS: Readonly<Record<string, (options: Options) => Promise<number>>> = {
   status: async () => {
     print(JSON.stringify(await fetchJson(port, '/status', STATUS_MS)));
     return EXIT.ok;
   },
   copy: () => copyNow(port, replicationPassword),
   list: async ({ json }) => list(await openRepository(), { json: json === true }),
-  // JSON has no Infinity.
+  // JSON cannot represent Infinity, so an open-ended period arrives with `to: null`.
   changes: ({ from, to }) =>
     changes({
       directory,
@@ -50,12 +50,12 @@ const ORDERS: Readonly<Record<string, (options: Options) => Promise<number>>> = 
     }),
 };
 
-const [order = '', options = '{}'] = process.argv.slice(2);
+const [command = '', options = '{}'] = process.argv.slice(2);
 try {
-  const work = ORDERS[order];
+  const work = COMMANDS[command];
   if (work === undefined)
     throw new UsageError(
-      `Unknown backup command. Expected one of: ${Object.keys(ORDERS).join(', ')}.`,
+      `Unknown backup command. Expected one of: ${Object.keys(COMMANDS).join(', ')}.`,
     );
   process.exitCode = await work(JSON.parse(options) as Options);
 } catch (error) {

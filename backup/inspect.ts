@@ -14,19 +14,19 @@ import {
 } from '../servers/mysql/fingerprints.ts';
 import type { Access } from './members.ts';
 
-/* Reads all databases of a running member. */
+/* Read-only queries that inspect all databases of a running member. */
 
-/** How a member is read. */
+/** The member to inspect and the credentials to connect with. */
 export interface Inspection {
   readonly member: Member;
   readonly access: Access;
-  /** Also ends the statement that is running on the member. */
+  /** Aborting also kills the statement that is running on the member. */
   readonly signal: AbortSignal;
 }
 
 const KILL_MS = 2000;
 
-/** Uses the replication account, which can read all data by CLONE anyway. */
+/** Runs `work` in a session of the replication account, which can read all data by CLONE anyway. */
 async function inspect<T>(
   { member, access: { replication: password, encryption }, signal }: Inspection,
   work: (query: Query, id: number) => Promise<T>,
@@ -40,7 +40,7 @@ async function inspect<T>(
       return work(query, Number(id));
     });
   } catch (error) {
-    // mysqld would go on with a CHECKSUM TABLE whose client is gone, and keep its metadata lock.
+    // mysqld continues a CHECKSUM TABLE after its client disconnects, and keeps the metadata lock.
     if (signal.aborted && id !== undefined) {
       await pool.run('KILL ?', [id], { deadlineMs: KILL_MS }).catch(() => undefined);
     }
@@ -52,7 +52,7 @@ async function inspect<T>(
 
 const SIZE = 'SELECT SUM(DATA_LENGTH + INDEX_LENGTH) AS bytes FROM information_schema.TABLES';
 
-/** Estimated bytes of all tables. */
+/** Estimates the total size of all tables, in bytes. */
 export const sizeOf = (inspection: Inspection): Promise<number> =>
   inspect(inspection, async (query) => {
     // By default the sizes are cached for a day.
@@ -68,9 +68,9 @@ export const readLowerCaseNames = (inspection: Inspection): Promise<boolean> =>
   });
 
 /**
- * CLONE copies the rows of InnoDB tables only. A member that was re-seeded has lost the others too,
- * so comparing a backup with one replica would not show that they are missing.
- * @throws Problem when the member has rows in a table with another engine
+ * Checks that only InnoDB tables have rows, because CLONE copies no other rows. A re-seeded replica
+ * has lost those rows too, so comparing the backup with it would not reveal the loss.
+ * @throws Problem if the member has rows in a table with another engine
  */
 export const checkEngines = (inspection: Inspection): Promise<void> =>
   inspect(inspection, async (query) => {
@@ -88,29 +88,34 @@ export const checkEngines = (inspection: Inspection): Promise<void> =>
     );
   });
 
-/** What a member had at one moment. */
+/** A member's GTID set and data fingerprints, read in one consistent snapshot. */
 export interface Snapshot {
   readonly executed: GtidSet;
-  /** Of everything but the tables that were skipped or are unread. */
+  /** The fingerprints of all objects except skipped and unread tables. */
   readonly fingerprints: Fingerprints;
-  /** Tables that DDL has changed or was waiting for, or whose turn did not come. */
+  /** Tables that were not read because of concurrent DDL, or because the snapshot ended first. */
   readonly unread: readonly string[];
 }
 
-/** What to read in a snapshot. */
+/** Options for {@link snapshotOf}. */
 export interface SnapshotOptions {
   /** Tables to leave out, by their keys in {@link Fingerprints}. */
   readonly skipped?: ReadonlySet<string>;
-  /** Polled. True ends the snapshot early. */
+  /** Called periodically. Returning true ends the snapshot early. */
   readonly mustGiveWay?: () => boolean;
   readonly report?: (done: number, total: number) => void;
 }
 
-/** No further table is started after so long: InnoDB cannot purge undo logs during a snapshot, ms. */
+/**
+ * A snapshot starts no further table after this long, because it blocks InnoDB's undo log purge.
+ */
 const SNAPSHOT_MS = 300_000;
 const WATCH_EVERY_MS = 250;
 
-/** Sessions that wait for a table which a connection is reading. On a replica: the applier. */
+/**
+ * Builds a query that finds a session waiting for a metadata lock that the given connection holds.
+ * On a replica, that session is the applier.
+ */
 const waitingFor = (id: number): string => `SELECT 1 FROM performance_schema.metadata_locks held
   JOIN performance_schema.threads owner ON owner.THREAD_ID = held.OWNER_THREAD_ID
   JOIN performance_schema.metadata_locks wanted USING (OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME)
@@ -118,8 +123,9 @@ const waitingFor = (id: number): string => `SELECT 1 FROM performance_schema.met
     AND wanted.LOCK_STATUS = 'PENDING' LIMIT 1`;
 
 /**
- * Fingerprints a member in one consistent snapshot. It ends early when replicated DDL waits for the
- * table that it is reading: replication, and every reader of that table, would wait too.
+ * Fingerprints a member in one consistent snapshot. The snapshot ends early when replicated DDL
+ * waits for the table being read, because that would block replication and all readers of the
+ * table.
  */
 export async function snapshotOf(
   inspection: Inspection,
@@ -137,7 +143,7 @@ export async function snapshotOf(
     const all = await tablesOf(query);
     const tables = all.filter((table) => !skipped.has(describe(table)));
     begun = { executed, tables: tables.map(describe) };
-    // Without its watcher, a snapshot could block replication unnoticed.
+    // Also abort if the watcher fails, because the snapshot could then block replication unnoticed.
     void untilInTheWay(watched, id, mustGiveWay)
       .catch(() => undefined)
       .then(() => over.abort());
@@ -172,7 +178,7 @@ const untilInTheWay = (
     while (!mustGiveWay() && (await query(waitingFor(id))).length === 0);
   });
 
-/** Begins a snapshot between two transactions. */
+/** Starts a consistent snapshot and returns its GTID set. Retries if a commit intervenes. */
 async function beginSnapshot(query: Query): Promise<GtidSet> {
   await query("SET transaction_isolation = 'REPEATABLE-READ'");
   for (;;) {

@@ -37,13 +37,13 @@ async function install(t: TestContext, role: 'backup' | 'restore', ...settings: 
   return installation;
 }
 
-/** Writes rows until all are acknowledged. */
+/** Inserts rows, and retries until all are acknowledged. */
 function write(installation: Installation, ...ids: readonly number[]): Promise<void> {
   const sql = ids.map((id) => `INSERT IGNORE INTO ledger VALUES (${id})`).join('; ');
   return installation.until(sql, () => installation.query(sql).then(() => true), 3000);
 }
 
-test('a dropped table is restored in a new installation, which then stands by itself', async (t) => {
+test('restores a dropped table into a new installation that runs independently', async (t) => {
   t.after(() => removeNamespace(STORE));
   const repository = startS3Pod(STORE, IMAGE, AUTHORITY);
   const old = await install(t, 'backup', `backup.repository=${repository}`);
@@ -64,7 +64,7 @@ test('a dropped table is restored in a new installation, which then stands by it
   const restored = await install(t, 'restore', ...source);
   assert.equal(await restored.query(COUNT), '6\t6\n');
 
-  // As docs/guides/backup.md says.
+  // Copy the table back with the procedure from docs/guides/backup.md.
   const dump =
     'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) mysqldump -uroot' +
     ' -S /run/mysqld/mysqld.sock --single-transaction --set-gtid-purged=OFF holdfast ledger';
@@ -74,7 +74,7 @@ test('a dropped table is restored in a new installation, which then stands by it
   assert.equal(await old.query(COUNT), '6\t6\n');
   await old.remove();
 
-  // The volume of the first member is lost: the backup is older than what the others have.
+  // Losing the first member's volume must not trigger another restore: the others have newer data.
   await write(restored, 7);
   await restored.delete('claims', 'data-mysql-0');
   await restored.run(['delete', 'pod', 'mysql-0'], STEP);

@@ -1,3 +1,15 @@
+/*
+ * The backup process. It streams binlogs from a replica, takes and verifies a daily full backup,
+ * and uploads both to a restic repository until SIGTERM or SIGINT. It also serves status and
+ * metrics.
+ *
+ * - archiver.ts: the main loop
+ * - follow.ts, stream.ts, archive.ts: binlog streaming and the local archive
+ * - copy.ts, verify.ts: full backups by CLONE, and their test restore
+ * - uploader.ts, repository.ts, catalog.ts: uploads, the repository and its restorable ranges
+ * - restore.ts, commands/: restores and the `holdfast backup` commands, run by other processes
+ */
+
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
@@ -13,10 +25,8 @@ import { type BackupConfig, backupConfig } from './config.ts';
 import { backupMetrics } from './metrics.ts';
 import { Repository } from './repository.ts';
 
-/* The process that makes backups, until it is told to stop. */
-
 async function main(config: BackupConfig): Promise<void> {
-  // What serves clients comes first. All that is started from here inherits it.
+  // Yield the CPU to the processes that serve clients. Child processes inherit this priority.
   setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
   const { members, directory, password, repository: location } = config;
   const { servicePassword: service, replicationPassword: replication, ca } = config;

@@ -5,34 +5,34 @@ import { type Member, Pool } from '../mysql-client/connections.ts';
 import type { Encryption } from '../mysql-client/encryption.ts';
 import { variantOf } from './variant.ts';
 
-/** What lets this process into the members. */
+/** The credentials and TLS settings for connecting to the members. */
 export interface Access {
-  /** Passwords. */
+  /** The passwords of the service and replication accounts. */
   readonly service: string;
   readonly replication: string;
-  /** For members with TLS. */
+  /** Undefined if the members do not use TLS. */
   readonly encryption: Encryption | undefined;
-  /** Path of the file with their authority's certificate. */
+  /** The path of the CA certificate that verifies the members. */
   readonly caFile: string;
 }
 
-/** A member that lets clients in. */
+/** The state of a member that accepts client connections. */
 export interface OpenMember {
   readonly member: Member;
   readonly uuid: string;
   readonly role: 'primary' | 'replica';
   readonly epoch: number;
   readonly executed: GtidSet;
-  /** What its binlogs do not have any more. */
+  /** `gtid_purged`: the transactions that are no longer in the member's binlogs. */
   readonly purged: GtidSet;
   /** See {@link variantOf}. */
   readonly variant: string;
 }
 
-/** For one answer, and for connecting where that is needed, ms. */
+/** The timeout for polling one member, including the time to connect. */
 const TIMEOUT_MS = 2000;
 
-const REQUEST = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, epoch,
+const STATE_QUERY = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, epoch,
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isPrimary,
   (SELECT SERVICE_STATE FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = '') AS receiver,
@@ -40,24 +40,27 @@ const REQUEST = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged
     WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}') AS mark, @@global.server_uuid AS uuid
   FROM ${EPOCH_TABLE}`;
 
-/** Connects as the service does, with its rights: it reads, and goes when the member closes. */
+/**
+ * Creates a pool for polling a member. It uses the service account, so it is disconnected together
+ * with other clients when the member stops serving.
+ */
 export const poolOf = (member: MemberAddress, { service, encryption }: Access): Pool =>
   new Pool(
     { member, user: USERS.service, password: service, database: DATABASE, encryption },
     { size: 1 },
   );
 
-/** The members that serve now. One that does not answer, or follows nobody, is left out. */
+/** Polls the members. Omits those that do not respond, and replicas that are not replicating. */
 export async function openMembers(pools: readonly Pool[]): Promise<readonly OpenMember[]> {
-  const asked = pools.map((pool) => ask(pool).catch(() => undefined));
-  const open = (await Promise.all(asked)).filter((one) => one !== undefined);
-  // A partitioned primary does not know that it was replaced.
+  const polls = pools.map((pool) => poll(pool).catch(() => undefined));
+  const open = (await Promise.all(polls)).filter((one) => one !== undefined);
+  // Ignore a primary with an old epoch: a partition can hide from it that it was replaced.
   const latest = Math.max(...open.map(({ epoch }) => epoch));
   return open.filter(({ role, epoch }) => role === 'replica' || epoch === latest);
 }
 
-async function ask(pool: Pool): Promise<OpenMember | undefined> {
-  const { sets } = await pool.run(REQUEST, [], { deadlineMs: TIMEOUT_MS });
+async function poll(pool: Pool): Promise<OpenMember | undefined> {
+  const { sets } = await pool.run(STATE_QUERY, [], { deadlineMs: TIMEOUT_MS });
   const row = sets[0]?.[0];
   const isPrimary = row?.['isPrimary'] === 1;
   if (row === undefined || (!isPrimary && row['receiver'] !== 'ON')) return undefined;

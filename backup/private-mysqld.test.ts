@@ -8,14 +8,14 @@ import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { memberDirectory } from '../servers/mysql/files.ts';
 import { endLeftMysqld } from './private-mysqld.ts';
 
-test('the MySQL of a killed restore is ended, another program with its number is not', async (t) => {
+test('kills a leftover temporary mysqld, but not a process that reused its PID', async (t) => {
   const directory = memberDirectory(temporaryDirectory('holdfast-private-'));
   endLeftMysqld(directory);
   const startAndEnd = async (argument: string): Promise<ChildProcess> => {
     const script = 'console.log(); setTimeout(() => {}, 60_000)';
     const child = spawn(process.execPath, ['-e', script, '--', argument]);
     t.after(() => child.kill('SIGKILL'));
-    // 'spawn' can come during the exec, while /proc still shows no command line.
+    // The 'spawn' event can fire during the exec, while /proc still shows no command line.
     await once(child.stdout, 'data');
     writeFileSync(join(directory.root, 'private-mysqld.pid'), String(child.pid));
     endLeftMysqld(directory);

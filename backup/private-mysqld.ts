@@ -21,25 +21,27 @@ import { LOAD_FOREIGN_KEYS } from '../servers/mysql/foreign-keys.ts';
 import { hasLowerCaseNames, LOWER_CASE_ARGUMENT } from '../servers/mysql/name-case.ts';
 import { renderSettings } from '../servers/mysql/settings.ts';
 
-/** A mysqld on a member's directory that nobody else can reach. */
+/** A temporary mysqld that runs on a member directory and that only this process can connect to. */
 export interface PrivateMysqld {
-  /** Runs one or more statements, at the same time as others. */
+  /** Runs one or more statements. Calls may run concurrently. */
   readonly query: (sql: string, values?: readonly unknown[]) => Promise<readonly RowDataPacket[]>;
-  /** Ends it in order: all is on the disk then. */
+  /** Shuts the server down cleanly, which flushes all data to disk. */
   readonly stop: () => Promise<void>;
-  /** Ends it at once: its data is of no more use. */
+  /** Kills the server. Its data must not be used afterward. */
   readonly kill: () => Promise<void>;
 }
 
-/** What {@link startPrivateMysqld} needs. */
 export interface PrivateMysqldOptions {
   readonly mysqld: Program;
   readonly directory: MemberDirectory;
-  /** Kills it. */
+  /** Aborting kills the server. */
   readonly signal: AbortSignal;
 }
 
-/** What differs from a member. It is quicker, since a power cut only means to begin again. */
+/**
+ * Overrides of a member's configuration. They trade durability for speed, because after a power
+ * failure the work simply starts over.
+ */
 const OPTIONS = [
   '--skip-networking',
   '--read-only=OFF',
@@ -52,17 +54,17 @@ const OPTIONS = [
   '--innodb-redo-log-capacity=512M',
   // Binlogs of earlier releases may create tables with any engine.
   '--disabled-storage-engines=',
-  // It lacks `mysql.config`, with which the members may have accepted more DDL.
+  // This server lacks the user's `mysql.config`, which may have let the members accept more DDL.
   '--innodb-strict-mode=OFF',
-  // For a CLONE from a member with TLS.
+  // Needed to clone from a member that uses TLS.
   '--tls-version=TLSv1.2,TLSv1.3',
 ];
 
-/** Nobody sees these: it has no port. */
-const NOWHERE = { host: 'localhost', port: 3306, adminPort: 3307, serverId: 4001, members: 3 };
-const LOOK_EVERY_MS = 50;
+/** Placeholder values for my.cnf. The server runs with --skip-networking and opens no port. */
+const PLACEHOLDERS = { host: 'localhost', port: 3306, adminPort: 3307, serverId: 4001, members: 3 };
+const POLL_MS = 50;
 
-/** Its files in the member's directory, beside the data. */
+/** The files that the temporary mysqld creates next to the data directory. */
 export const PRIVATE_FILES = [
   'private-mysqld.log',
   'private-mysqld.pid',
@@ -72,8 +74,8 @@ export const PRIVATE_FILES = [
 const [LOG, PID, STATEMENTS, TMP] = PRIVATE_FILES;
 
 /**
- * Starts a mysqld on data that no other one uses, and waits until it answers.
- * @throws Problem when it ends instead, or the signal's reason
+ * Starts a mysqld on a data directory that is not in use, and waits until it accepts queries.
+ * @throws Problem if mysqld exits first, or the signal's reason if it is aborted
  */
 export async function startPrivateMysqld({
   mysqld,
@@ -126,36 +128,36 @@ export async function startPrivateMysqld({
 
 const pidFile = ({ root }: MemberDirectory): string => join(root, PID);
 
-/** Ends a mysqld of {@link startPrivateMysqld} whose own process was killed. */
+/** Kills a mysqld from {@link startPrivateMysqld} that was orphaned when its parent was killed. */
 export function endLeftMysqld(directory: MemberDirectory): void {
   const file = pidFile(directory);
   const pid = existsSync(file) ? Number(readFileSync(file, 'utf8')) : 0;
-  // By now another program may have its number.
+  // Another process may have reused the PID.
   if (pid > 1 && commandLine(pid).includes(directory.settings)) signalProcess(pid, 'SIGKILL');
 }
 
-/** Statements for `init_file`: new data has no root yet. */
+/** Statements for `init_file` that set up root. A new data directory has no root account yet. */
 const rootWith = (password: string): string => `CREATE USER IF NOT EXISTS 'root'@'localhost';
 ALTER USER 'root'@'localhost' IDENTIFIED BY '${password}';
 GRANT ALL ON *.* TO 'root'@'localhost' WITH GRANT OPTION;
 `;
 
-/** @returns its arguments */
+/** Writes the server's configuration files and returns its command-line arguments. */
 function prepare(directory: MemberDirectory, password: string): readonly string[] {
   const statements = join(directory.root, STATEMENTS);
-  const settings = renderSettings(NOWHERE, process.getuid?.());
+  const settings = renderSettings(PLACEHOLDERS, process.getuid?.());
   writeFileSync(directory.settings, settings, { mode: 0o600 });
   writeFileSync(statements, `${rootWith(password)}${LOAD_FOREIGN_KEYS}\n`, { mode: 0o600 });
   for (const left of [directory.socket, `${directory.socket}.lock`]) rmSync(left, { force: true });
   const files = [`--defaults-file=${directory.settings}`, `--datadir=${directory.data}`];
-  // A replayed index build sorts there, and a pod's /tmp is small.
+  // Replayed index builds write their sort files to tmpdir, and a pod's /tmp is small.
   const tmp = join(directory.root, TMP);
   mkdirSync(tmp, { recursive: true, mode: 0o700 });
   const names = hasLowerCaseNames(directory.data) ? [LOWER_CASE_ARGUMENT] : [];
   return [...files, ...names, `--tmpdir=${tmp}`, `--init-file=${statements}`, ...OPTIONS];
 }
 
-/** @returns false when it has ended instead */
+/** Waits until the server accepts queries. Returns false if it exits first. */
 async function responds(pool: Pool, hasEnded: () => boolean): Promise<boolean> {
   while (!hasEnded()) {
     const isThere = await pool.query('DO 0').then(
@@ -163,7 +165,7 @@ async function responds(pool: Pool, hasEnded: () => boolean): Promise<boolean> {
       () => false,
     );
     if (isThere) return true;
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_MS);
   }
   await pool.end().catch(() => undefined);
   return false;
@@ -177,9 +179,9 @@ export const diskFull = ({ root }: MemberDirectory): Problem =>
   );
 
 function ending(log: string, directory: MemberDirectory): Problem {
-  const said = readFileSync(log, 'utf8');
-  if (saysDiskFull(said)) return diskFull(directory);
-  const lines = said.trim().split('\n');
+  const logText = readFileSync(log, 'utf8');
+  if (saysDiskFull(logText)) return diskFull(directory);
+  const lines = logText.trim().split('\n');
   const reason = lines.findLast((line) => line.includes('[ERROR]')) ?? lines.at(-1) ?? '';
   return new Problem(
     `The temporary MySQL server in ${directory.root} failed to start: ${reason.slice(0, 300)}`,

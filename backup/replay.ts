@@ -15,22 +15,23 @@ import {
 import type { MemberDirectory } from '../servers/mysql/files.ts';
 import { type PrivateMysqld, diskFull } from './private-mysqld.ts';
 
-/* Archived binlogs are applied by mysqld itself: they become its relay logs. */
+/* Applies archived binlogs with mysqld's own applier, by installing them as its relay logs. */
 
-/** Binlogs that end exactly where a restore is to end. */
+/** Binlogs that were truncated exactly at the recovery target. */
 export interface CutBinlogs {
   readonly paths: readonly string[];
   readonly gtids: GtidSet;
   readonly gtidsByFile: readonly GtidSet[];
-  /** The last transaction that stays, and the first one that does not. */
+  /** `last` is the last included transaction, and `next` is the first excluded one. */
   readonly last: Transaction | undefined;
   readonly next: Transaction | undefined;
 }
 
 /**
- * Cuts binlogs in front of the first transaction that is not wanted, and half transactions off the
- * end of each. Their own order counts: clocks of two primaries may differ.
- * @param paths of files that may be changed
+ * Truncates binlogs before the first transaction for which `isOver` is true, and removes a partial
+ * transaction from the end of each file. Log order takes precedence over timestamps, because the
+ * clocks of two primaries may differ.
+ * @param paths the files, which are modified in place
  */
 export async function cutBinlogs(
   paths: readonly string[],
@@ -70,20 +71,20 @@ export async function cutBinlogs(
   return before(undefined);
 }
 
-/** What {@link replay} needs. */
+/** Options for {@link replay}. */
 export interface Replay {
   readonly server: PrivateMysqld;
   readonly directory: MemberDirectory;
-  /** Those with a transaction are moved, and gone when it is done. */
+  /** The replay consumes these files: each one that contains a transaction is moved and deleted. */
   readonly binlogs: CutBinlogs;
   /** Transactions to skip. */
   readonly undone: GtidSet;
-  /** Told what is done. */
+  /** Receives progress messages. */
   readonly report: (text: string) => void;
   readonly signal: AbortSignal;
 }
 
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 
 const RELAY_LOG = 'archived.000001';
 
@@ -97,9 +98,9 @@ export async function executedOn({ query }: PrivateMysqld): Promise<GtidSet> {
 }
 
 /**
- * Applies binlogs. Transactions that the data has already are skipped.
- * @returns everything that it has then
- * @throws Problem when one cannot be applied
+ * Applies binlogs, skipping the transactions that the server has already executed.
+ * @returns the resulting `gtid_executed`
+ * @throws Problem if a transaction cannot be applied
  */
 export async function replay(task: Replay): Promise<GtidSet> {
   const { server, undone } = task;
@@ -119,11 +120,11 @@ export async function replay(task: Replay): Promise<GtidSet> {
  */
 async function replayFile(task: Replay, path: string, gtids: GtidSet): Promise<void> {
   const { server, directory } = task;
-  // Before the file is in place: mysqld scans the relay logs of a new channel, and silently
-  // truncates them where an XA transaction id is used a second time.
+  // Create the channel before moving the file in: mysqld scans the relay logs of a new channel, and
+  // silently truncates them where an XA transaction ID is reused.
   await server.query(CREATE_CHANNEL);
   renameSync(path, join(directory.data, RELAY_LOG));
-  // mysqld's own relay log stays the last one.
+  // Prepend the file to the index, so that mysqld's active relay log stays last.
   const index = join(directory.data, 'relay.index');
   writeFileSync(index, `./${RELAY_LOG}\n${readFileSync(index, 'utf8')}`);
   // Makes mysqld read the index again.
@@ -158,7 +159,7 @@ async function applied(
         code: 'RESTORE_FAILED',
       });
     }
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_MS);
   }
 }
 

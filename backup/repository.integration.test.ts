@@ -27,7 +27,7 @@ const upload = (cluster: string, kind: Upload['kind'] = 'copy'): Upload => ({
   report: () => undefined,
 });
 
-test('what was uploaded comes back until it is forgotten', LIMIT, async (context) => {
+test('restores uploaded snapshots until they are pruned', LIMIT, async (context) => {
   const { port, server } = await startS3();
   context.after(() => server.close().closeAllConnections());
   process.env['AWS_ACCESS_KEY_ID'] = 'a';
@@ -52,7 +52,7 @@ test('what was uploaded comes back until it is forgotten', LIMIT, async (context
   assert.equal(readFileSync(join(directory, 'back', 'file'), 'utf8'), 'x'.repeat(10_000));
 });
 
-test('lost lists are made anew, and the next upload brings lost data back', LIMIT, async () => {
+test('rebuilds a lost index, and the next upload replaces lost data', LIMIT, async () => {
   const location = join(directory, 'mended');
   await at(location).create();
   const { id } = await at(location).upload(upload('one'), SIGNAL);
@@ -66,7 +66,7 @@ test('lost lists are made anew, and the next upload brings lost data back', LIMI
   lose('index');
   await at(location).restore(id, back, SIGNAL);
   lose('data');
-  // With its list gone, too, restic does not try for a minute to read the lost data.
+  // Delete the index too. Otherwise restic retries reading the lost data for a minute.
   lose('index');
   const repository = at(location);
   await assert.rejects(repository.restore(id, back, SIGNAL), /is corrupt/);
@@ -75,7 +75,7 @@ test('lost lists are made anew, and the next upload brings lost data back', LIMI
   assert.equal(readFileSync(join(back.directory, 'file'), 'utf8'), 'x'.repeat(10_000));
 });
 
-test('each trouble is one sentence with what to do', LIMIT, async () => {
+test('reports each repository failure with its cause and remedy', LIMIT, async () => {
   const location = join(directory, 'repository');
   const repository = at(location);
   const fails = (work: Promise<unknown>, message: RegExp): Promise<void> =>

@@ -7,92 +7,94 @@ import type { Archive } from './archive.ts';
 import type { Catalog } from './catalog.ts';
 import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
 
-/** What {@link Repository} needs. */
 export interface RepositoryOptions {
   readonly restic: Program;
-  /** A directory, `s3:…`, `sftp:…`, or whatever else restic knows. */
+  /** A directory, `s3:…`, `sftp:…`, or any other location that restic supports. */
   readonly location: string;
   readonly password: string;
-  /** Absolute path of a directory in which restic keeps what it has read. */
+  /** Absolute path of restic's cache directory. */
   readonly cacheDir: string;
   /** How long a download waits for a prune to end, ms. Default: two minutes. */
   readonly lockWaitMs?: number;
 }
 
-/** Name of the file in the directory of backups that says where the repository is. */
+/** The file in the backup working directory that records the repository's location. */
 export const NOTED = 'repository';
 
-/** One upload, as restic lists it. */
+/** An entry in the output of `restic snapshots`. */
 interface Snapshot {
   readonly id: string;
-  /** The cluster that it is of. */
+  /** The cluster ID, which is stored in restic's hostname field. */
   readonly hostname: string;
   /** ISO 8601. */
   readonly time: string;
 }
 
-/** What is archived of one cluster. */
+/** The backups of one cluster in the repository. */
 export interface Archived {
-  /** Its last upload. */
+  /** The ID of the cluster's latest binlog snapshot. */
   readonly snapshot: string;
   readonly catalog: Catalog;
 }
 
-/** What to upload. */
+/** Options for {@link Repository.upload}. */
 export interface Upload {
   readonly cluster: string;
-  /** Each has its own rules of how long it is kept. */
+  /** The snapshot's tag. Binlogs and full backups have different retention rules. */
   readonly kind: 'binlogs' | 'copy';
   readonly directory: string;
-  /** Names in the directory. */
+  /** The paths to upload, relative to `directory`. */
   readonly names: readonly string[];
-  /** Told how much is done, 0 to 1, whenever that has grown. */
+  /** Called with the completed fraction (0 to 1) whenever the upload makes progress. */
   readonly report: (share: number) => unknown;
 }
 
-/** An upload: by its id, or whichever has the latest binlogs of a cluster when it is read. */
+/** Selects a snapshot: by ID, or as a cluster's latest binlog snapshot at the time of reading. */
 export type Source = string | { readonly binlogsOf: string };
 
-/** Where a download goes. */
+/** Options for {@link Repository.restore}. */
 export interface Download {
   readonly directory: string;
-  /** Default: all files. */
+  /** The files to download. Default: all files. */
   readonly names?: readonly string[];
-  /** Told when it waits for a lock. */
+  /** Receives a progress message while the download waits for a lock. */
   readonly report?: (text: string) => void;
 }
 
 /**
- * A prune locks uploads out. It rewrites at most this much, so that its duration does not depend on
- * how much has expired.
+ * The maximum amount of data that one prune repacks. A prune blocks uploads, so its duration must
+ * not depend on how much has expired.
  */
 const REPACK_MOST = '64M';
-/** Thousands of uploads accumulate during a long full backup. So many are removed in one step. */
+/**
+ * The maximum number of snapshots per `restic forget`. Thousands accumulate during a long full
+ * backup.
+ */
 const FORGET_MOST = 250;
-/** Each upload of binlogs has all of them. */
+/** The number of binlog snapshots to keep. Each one contains all retained binlogs. */
 const UPLOADS_KEPT = 2;
 /** restic aims at 5 % of unused data. More than this means that a prune stopped at its limit. */
 const UNUSED_MOST_PERCENT = 6;
-/** A lock that is held for longer was left by a machine that is gone, ms. */
+/** A lock that is held for longer than this is assumed to be left by a machine that is gone. */
 const LOCK_WAIT_MS = 120_000;
 
-/** At most so often the lists of a damaged repository are made anew, ms. */
-const MEND_EVERY_MS = 3600 * 1000;
-/** An upload may be under way: so often the repository is asked for again, and after this, ms. */
+/** The minimum interval between index rebuilds of a corrupt repository. */
+const REBUILD_INTERVAL_MS = 3600 * 1000;
+/** The number of attempts to lock the repository for an index rebuild. An upload may hold it. */
 const LOCK_TRIES = 30;
 const LOCK_AGAIN_MS = 500;
 
-/** A restic repository. Every method throws a Problem with one sentence that says what to do. */
+/** A restic repository. On failure, every method throws a Problem that includes the remedy. */
 export class Repository {
   readonly #options: RepositoryOptions;
   readonly #env: Readonly<Record<string, string>>;
-  /** Monotonic, ms. */
+  /** The earliest time of the next index rebuild (monotonic ms). */
   #mendAgainAt = 0;
 
   constructor(options: RepositoryOptions) {
     const { restic, location, password, cacheDir } = options;
     this.#options = options;
-    // Credentials of its server may stand in `.env`.
+    // The storage backend's credentials may be defined in `.env`.
     const given = Object.entries(environment()).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, value]],
     );
@@ -103,7 +105,7 @@ export class Repository {
       RESTIC_PASSWORD: password,
       RESTIC_CACHE_DIR: cacheDir,
       RESTIC_PROGRESS_FPS: '2',
-      // They would go before these.
+      // Clear these variables, which would take precedence over those above.
       RESTIC_REPOSITORY_FILE: '',
       RESTIC_PASSWORD_FILE: '',
       RESTIC_PASSWORD_COMMAND: '',
@@ -114,18 +116,22 @@ export class Repository {
     return this.#options.location;
   }
 
-  /** Sees whether the repository is there, and the password opens it. */
+  /** Checks that the repository exists and that the password is correct. */
   async find(): Promise<void> {
     await this.#restic(['cat', 'config', '--no-lock']);
   }
 
-  /** False only if nothing is at its location. @throws Problem when that cannot be determined */
+  /**
+   * Returns false only if nothing exists at the repository's location.
+   * @throws Problem if that cannot be determined
+   */
   async exists(): Promise<boolean> {
     try {
       await this.find();
       return true;
     } catch (error) {
-      // A mount point without its disk, a dangling link, or a repository that has lost a file.
+      // An existing path does not count as absent: it may be an unmounted mount point, a dangling
+      // link, or a repository that has lost a file.
       const isAbsent =
         error instanceof MissingError &&
         !(isAbsolute(this.location) && lstatSync(this.location, { throwIfNoEntry: false }));
@@ -134,7 +140,7 @@ export class Repository {
     }
   }
 
-  /** Makes the repository, unless it is there. */
+  /** Initializes the repository unless it already exists. */
   async create(): Promise<void> {
     try {
       await this.find();
@@ -144,7 +150,7 @@ export class Repository {
     }
   }
 
-  /** @returns the id of the upload, and how many bytes it holds */
+  /** @returns the ID of the new snapshot and its size in bytes */
   async upload(
     { cluster, kind, directory, names, report }: Upload,
     signal: AbortSignal,
@@ -158,20 +164,20 @@ export class Repository {
     };
     const args = ['backup', '--json', '--host', cluster, '--tag', kind, ...names];
     const send = (): Promise<string> => this.#restic(args, { cwd: directory, signal, onLine });
-    const said = await send().catch((error: unknown) => {
-      // It may be the upload before this one that cannot be read. It is not asked for again.
+    const output = await send().catch((error: unknown) => {
+      // The unreadable data may belong to the previous snapshot, which a retry does not read again.
       if (error instanceof DamagedError) return send();
       throw error;
     });
     const { location } = this;
-    // When a disk is unmounted meanwhile, restic goes on in a new directory, and all seems well.
+    // If the disk is unmounted during the upload, restic recreates the directory and succeeds.
     const isGone = isAbsolute(location) && !existsSync(join(location, 'config'));
     if (isGone) throw new MissingError(location);
-    const summary = parsed(said.trim().split('\n').at(-1) ?? '');
+    const summary = parsed(output.trim().split('\n').at(-1) ?? '');
     return { id: String(summary['snapshot_id']), bytes: Number(summary['total_bytes_processed']) };
   }
 
-  /** All clusters that are archived here. */
+  /** Returns the latest catalog of each cluster in the repository. */
   async archived(): Promise<readonly Archived[]> {
     const { stdout, stderr } = await this.#execute([...SNAPSHOTS, '--tag', 'binlogs']);
     const latest = new Map(oldestFirst(stdout).map((one) => [one.hostname, one]));
@@ -181,13 +187,14 @@ export class Repository {
         return { snapshot: id, catalog: JSON.parse(text) as Catalog };
       }),
     );
-    // restic only warns of uploads that it cannot list or read. That must not look like no backup.
+    // restic only warns about snapshots that it cannot list or read. Do not mistake that for a
+    // repository without backups.
     const [warning] = /^.*(?:could not load|failed to load|Ignoring).*$/m.exec(stderr) ?? [];
     if (warning === undefined || all.some(({ catalog }) => catalog.copies.length > 0)) return all;
     throw unreadable(this.location, warning);
   }
 
-  /** A file of an upload, as text. */
+  /** Reads one file from a snapshot as text. */
   async read(snapshot: string, name: string): Promise<string> {
     const args = ['dump', snapshot, `/${name}`];
     try {
@@ -199,7 +206,7 @@ export class Repository {
     }
   }
 
-  /** Writes an upload into a directory. */
+  /** Downloads a snapshot into a directory. */
   async restore(
     source: Source,
     { directory, names = [], report }: Download,
@@ -215,7 +222,10 @@ export class Repository {
     );
   }
 
-  /** Reads with a lock if it can get one: during a prune, intact data can seem to be missing. */
+  /**
+   * Runs a read command, with a repository lock if possible. Without the lock, a concurrent prune
+   * can make intact data appear to be missing.
+   */
   async #underLock(
     args: readonly string[],
     options: Pick<RunOptions, 'signal'>,
@@ -227,7 +237,7 @@ export class Repository {
         return await this.#restic(args, options);
       } catch (error) {
         if (options.signal?.aborted || error instanceof DamagedError) throw error;
-        // Its disk may be full or read-only.
+        // The lock may be impossible to create, because the disk is full or read-only.
         if (!(error instanceof LockedError)) return this.#restic([...args, '--no-lock'], options);
         if (performance.now() >= endMs) return this.#despite(error, args, options);
       }
@@ -237,7 +247,10 @@ export class Repository {
     }
   }
 
-  /** restic checks all that it reads, so only a failure can be false. */
+  /**
+   * Reads without the lock. restic verifies all data that it reads, so a success can be trusted. A
+   * corruption error may be spurious, so the lock error is thrown instead.
+   */
   #despite(lock: LockedError, args: readonly string[], options: RunOptions): Promise<string> {
     return this.#run([...args, '--no-lock'], options).catch((error: unknown) => {
       throw error instanceof DamagedError ? lock : error;
@@ -245,10 +258,10 @@ export class Repository {
   }
 
   /**
-   * Removes what is not needed any more, in short steps. Nothing can be uploaded during a step.
-   * @param copies ids of the full copies that stay
-   * @param inTurn runs a step, between two uploads
-   * @returns false when there is more to remove
+   * Removes expired snapshots and prunes their data. Each step blocks uploads, so steps are short.
+   * @param copies the snapshot IDs of the full backups to keep
+   * @param inTurn runs one step between two uploads
+   * @returns false if there is more to remove
    */
   async tidy(
     cluster: string,
@@ -263,15 +276,15 @@ export class Repository {
       ...(await this.#snapshots(binlogUploads(cluster))).slice(0, -UPLOADS_KEPT),
     ].map(({ id }) => id);
     while (old.length > 0) await step(['forget', ...old.splice(0, FORGET_MOST)]);
-    const said = await step(['prune', '--max-repack-size', REPACK_MOST]);
-    const [, unused = 0] = /^unused size after prune: .*\(([\d.]+)%/m.exec(said) ?? [];
+    const output = await step(['prune', '--max-repack-size', REPACK_MOST]);
+    const [, unused = 0] = /^unused size after prune: .*\(([\d.]+)%/m.exec(output) ?? [];
     return Number(unused) <= UNUSED_MOST_PERCENT;
   }
 
   /**
-   * Reads a part of everything that is stored, and compares it with its checksums.
-   * @param part 1 to `parts`
-   * @throws Problem when something is damaged
+   * Reads a subset of the stored data and verifies its checksums.
+   * @param part the subset to read, from 1 to `parts`
+   * @throws Problem if the repository is corrupt
    */
   async check(part: number, parts: number, signal: AbortSignal): Promise<void> {
     await this.#restic(['check', '--no-lock', `--read-data-subset=${part}/${parts}`], { signal });
@@ -282,7 +295,7 @@ export class Repository {
     await this.#restic(['unlock']);
   }
 
-  /** Oldest first. */
+  /** Lists the snapshots that match restic's filter arguments, oldest first. */
   async #snapshots(which: readonly string[]): Promise<readonly Snapshot[]> {
     return oldestFirst(await this.#restic([...SNAPSHOTS, ...which]));
   }
@@ -297,12 +310,12 @@ export class Repository {
   }
 
   /**
-   * Lists anew what there is. A lost list is no loss then, and lost data is uploaded again by the
-   * next copy that has it.
+   * Rebuilds the repository's index. This repairs lost index files, and lets the next full backup
+   * upload lost data again.
    */
   async #mend(signal?: AbortSignal): Promise<boolean> {
     if (performance.now() < this.#mendAgainAt) return false;
-    this.#mendAgainAt = performance.now() + MEND_EVERY_MS;
+    this.#mendAgainAt = performance.now() + REBUILD_INTERVAL_MS;
     for (let tries = 0; tries < LOCK_TRIES; tries += 1) {
       try {
         await this.#run(['unlock'], { ...(signal && { signal }) });
@@ -325,7 +338,7 @@ export class Repository {
     options: Omit<RunOptions, 'env'> = {},
   ): ReturnType<typeof run> {
     const { restic, location } = this.#options;
-    // Older versions, such as Debian's 0.14, ignore the variable.
+    // Older restic versions, such as Debian's 0.14, ignore RESTIC_CACERT and need the flag.
     const { RESTIC_CACERT: ca = '' } = this.#env;
     const argv = argvOf(restic, ca === '' ? args : [`--cacert=${ca}`, ...args]);
     try {
@@ -338,8 +351,8 @@ export class Repository {
 }
 
 /**
- * Makes the repository the first time.
- * @param directory notes there which one is in use
+ * Initializes the repository when its location is used for the first time.
+ * @param directory the working directory, in which the location in use is recorded
  */
 export async function findRepository(
   repository: Repository,
@@ -348,10 +361,11 @@ export async function findRepository(
 ): Promise<void> {
   const noted = join(directory, NOTED);
   const known = existsSync(noted) ? readFileSync(noted, 'utf8') : undefined;
-  // One that was there and is not any more is on a disk that is not mounted, and never made anew.
+  // Never recreate a known repository. If it has disappeared, its disk is probably not mounted.
   if (known === repository.location) return;
   await repository.create();
-  // The copies are in the other one. This one may have been in use before, and have its own.
+  // The location has changed, so the cataloged full backups are in the old repository. Replace them
+  // with any that the new repository has from earlier use.
   if (known !== undefined) {
     const { cluster } = archive.catalog;
     const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);
@@ -378,7 +392,7 @@ function parsed(line: string): Readonly<Record<string, unknown>> {
   try {
     return JSON.parse(line) as Record<string, unknown>;
   } catch {
-    // A warning between the lines of JSON.
+    // restic can print a plain-text warning between its JSON lines.
     return {};
   }
 }

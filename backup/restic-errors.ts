@@ -2,20 +2,20 @@ import type { ErrorCode } from '../common/errors/codes.ts';
 import { Problem } from '../common/errors/problem.ts';
 import { RunError } from '../common/system/run.ts';
 
-/* What restic says when it fails, and what a person should know and do. */
+/* Translates restic's error output into errors that give the cause and the remedy. */
 
-/** The repository is locked for a moment, as while it is tidied up: to be tried again. */
+/** The repository is temporarily locked, for example by a prune. The operation can be retried. */
 export class LockedError extends Problem {
   override name = 'LockedError';
   override readonly code = 'BACKUP_REPOSITORY_LOCKED';
 }
 
-/** Something in the repository is missing, or not as it was written. */
+/** Data in the repository is missing or corrupt. */
 export class DamagedError extends Problem {
   override readonly code = 'BACKUP_CORRUPT';
 }
 
-/** The place can be read, and has no repository. */
+/** The location is accessible but contains no repository. */
 export class MissingError extends Problem {
   override readonly code = 'BACKUP_REPOSITORY_UNAVAILABLE';
   constructor(location: string, options?: ErrorOptions) {
@@ -27,8 +27,8 @@ export class MissingError extends Problem {
   }
 }
 
-const TROUBLES: readonly (readonly [
-  said: RegExp,
+const KNOWN_FAILURES: readonly (readonly [
+  pattern: RegExp,
   code: ErrorCode,
   sentence: (location: string) => string,
 ])[] = [
@@ -78,9 +78,9 @@ const TROUBLES: readonly (readonly [
   ],
 ];
 
-/** restic says this of a missing repository, and also after an I/O, TLS or server error. */
+/** restic prints this for a missing repository, but also after an I/O, TLS or server error. */
 const UNOPENED = /^.*unable to open config file.*$/im;
-/** How its backends report a missing file. */
+/** Matches the messages with which restic's storage backends report a missing file. */
 const ABSENT = /no such file|(?:does not|doesn't) exist|not ?found|[ (=]404\b/i;
 
 const DAMAGED = new RegExp(
@@ -89,7 +89,7 @@ const DAMAGED = new RegExp(
   'i',
 );
 
-/** @returns a Problem with one sentence; anything but an error of restic as it is */
+/** Converts a restic failure into a Problem. Returns any other error unchanged. */
 export function explained(error: unknown, location: string): unknown {
   if (!(error instanceof RunError)) return error;
   const { output } = error;
@@ -97,7 +97,8 @@ export function explained(error: unknown, location: string): unknown {
     const message = `The backup repository ${location} is locked for maintenance. Retry in a minute.`;
     return new LockedError(message, { cause: error });
   }
-  const [, code = 'FAILED', sentence] = TROUBLES.find(([said]) => said.test(output)) ?? [];
+  const [, code = 'FAILED', sentence] =
+    KNOWN_FAILURES.find(([pattern]) => pattern.test(output)) ?? [];
   if (sentence !== undefined) return new Problem(sentence(location), { code, cause: error });
   const [unopened] = UNOPENED.exec(output) ?? [];
   if (ABSENT.test(unopened?.replaceAll(location, '') ?? ''))
@@ -111,7 +112,7 @@ export function explained(error: unknown, location: string): unknown {
     );
   }
   const lines = output.trim().split('\n');
-  // A program that crashes says why at first, and then where.
+  // After a crash, the first line has the reason and the rest is a stack trace.
   const reason = lines.find((line) => line.startsWith('Fatal: ')) ?? lines[0];
   return unreadable(location, reason ?? '', error);
 }

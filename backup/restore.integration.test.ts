@@ -18,12 +18,12 @@ import { killStack, startUntilReady, connectAsRoot } from '../testing/stack.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
 import { startS3 } from './testing/s3.ts';
 
-/* The whole way, by the commands that a person uses. */
+/* An end-to-end test of backup and restore through the CLI. */
 
 type Environment = Readonly<Record<string, string>>;
 
 const directory = temporaryDirectory('holdfast-restore-');
-/** Data directories: of the stack that is lost, and of what is restored. */
+/** The data directories of the original stack and of the two restores. */
 const old = join(directory, 'old');
 const before = join(directory, 'before');
 const newest = join(directory, 'newest');
@@ -31,10 +31,10 @@ const config = await freeConfig();
 const status = async (): Promise<StackStatus> =>
   (await fetchJson(portsFrom(config.basePort).supervisor, '/status', 5000)) as StackStatus;
 
-/** What clients have written while something was done. */
+/** Runs `work` under write load, and returns the acknowledged writes. */
 async function writtenWhile(work: () => Promise<unknown>): Promise<readonly string[]> {
   const url = `http://127.0.0.1:${config.httpPort}`;
-  // Copies are made, restored and compared meanwhile: that needs the cores.
+  // Keep the load light: taking and verifying full backups needs the CPU at the same time.
   const end = startLoad([url], { writers: 4, readers: 0, pauseMs: 100 });
   try {
     await work();
@@ -44,7 +44,7 @@ async function writtenWhile(work: () => Promise<unknown>): Promise<readonly stri
   return (await end()).acknowledged;
 }
 
-const hasProvenCopy = (): Promise<void> =>
+const waitForVerifiedBackup = (): Promise<void> =>
   waitFor(
     'a proven copy',
     async () => {
@@ -84,7 +84,7 @@ const insert = (address: string): string => `INSERT INTO property (address) VALU
 const taggedIn = (addresses: ReadonlySet<string>): readonly string[] =>
   [...addresses].filter((address) => address.startsWith('tagged')).toSorted();
 
-test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_000 }, async (t) => {
+test('restores writes after a user error and a total loss', { timeout: 170_000 }, async (t) => {
   const { port, server } = await startS3();
   t.after(() => server.close().closeAllConnections());
   const place = {
@@ -103,7 +103,7 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   t.after(() => killStack(old));
   const early = await writtenWhile(async () => {
     await tagged('g_0', insert('tagged 1'));
-    await hasProvenCopy();
+    await waitForVerifiedBackup();
     await tagged('g_1', insert('tagged 2'));
     await holdfast(['switchover', '--data', old]);
     await killPrimary();

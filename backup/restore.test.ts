@@ -6,7 +6,7 @@ import { findRestore } from './restore.ts';
 
 const DAY = 24 * 3600 * 1000;
 const copy = { snapshot: '', provenAt: 0, executed: '', bytes: 1 };
-/** An installation with one full copy, of the n-th day of 1970. */
+/** Builds a catalog with one full backup, taken `day` days after the Unix epoch. */
 const installation = (cluster: string, day: number): Catalog => ({
   format: 1,
   cluster,
@@ -19,7 +19,7 @@ const installation = (cluster: string, day: number): Catalog => ({
 const SHOP = installation('shop', 1);
 const BANK = installation('bank', 2);
 
-/** The installation that a restore takes. */
+/** Returns the ID of the cluster that `findRestore` selects. */
 async function chosen(all: readonly Catalog[], target: Target, cluster?: string): Promise<string> {
   const repository: Pick<Repository, 'archived'> = {
     archived: () => Promise.resolve(all.map((catalog) => ({ snapshot: '', catalog }))),
@@ -28,7 +28,7 @@ async function chosen(all: readonly Catalog[], target: Target, cluster?: string)
   return archived.catalog.cluster;
 }
 
-test('a restore takes the installation that is named, or the only one with the moment', async () => {
+test('selects the named cluster, or the only one whose backups cover the target', async () => {
   assert.equal(await chosen([SHOP, BANK], 'newest', 'shop'), 'shop');
   assert.equal(await chosen([SHOP, BANK], { at: 2 * DAY }), 'bank');
   assert.equal(await chosen([SHOP], 'newest'), 'shop');

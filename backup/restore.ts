@@ -31,24 +31,24 @@ import { DamagedError } from './restic-errors.ts';
 import { pauseRestoredMigration } from './restored-migration.ts';
 
 /*
- * A restore, from top to bottom: locally (platform/local/backup/restore.ts) and on Kubernetes
- * (first-data.ts).
+ * Plans and performs a restore. It is called from platform/local/backup/restore.ts locally, and
+ * from first-data.ts on Kubernetes.
  */
 
-/** What is restored, from which backups. All that it needs is there. */
+/** A recovery target, and the backups that were found to cover it. */
 export interface PlannedRestore {
   readonly repository: Repository;
   readonly archived: Archived;
   readonly target: Target;
   readonly plan: Plan;
-  /** Other ways to the same end, for the case that a copy is damaged. */
+  /** Fallback plans for the same target, used if a full backup is corrupt. */
   readonly others: readonly Plan[];
 }
 
 /**
- * Finds what to restore from.
- * @param cluster undefined: the only one that has the target
- * @throws Problem, or UsageError, that says what can be restored
+ * Finds the backups from which a target can be restored.
+ * @param cluster if undefined, the only cluster whose backups cover the target is used
+ * @throws Problem or UsageError that lists the restorable ranges
  */
 export async function findRestore(
   repository: Repository,
@@ -69,7 +69,7 @@ export async function findRestore(
   );
 }
 
-/** Names the gaps that may hide a target. */
+/** Describes the gaps in the binlogs that may contain the target. */
 function gapNote({ catalog }: Archived, target: Target): string {
   const gaps = gapsOf(catalog).filter(({ from, to }) => {
     if (target === 'newest') return to === null;
@@ -79,8 +79,8 @@ function gapNote({ catalog }: Archived, target: Target): string {
 }
 
 /**
- * Whether a shard had a full backup at the target, and so can have had rows.
- * @param cluster if it is named, it must be restored
+ * Whether a shard had a full backup by the time of the target, and so may have had rows.
+ * @param cluster if given, the result is always true: a named cluster must be restored
  * @throws Problem when the repository cannot be read
  */
 export async function hasBackupBefore(
@@ -95,8 +95,8 @@ export async function hasBackupBefore(
 }
 
 /**
- * The installation that is named, or else the only one that has the target.
- * @throws Problem, or UsageError, that says which ones there are
+ * Selects the named cluster, or else the only cluster whose backups cover the target.
+ * @throws Problem if there is no backup, or UsageError that lists the available clusters
  */
 function choose(found: readonly Archived[], cluster: string | undefined, target: Target): Archived {
   const all = found.filter(({ catalog }) => catalog.copies.length > 0);
@@ -108,7 +108,7 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
     );
   }
   const named = all.filter(({ catalog }) => [undefined, catalog.cluster].includes(cluster));
-  // If there is just one, it is said what it has instead of the target.
+  // Select a single candidate even if it lacks the target. The caller then reports its ranges.
   const able =
     named.length === 1
       ? named
@@ -130,7 +130,7 @@ function wordsOf(target: Target, { catalog }: Archived): string {
   return `up to ${timeText(at ?? 0)}`;
 }
 
-/** What will come back, and what will not. */
+/** Describes for the user which transactions the restore will include and exclude. */
 export function announcement({ archived, plan, target }: PlannedRestore): readonly string[] {
   const { copy, files } = plan;
   const binlogs = files.length === 1 ? '1 binary log' : `${files.length} binary logs`;
@@ -145,12 +145,12 @@ export function announcement({ archived, plan, target }: PlannedRestore): readon
 
 const mega = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
 
-/** Where and how a restore is carried out. */
+/** The destination and options of a restore. */
 export interface Place {
-  /** Of a cluster that was never started. */
+  /** The member to restore into. Its cluster must never have been started. */
   readonly member: { readonly name: string; readonly directory: MemberDirectory };
   readonly mysqld: Program;
-  /** Of the new cluster. */
+  /** The passwords of the new cluster. */
   readonly passwords: Passwords;
   /** Reads the restored data, before its temporary server stops. */
   readonly inspect?: (server: PrivateMysqld) => Promise<void>;
@@ -159,9 +159,9 @@ export interface Place {
 }
 
 /**
- * Fills the data directory of one member from a repository. The member says of itself that it is
- * the last one with data: when the cluster starts, the others get a copy of it.
- * @returns what was brought back, for people
+ * Restores a backup into one member's data directory. The member is marked as holding the last copy
+ * of the data, so the other members are cloned from it when the cluster starts.
+ * @returns a summary of the restore for the user
  * @throws Problem
  */
 export async function carryOut(planned: PlannedRestore, place: Place): Promise<string> {
@@ -169,7 +169,7 @@ export async function carryOut(planned: PlannedRestore, place: Place): Promise<s
   const [next, ...others] = planned.others;
   const { directory } = place.member;
   mkdirSync(directory.root, { recursive: true, mode: 0o700 });
-  checkRoom(directory, plan);
+  checkDiskSpace(directory, plan);
   try {
     return conclusion(plan, await restoreFiles(planned, place));
   } catch (error) {
@@ -182,13 +182,13 @@ export async function carryOut(planned: PlannedRestore, place: Place): Promise<s
   }
 }
 
-/** Room that must be left beside the data, bytes. */
-const ROOM = 1_000_000_000;
+/** The free disk space required in addition to the restored data, in bytes. */
+const HEADROOM_BYTES = 1_000_000_000;
 
-function checkRoom({ root }: MemberDirectory, { copy, files }: Plan): void {
+function checkDiskSpace({ root }: MemberDirectory, { copy, files }: Plan): void {
   const binlogs = files.reduce((sum, { bytes }) => sum + bytes, 0);
   const free = freeBytes(root);
-  const needed = copy.bytes + binlogs * 2 + ROOM;
+  const needed = copy.bytes + binlogs * 2 + HEADROOM_BYTES;
   if (free >= needed) return;
   throw new Problem(
     `The restore needs ${mega(needed)}, but ${root} has only ${mega(free)} free. Free ` +
@@ -231,7 +231,10 @@ const isBehind =
     return gtidOf(transaction) === target.before;
   };
 
-/** @throws Problem when one is missing or not whole: what follows would be applied over the gap */
+/**
+ * Downloads the plan's binlogs and truncates them at the target.
+ * @throws Problem if a binlog is missing or incomplete, because replay must not skip a gap
+ */
 async function fetchBinlogs(
   { repository, archived, plan, target }: PlannedRestore,
   { member, report, signal }: Place,
@@ -241,11 +244,11 @@ async function fetchBinlogs(
   const paths = names.map((name) => join(directory, name));
   if (paths.length > 0) {
     report(`downloading ${paths.length} binary log${paths.length === 1 ? '' : 's'}`);
-    // The upload that was planned with may have been pruned since. Later ones have the same files.
+    // Use the latest snapshot, which has the same files. The planned one may have been pruned.
     await repository
       .restore({ binlogsOf: archived.catalog.cluster }, { directory, names, report }, signal)
       .catch((error: unknown) => {
-        // What can still be restored is said below.
+        // The check below finds the corrupt file and reports how much can still be restored.
         if (!(error instanceof DamagedError)) throw error;
       });
   }
@@ -254,13 +257,14 @@ async function fetchBinlogs(
     report(`checking binary logs: ${index + 1} of ${paths.length}`);
     if (!(await has(paths[index] ?? '', gtids))) throw gapAt(plan, index);
   }
-  // A file can be uploaded before the archive has cut its sender's own transactions from it.
+  // An uploaded file may still contain transactions that originated on the sending member, which
+  // the archive had not truncated yet. Stop at the first one that the catalog does not list.
   const listed = union(...plan.files.map(({ gtids }) => parseGtidSet(gtids)));
   const isLate = isBehind(target);
   return cutBinlogs(paths, (one) => isLate(one) || (one.isOwn && !holds(listed, one)));
 }
 
-/** Whether a binlog can be read, and has what is listed of it. It may have grown since then. */
+/** Whether a binlog is readable and contains at least the transactions in its catalog entry. */
 async function has(path: string, gtids: string): Promise<boolean> {
   try {
     return contains((await cutBinlogs([path], () => false)).gtids, parseGtidSet(gtids));
@@ -278,15 +282,15 @@ function gapAt({ files, copy }: Plan, index: number): Problem {
   );
 }
 
-/** The last epochs of the old cluster may not be in the archive: their numbers are left out. */
+/** The number of epochs to skip, because the archive may lack the old cluster's latest epochs. */
 const EPOCHS_LEFT_OUT = 1000;
 const EPOCH_ROW = `REPLACE INTO ${EPOCH_TABLE}
   (id, epoch, member, server_uuid, promoted_at) VALUES (1, ?, ?, @@global.server_uuid, NOW(6))`;
-/** Also clears the guarantor that the backup has copied from a replica. */
+/** Stores the epoch promise, and clears the guarantor that the backup inherited from a replica. */
 const PROMISE = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_USER = ?,
   SOURCE_SSL_CRLPATH = '' FOR CHANNEL '${EPOCH_CHANNEL}'`;
 
-/** Gives the data to a new cluster: its passwords, and its first primary. */
+/** Prepares restored data for a new cluster: sets its passwords and records its first primary. */
 async function introduce(
   { query }: PrivateMysqld,
   { archived }: PlannedRestore,

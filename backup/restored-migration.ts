@@ -1,8 +1,8 @@
 import { FOLLOW_DATABASE } from '../common/names.ts';
 
 /**
- * Marks a migration in restored data. Its source may since have been retired, or belong to the
- * installation that took the backup.
+ * Pauses any migration found in restored data by marking it as restored. Its source server may
+ * since have been retired, or still be in use by the installation that took the backup.
  */
 export async function pauseRestoredMigration(
   query: (sql: string) => Promise<readonly unknown[]>,

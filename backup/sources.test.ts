@@ -23,20 +23,20 @@ function sources(covered: string, ...members: readonly OpenMember[]): readonly s
   return sourcesFor(position, members).map(({ member }) => member.name);
 }
 
-test('a transaction that only its origin has in a binary log has no source', () => {
+test("finds no source for a transaction that is only in its originating member's binlog", () => {
   const members = [open('origin'), open('clone', { purged: gtids('0:1-11') })];
   assert.deepEqual(sources('0:1-10', ...members), []);
   assert.deepEqual(sources('0:1-10', ...members, open('next', { role: 'primary' })), ['next']);
   assert.deepEqual(sources('0:1-11', ...members), ['origin', 'clone']);
 });
 
-test('a member is a source again once it has dropped its own transaction', () => {
+test('a member becomes a source again once it lacks the transaction that ended its stream', () => {
   assert.deepEqual(sources('0:1-10', open('origin', { executed: gtids('0:1-10,1:1') })), [
     'origin',
   ]);
 });
 
-test('a member with unlogged data is no source', () => {
+test('does not stream from a member with unlogged changes', () => {
   const marks = { plain: '', held: 'held|a|||root set sql_log_bin', kept: 'none|a||new|' };
   const members = Object.entries(marks).map(([name, mark]) =>
     open(name, { variant: variantOf(mark, 'a') }),

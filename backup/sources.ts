@@ -2,15 +2,15 @@ import { holds, type Transaction } from '../common/binlog/reader.ts';
 import { type GtidSet, contains } from '../common/gtid/set.ts';
 import type { OpenMember } from './members.ts';
 
-/** Where an archive ends. */
+/** The position from which the next binlog stream must continue the archive. */
 export interface ArchivePosition {
   readonly covered: GtidSet;
   readonly variant: string;
-  /** By member: the transaction of its own at which its last stream was cut. */
+  /** Maps a member's name to the transaction that originated on it and ended its last stream. */
   readonly cuts: ReadonlyMap<string, Transaction>;
 }
 
-/** Members that can continue an archive: replicas, or the primary if none of them can. */
+/** Returns the replicas that can supply the next binlogs, or the primary if no replica can. */
 export function sourcesFor(
   { covered, variant, cuts }: ArchivePosition,
   open: readonly OpenMember[],
@@ -38,7 +38,7 @@ export function whyNoSource(
     : 'all members have purged binary logs that were not archived yet';
 }
 
-/** A replica, if possible of this variant. */
+/** Returns a replica, preferably one with the given data variant (see variant.ts). */
 export function replicaOf(open: readonly OpenMember[], variant = ''): OpenMember | undefined {
   const replicas = open.filter(({ role }) => role === 'replica');
   return replicas.find((one) => one.variant === variant) ?? replicas[0];

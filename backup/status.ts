@@ -1,13 +1,13 @@
 import type { BackupEventCode } from './events.ts';
 
-/** The status of the process that makes backups. Times are ISO 8601; null: there is none yet. */
+/** The status of the backup process. Times are in ISO 8601, or null if there is no backup yet. */
 export interface BackupView {
   readonly repository: string;
-  /** The last full copy that was restored and found equal to the data: when it was made. */
+  /** When the latest verified full backup was taken. */
   readonly copiedAt: string | null;
-  /** When it was compared. */
+  /** When the latest full backup was verified. */
   readonly provenAt: string | null;
-  /** Every moment between these two can be restored. */
+  /** The start of the latest period that is available for point-in-time recovery. */
   readonly restorableFrom: string | null;
   readonly restorableUntil: string | null;
   /**
@@ -16,13 +16,13 @@ export interface BackupView {
    */
   readonly gaps?: readonly { readonly from: string; readonly to: string | null }[];
   /**
-   * When an upload of binlogs last ended, or was last unnecessary because nothing was new. Before
-   * the first one, when the process started. Absent in the status of releases before 0.3.
+   * When binlogs were last uploaded, or an upload was skipped because nothing was new. Before the
+   * first upload, this is the start time of the process. Absent in releases before 0.3.
    */
   readonly uploadedAt?: string;
   /** The current step of a full backup, or of the prune and check that follow it. */
   readonly work: string | null;
-  /** What fails, and what to do. */
+  /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;
   readonly events: readonly {
     readonly at: string;

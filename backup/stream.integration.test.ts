@@ -31,7 +31,7 @@ after(async () => {
 
 const as = (gtid: string, sql: string): string =>
   `SET gtid_next = '${gtid}'; ${sql}; SET gtid_next = AUTOMATIC`;
-// The event of 17 MB takes two packets.
+// The 17 MB row event spans two protocol packets.
 await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF;
   ${as(`${UUID}:1`, 'CREATE DATABASE shop')}; USE shop;
   ${as(`${UUID}:2`, 'CREATE TABLE item (id INT PRIMARY KEY, text LONGTEXT)')};
@@ -40,30 +40,30 @@ await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF;
   FLUSH BINARY LOGS; SET binlog_transaction_compression = OFF;
   ${as(`${UUID}:3`, "INSERT INTO item VALUES (3, REPEAT('x', 17000000))")}`);
 
-function start(without: string, folder = mkdtempSync(join(directory, 'files-'))): Stream {
+function start(without: string, target = mkdtempSync(join(directory, 'files-'))): Stream {
   const access = { ...passwords, encryption: undefined, caFile: '' };
-  const prefix = `${folder}/`;
+  const prefix = `${target}/`;
   return new Stream({ mysqlbinlog, member, access, without: parseGtidSet(without), prefix });
 }
 
-const gtidsIn = (folder: string): readonly string[] =>
-  readdirSync(folder)
+const gtidsIn = (target: string): readonly string[] =>
+  readdirSync(target)
     .toSorted()
-    .flatMap((name) => Array.from(new BinlogReader(join(folder, name)).read(), gtidOf));
+    .flatMap((name) => Array.from(new BinlogReader(join(target, name)).read(), gtidOf));
 
-/** @returns the name and digest of each file */
+/** Streams the binlogs, and returns the name and digest of each file. */
 async function download(without: string): Promise<readonly string[]> {
-  const folder = mkdtempSync(join(directory, 'files-'));
-  const stream = start(without, folder);
+  const target = mkdtempSync(join(directory, 'files-'));
+  const stream = start(without, target);
   const isOver = async (): Promise<boolean> =>
-    stream.ending !== undefined || gtidsIn(folder).includes(`${UUID}:3`);
+    stream.ending !== undefined || gtidsIn(target).includes(`${UUID}:3`);
   await waitFor('the last transaction', isOver, WAIT_MS);
   assert.equal(stream.ending, undefined);
   await stream.stop();
-  assert.deepEqual(gtidsIn(folder), [`${TAGGED}:3`, `${UUID}:3`]);
-  return readdirSync(folder)
+  assert.deepEqual(gtidsIn(target), [`${TAGGED}:3`, `${UUID}:3`]);
+  return readdirSync(target)
     .toSorted()
-    .map((name) => `${name} ${hash('sha256', readFileSync(join(folder, name)))}`);
+    .map((name) => `${name} ${hash('sha256', readFileSync(join(target, name)))}`);
 }
 
 async function endingOf(stream: Stream): Promise<string> {
@@ -75,7 +75,7 @@ test('writes the same files for 25,000 tags as mysqlbinlog does for one', LIMIT,
   assert.deepEqual(await download(LARGE), await download(`${UUID}:1-2,${TAGGED}:1-2`));
 });
 
-test('can be stopped while it connects', LIMIT, async () => {
+test('a stream can be stopped while it is connecting', LIMIT, async () => {
   const stream = start(LARGE);
   await stream.stop();
   assert.equal(stream.ending, '');
@@ -86,10 +86,10 @@ test('fails when the member has purged a missing transaction', LIMIT, async () =
   assert.match(await endingOf(start(LARGE)), /purged required binary logs/);
 });
 
-test('ends when the member stops', LIMIT, async () => {
-  const folder = mkdtempSync(join(directory, 'files-'));
-  const stream = start(`${LARGE},${TAGGED}:4`, folder);
-  await waitFor('the last transaction', async () => gtidsIn(folder).length === 2, WAIT_MS);
+test('a stream ends with an error when the member stops', LIMIT, async () => {
+  const target = mkdtempSync(join(directory, 'files-'));
+  const stream = start(`${LARGE},${TAGGED}:4`, target);
+  await waitFor('the last transaction', async () => gtidsIn(target).length === 2, WAIT_MS);
   await stop();
   assert.notEqual(await endingOf(stream), '');
   assert.match(await endingOf(start(LARGE)), /ECONNREFUSED/);

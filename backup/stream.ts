@@ -7,11 +7,11 @@ import type { Member } from '../mysql-client/connections.ts';
 import { dumpBinlogs } from './binlog-dump.ts';
 import type { Access } from './members.ts';
 
-/** No member has this server_id: a source ends the stream of another client with the same one. */
+/** Must differ from every member's server_id: a source disconnects a replica whose ID is reused. */
 const SERVER_ID = 4000;
-/** Characters that are kept of what it says. */
-const SAID = 2000;
-/** A stream that is catching up writes as fast as the disk allows, ms. */
+/** The number of trailing characters to keep from mysqlbinlog's stderr. */
+const STDERR_TAIL = 2000;
+/** The interval between disk space checks. A stream that is catching up writes at full speed. */
 const GUARD_EVERY_MS = 200;
 /**
  * The longest GTID set that is passed to mysqlbinlog, in characters. Linux limits an argument to
@@ -19,20 +19,19 @@ const GUARD_EVERY_MS = 200;
  */
 const LONGEST_ARGUMENT = 100_000;
 
-/** What {@link Stream} needs. */
 export interface StreamOptions {
   readonly mysqlbinlog: Program;
   readonly member: Member;
   readonly access: Access;
-  /** Everything that is there already. */
+  /** The transactions to exclude, because they are already archived. */
   readonly without: GtidSet;
-  /** The beginning of the paths that it writes to. No two streams may share one. */
+  /** The path prefix of the output files. It must be unique to this stream. */
   readonly prefix: string;
-  /** Polled while it runs, whatever becomes of its files. True ends it. */
+  /** Polled during the stream, even if nothing parses its files. Returning true stops it. */
   readonly isDiskFull?: () => boolean;
 }
 
-/** Writes the binlogs of a member into files, as they grow. */
+/** Continuously downloads a member's binlogs into files. */
 export class Stream {
   readonly member: Member;
   readonly #stopped = new AbortController();
@@ -50,7 +49,7 @@ export class Stream {
       try {
         if (options.isDiskFull?.()) this.#stopped.abort();
       } catch {
-        // The directory is gone, which the archive reports.
+        // The directory no longer exists. The archive reports that error.
       }
     }, GUARD_EVERY_MS);
     try {
@@ -64,7 +63,7 @@ export class Stream {
     }
   }
 
-  /** What it said when it ended; undefined while it runs. */
+  /** The stream's error output once it has ended, or undefined while it is running. */
   get ending(): string | undefined {
     return this.#ending;
   }
@@ -75,7 +74,7 @@ export class Stream {
   }
 }
 
-/** @returns the end of its standard error, once it has exited */
+/** Runs mysqlbinlog until it exits, and returns the tail of its stderr. */
 async function runMysqlbinlog(
   { mysqlbinlog, member, access, without, prefix }: StreamOptions,
   signal: AbortSignal,
@@ -97,18 +96,18 @@ async function runMysqlbinlog(
       ? ['--ssl-mode=DISABLED', '--get-server-public-key']
       : ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]),
   ]);
-  // An empty name at the end: given one, the source does not look whether it still has all that
-  // is missing, and leaves a gap without a word.
+  // Pass an empty binlog name. Given a name, the source does not check that it still has all
+  // missing transactions, and silently leaves a gap.
   const child = spawn(program, [...args, ''], {
     stdio: ['ignore', 'ignore', 'pipe'],
-    // On the command line everybody on the machine could read the password.
+    // On the command line, the password would be visible to every user of the machine.
     env: { ...process.env, ...mysqlbinlog.env, MYSQL_PWD: access.replication },
   });
   signal.addEventListener('abort', () => child.kill('SIGKILL'));
-  let said = '';
+  let output = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said = `${said}${text}`.slice(-SAID);
+    output = `${output}${text}`.slice(-STDERR_TAIL);
   });
   await once(child, 'close');
-  return said.trim();
+  return output.trim();
 }

@@ -15,14 +15,14 @@ import { Archive } from './archive.ts';
 import { Repository } from './repository.ts';
 import { Uploader } from './uploader.ts';
 
-/* Uploads, prunes, checks and restores that meet in one repository. */
+/* Tests concurrent uploads, prunes, integrity checks and restores in one repository. */
 
 const LIMIT = { timeout: 170_000 };
 const SIGNAL = new AbortController().signal;
 const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
 const root = temporaryDirectory('holdfast-uploader-');
 
-/** A repository with one upload of an empty archive. */
+/** Creates a repository and uploads an empty archive to it. */
 async function setUp(name: string, lockWaitMs = 100_000) {
   const directory = join(root, name);
   const location = join(directory, 'restic');
@@ -39,7 +39,10 @@ async function setUp(name: string, lockWaitMs = 100_000) {
 const countIn = (location: string, kind: string): number =>
   readdirSync(join(location, kind)).length;
 
-/** Holds the exclusive lock until it is called: restic locks before it reads the new password. */
+/**
+ * Takes the repository's exclusive lock and returns a function that releases it. This works because
+ * `restic key passwd` holds the lock while it waits for the new password.
+ */
 async function lock(location: string): Promise<() => Promise<unknown>> {
   const [program = '', ...args] = argvOf(restic, ['key', 'passwd', '--no-cache']);
   const env = { ...process.env, ...restic.env, RESTIC_REPOSITORY: location, RESTIC_PASSWORD: 'a' };
@@ -50,7 +53,7 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
   return () => (child.kill('SIGINT') ? ended : Promise.resolve());
 }
 
-test('the age of the last upload grows under a lock, but not while idle', LIMIT, async (t) => {
+test('the upload age grows while the repository is locked, not while idle', LIMIT, async (t) => {
   const { directory, location, repository, archive, uploader } = await setUp('age');
   const copiesAfterRestart = (): number =>
     new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalog.copies.length;
@@ -75,7 +78,7 @@ test('the age of the last upload grows under a lock, but not while idle', LIMIT,
   assert.equal(copiesAfterRestart(), 1);
 });
 
-slowTest('uploads go on during a prune, which never runs during a check', LIMIT, async () => {
+slowTest('uploads continue during a prune, and a check blocks pruning', LIMIT, async () => {
   const { location, repository, uploader } = await setUp('prune');
   await uploader.upload(SIGNAL);
   await uploader.upload(SIGNAL);
@@ -92,7 +95,7 @@ slowTest('uploads go on during a prune, which never runs during a check', LIMIT,
   assert.deepEqual([order, uploader.problem], [['upload', 'prune', 'check'], undefined]);
 });
 
-slowTest('a prune rewrites a limited amount, and says when more is left', LIMIT, async () => {
+slowTest('a prune repacks a bounded amount and reports remaining work', LIMIT, async () => {
   const { directory, repository, cluster } = await setUp('bounded');
   const data = join(directory, 'data');
   mkdirSync(data);
@@ -114,24 +117,24 @@ slowTest('a restore waits for a prune, and then reads the latest binlogs', LIMIT
   archive.note({ epoch: 7, undone: '' });
   await uploader.upload(SIGNAL);
   const unlock = await lock(location);
-  const said = new Set<string>();
+  const reported = new Set<string>();
   const back = join(directory, 'back');
   const report = (text: string): void => {
-    if (said.size === 0) void unlock();
-    said.add(text);
+    if (reported.size === 0) void unlock();
+    reported.add(text);
   };
   await repository.restore({ binlogsOf: cluster }, { directory: back, report }, SIGNAL);
-  assert.deepEqual([...said], ['waiting for a prune of the backup repository to end']);
+  assert.deepEqual([...reported], ['waiting for a prune of the backup repository to end']);
   assert.equal(Archive.read(back).epoch, 7);
 });
 
-slowTest('a lock that stays does not prevent a restore, or look like damage', LIMIT, async () => {
+slowTest('a stale lock neither blocks a restore nor counts as corruption', LIMIT, async () => {
   const { directory, location, repository, cluster } = await setUp('left', 0);
   const unlock = await lock(location);
   const back = { directory: join(directory, 'back') };
   await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
   assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
-  // As in the middle of a prune.
+  // Remove the index, to simulate a prune in progress.
   for (const name of ['index', '../cache']) rmSync(join(location, name), { recursive: true });
   mkdirSync(join(location, 'index'));
   await assert.rejects(repository.restore({ binlogsOf: cluster }, back, SIGNAL), {

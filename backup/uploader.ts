@@ -5,45 +5,44 @@ import type { Catalog } from './catalog.ts';
 import { type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 
-/** Without anything new, the time is uploaded all the same; ms. */
+/** The upload interval without new transactions. These uploads extend the restorable range. */
 const IDLE_UPLOAD_MS = 60_000;
-/** An upload that is due and makes no progress for so long is a problem, ms. */
+/** A problem is reported when an overdue upload makes no progress for this long. */
 const STUCK_MS = 60_000;
-/** Each upload leaves a few small files, which slow down the next ones until they are pruned. */
+/** The number of uploads between prunes. Each leaves a few small files that slow later uploads. */
 const UPLOADS_TO_PRUNE = 500;
-/** Between two prunes, when the first one has left work. */
+/** The number of uploads after which an unfinished prune is resumed. */
 const UPLOADS_TO_RESUME = 12;
-/** A file with the catalog of the last upload. The archive's own can be ahead of it. */
+/** The file that stores the last uploaded catalog. The archive's own catalog can be newer. */
 const RECEIPT = 'uploaded.json';
 
 interface Receipt {
   readonly location: string;
-  /** Stored under this spelling. */
+  /** The British spelling is part of the file format. */
   readonly catalogue: Catalog;
 }
 
-/** What {@link Uploader} needs. */
 export interface UploaderOptions {
   readonly archive: Archive;
   readonly repository: Repository;
   /** Working directory of the backup process. */
   readonly directory: string;
-  /** From the end of an upload to the next, ms. */
+  /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
 }
 
 /** Uploads an archive, and prunes its repository so that uploads wait as little as possible. */
 export class Uploader {
   readonly #options: UploaderOptions;
-  /** The last upload or step of a prune. */
+  /** The tail of the queue that serializes uploads and prune steps. */
   #lastTurn: Promise<unknown> = Promise.resolve();
   #pruning: Promise<unknown> | undefined;
-  /** Full backups and checks in progress. */
+  /** The number of full backups and integrity checks in progress. */
   #users = 0;
-  /** What the repository has. */
+  /** The last successful upload. */
   #uploaded: { readonly revision: string; readonly at: number; readonly catalog: Catalog };
   #currentAt = Date.now();
-  /** When an upload last made progress, or was not needed; monotonic, ms. */
+  /** When an upload last made progress or was skipped as unnecessary (monotonic ms). */
   #movedAt = performance.now();
   #uploadsToPrune = UPLOADS_TO_PRUNE;
   #failure: string | undefined;
@@ -53,17 +52,17 @@ export class Uploader {
     this.#uploaded = { revision: '', at: 0, catalog: lastUploaded(options) };
   }
 
-  /** As in the last upload. */
+  /** The catalog as of the last successful upload. */
   get catalog(): Catalog {
     return this.#uploaded.catalog;
   }
 
-  /** When an upload last ended, or there was nothing new; ms since 1970. */
+  /** When an upload last finished or was skipped as unnecessary (Unix time in ms). */
   get currentAt(): number {
     return this.#currentAt;
   }
 
-  /** Why uploads do not arrive, and what to do; undefined while all is well. */
+  /** Explains why uploads are failing and how to fix it. Undefined while they succeed. */
   get problem(): string | undefined {
     const { repository, uploadMs } = this.#options;
     const isStuck = performance.now() - this.#movedAt > uploadMs + STUCK_MS;
@@ -78,7 +77,7 @@ export class Uploader {
     return this.#uploadsToPrune <= 0;
   }
 
-  /** Uploads what has arrived since the last time; after a while also that nothing has. */
+  /** Uploads the archive if it has changed, or if `IDLE_UPLOAD_MS` has passed. */
   async uploadNew(signal: AbortSignal): Promise<void> {
     const { archive, repository } = this.#options;
     if (archive.catalog.sections.length === 0 || archive.isRecovering) {
@@ -93,13 +92,16 @@ export class Uploader {
     try {
       await this.upload(signal);
     } catch (error) {
-      // The lock may be left from a process that was killed.
+      // The lock may be stale, left by a process that was killed.
       if (error instanceof LockedError) await repository.unlock().catch(() => undefined);
       else if (!signal.aborted) this.#failure = (error as Error).message;
     }
   }
 
-  /** @param change is applied to the archive first, while no upload reads its files */
+  /**
+   * Uploads the archive now.
+   * @param change modifies the archive first, while no other upload is reading its files
+   */
   upload(signal: AbortSignal, change = (): void => {}): Promise<void> {
     const { archive, repository, directory } = this.#options;
     const report = (): number => (this.#movedAt = performance.now());
@@ -120,8 +122,8 @@ export class Uploader {
   }
 
   /**
-   * Runs a full backup or a check. A prune would delete an unverified backup, and move the data
-   * that a check is about to read.
+   * Runs a full backup or an integrity check with pruning blocked. A prune would delete an
+   * unverified backup, and move the data that a check is about to read.
    */
   async withoutPrune<T>(task: () => Promise<T>): Promise<T> {
     const { archive, repository, directory } = this.#options;
@@ -135,15 +137,15 @@ export class Uploader {
     }
   }
 
-  /** Removes what has expired, unless a full backup or a check is running. Uploads go on. */
+  /** Removes expired data, unless a full backup or a check is running. Uploads continue. */
   async prune(signal: AbortSignal): Promise<void> {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
     const { cluster, copies } = archive.catalog;
-    // After a failed upload, the repository's catalog still offers copies that have expired here.
+    // After a failed upload, the repository's catalog still lists backups that expired locally.
     const ids = [...copies, ...this.catalog.copies].map(({ snapshot }) => snapshot);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
-    // A step is not interrupted: restic would leave its lock behind.
+    // Abort only between steps, because an interrupted restic would leave its lock behind.
     const tidying = repository.tidy(cluster, ids, async (step) => {
       signal.throwIfAborted();
       return await this.#inTurn(step);
@@ -178,7 +180,7 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
     ) as Receipt;
     if (location === repository.location) return catalog;
   } catch {
-    // Nothing is offered until the next upload.
+    // Without a readable receipt, report nothing as restorable until the next upload.
   }
   return { ...archive.catalog, sections: [], copies: [] };
 }

@@ -3,8 +3,9 @@ import { FOREIGN_ROWS } from '../operator/decide/unlogged.ts';
 import { readMark } from '../operator/mysql/unlogged-mark.ts';
 
 /**
- * Names the data that a member may have received outside of the binary log; empty if there is none.
- * A transaction that one member has applied is known to apply only to data of the same variant.
+ * Returns a member's data variant: an identifier of the changes that it may have received outside
+ * the binary log, or an empty string if there are none. A transaction that one member applied is
+ * only known to apply cleanly to data of the same variant.
  * @param storedMark see operator/mysql/unlogged-mark.ts
  */
 export function variantOf(storedMark: string, serverUuid: string): string {

@@ -20,7 +20,7 @@ import { startPrivateMysqld } from './private-mysqld.ts';
 import { Repository } from './repository.ts';
 import { Stream } from './stream.ts';
 
-/* Full backups of a primary and a replica that have more than the service's database. */
+/* Tests backup verification on a primary and a replica that contain user databases. */
 
 const LIMIT = { timeout: 400_000 };
 
@@ -69,9 +69,9 @@ const repository = new Repository({
 });
 await repository.create();
 await waitFor('both members', () => follower.look().then(() => follower.isWhole));
-let looking = setInterval(() => archive.look(), 200);
+let polling = setInterval(() => archive.look(), 200);
 after(async () => {
-  clearInterval(looking);
+  clearInterval(polling);
   await follower.stop();
   await stop();
 });
@@ -131,12 +131,12 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
       CREATE EVENT shop.late ON SCHEDULE EVERY 1 HOUR DO DO 1`);
   });
   await (changed ?? assert.fail('the backup was not restored'));
-  // The stream must not send again what the archive began with.
+  // The stream must not resend transactions that precede the start of the archive.
   const archived = archive.catalog.sections.flatMap(({ files }) => files.map((one) => one.gtids));
   assert.match(archived.join(' '), /:early:13:late:1-9$/);
 });
 
-slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT, async (t) => {
+slowTest('aborts a checksum for replicated DDL and retries only that table', LIMIT, async (t) => {
   // The checksum computes a virtual column for each row, so reading this table takes minutes.
   await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
     INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 999)
@@ -156,12 +156,12 @@ slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT,
   await waitFor('the checksum to give way', async () => !(await isChecksumming()));
   await backup;
   const again = reported.slice(before).filter((text) => text.startsWith('computing'));
-  // Had the DDL waited for the checksum, the table would have been compared in the first round.
+  // If the DDL had waited for the checksum, the table would not have needed a second round.
   assert.equal(again.length, 1, again.join('; '));
   await replicated('DROP DATABASE slow');
 });
 
-slowTest('a temporary mysqld sorts on the disk of its data', LIMIT, async ({ signal }) => {
+slowTest('a temporary mysqld keeps its tmpdir on the data disk', LIMIT, async ({ signal }) => {
   const own = memberDirectory(join(directory, 'sorting'));
   await makeData(own.data, { mysqld, signal });
   const server = await startPrivateMysqld({ mysqld, directory: own, signal });
@@ -170,7 +170,7 @@ slowTest('a temporary mysqld sorts on the disk of its data', LIMIT, async ({ sig
   assert.equal(row?.['path'], join(own.root, 'private-mysqld.tmp'));
 });
 
-slowTest('a stream ends when the disk is full, though nothing parses it', LIMIT, async (t) => {
+slowTest('a full disk stops a stream even if its files are not parsed', LIMIT, async (t) => {
   let isFull = false;
   const stream = new Stream({
     mysqlbinlog,
@@ -194,20 +194,20 @@ slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, as
   using watcher = await replica.connect('operator');
   assert.equal(await value(watcher, dumps), 1);
   const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
-  clearInterval(looking);
+  clearInterval(polling);
   writeFileSync(damaged, Buffer.alloc(500));
   await assert.rejects(follower.look(), /is corrupt at offset 4/);
-  // The replica notices a lost client when it sends to it.
+  // The replica detects a disconnected client only when it sends the next event.
   await waitFor('the end of the stream', async () => {
     await replicated('DROP TABLE IF EXISTS shop.nothing');
     return (await value(watcher, dumps)) === 0;
   });
   rmSync(damaged);
-  looking = setInterval(() => archive.look(), 200);
+  polling = setInterval(() => archive.look(), 200);
   await follower.look();
 });
 
-test('a backup fails when anything differs, and names it', LIMIT, async (t) => {
+test('verification fails and names the objects that differ', LIMIT, async (t) => {
   const backup = backUp(t.signal, (text) => {
     if (!text.startsWith('restoring')) return;
     void diverge(`UPDATE ${ODD}.${ODD} SET secret = 2; ALTER TABLE orders ADD INDEX (total);
@@ -227,7 +227,7 @@ test('a backup fails when anything differs, and names it', LIMIT, async (t) => {
 });
 
 test('refuses a backup while only the primary has the rows of a MyISAM table', LIMIT, async (t) => {
-  // As in a data directory of an earlier release, after the replica was re-seeded.
+  // Simulate a MyISAM table from an earlier release, whose rows the replica lost in a re-seed.
   await primary.stop();
   const old = await startPrivateMysqld({ mysqld, directory: primary.directory, signal: t.signal });
   await old.query('CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM');

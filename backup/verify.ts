@@ -30,9 +30,8 @@ import type { Access } from './members.ts';
 import type { PrivateMysqld } from './private-mysqld.ts';
 import { cutBinlogs, executedOn, replay } from './replay.ts';
 
-/** What {@link verifyBackup} needs. */
 export interface VerifyOptions {
-  /** Runs on the copy that was brought back. */
+  /** The temporary mysqld that runs on the restored backup. */
   readonly server: PrivateMysqld;
   readonly directory: MemberDirectory;
   readonly archive: Archive;
@@ -43,27 +42,30 @@ export interface VerifyOptions {
 }
 
 /**
- * How many rounds in a row may fail to reduce what is left to compare. A transaction may be visible
- * on the member a moment before it is in the executed set: then the copy lacks it.
+ * The maximum number of consecutive comparison rounds without progress. A difference can be
+ * transient: a transaction may be visible on the member just before it appears in `gtid_executed`,
+ * and is then not applied to the restored backup.
  */
 const TRIES = 8;
 const AGAIN_MS = 500;
-/** The archive may make no progress toward a member's transactions for so long, ms. */
+/** Verification fails if it waits for binlogs and archiving makes no progress for this long. */
 const ARCHIVED_MS = 30_000;
-/** A failover or a restart may leave no replica for so long before the backup is discarded, ms. */
+/**
+ * How long to wait for a replica, as during a failover or restart, before discarding the backup.
+ */
 const REPLICA_MS = 120_000;
 
-/** What a round leaves to compare. */
+/** The objects that still have to be compared after a round. */
 interface Remaining {
   readonly different: readonly string[];
   readonly unread: readonly string[];
 }
 
 /**
- * Brings a restored backup to the state of a replica, by the archived binlogs, and compares all
- * databases and accounts. That takes rounds, each with a snapshot of its own: a table that was equal
- * in one of them is not read again.
- * @throws Problem when they differ
+ * Rolls a restored backup forward to a replica's state with the archived binlogs, then compares all
+ * databases and accounts. This runs in rounds, each with a new snapshot of the replica. A table
+ * that matched in one round is not read again.
+ * @throws Problem if the backup and the replica differ
  */
 export async function verifyBackup(options: VerifyOptions): Promise<void> {
   const equal = new Set<string>();
@@ -92,8 +94,9 @@ function failure(remaining: Remaining | undefined): Problem {
 }
 
 /**
- * @param equal the tables that are known to be equal; more are added
- * @returns undefined when the replica lags behind the copy
+ * Runs one comparison round.
+ * @param equal the tables that have already matched; this round adds to the set
+ * @returns undefined if the replica lags behind the restored backup
  */
 async function compare(options: VerifyOptions, equal: Set<string>): Promise<Remaining | undefined> {
   const { server, report } = options;
@@ -112,7 +115,7 @@ async function compare(options: VerifyOptions, equal: Set<string>): Promise<Rema
   return { different: differences(fingerprints, restored), unread };
 }
 
-/** Gives way to a failover, which needs the replica more. */
+/** Fingerprints a replica. Stops early during a failover, so as not to slow it down. */
 async function readReplica(options: VerifyOptions, skipped: Set<string>): Promise<Snapshot> {
   const { follower, access, report, signal } = options;
   const wait = { what: 'Waiting for a replica', timeoutMs: REPLICA_MS, signal };
@@ -134,8 +137,8 @@ async function checkTables({ server: { query }, report }: VerifyOptions): Promis
   const tables = (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB');
   for (const [index, { name }] of tables.entries()) {
     report(`running CHECK TABLE: ${index} of ${tables.length} tables`);
-    const said = await query(`CHECK TABLE ${name}`);
-    const status = said.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
+    const rows = await query(`CHECK TABLE ${name}`);
+    const status = rows.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
     if (status !== 'OK') {
       throw new Problem(
         `Backup verification failed: CHECK TABLE reports that ${listed([name])} is ` +
@@ -146,7 +149,7 @@ async function checkTables({ server: { query }, report }: VerifyOptions): Promis
   }
 }
 
-/** Waits for as long as the archive keeps getting closer to a set. */
+/** Waits until the archive contains `wanted`. Throws if archiving stops making progress. */
 async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Promise<void> {
   let fewest = Infinity;
   let movedAt = 0;
@@ -166,8 +169,8 @@ async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Pr
 }
 
 /**
- * Applies what the archive has up to a set.
- * @returns false when the copy has more than that: the member lags behind the one that was copied
+ * Applies archived binlogs to the restored backup, up to the GTID set `wanted`.
+ * @returns false if the backup is ahead of that set, because the replica lags behind the donor
  */
 async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean> {
   const { server, directory, archive, report, signal } = options;

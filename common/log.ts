@@ -1,11 +1,11 @@
 import { type Logger, pino } from 'pino';
 
-/** Causes deeper than this are left out. */
+/** The maximum depth of nested error causes to log. */
 const DEEPEST = 5;
 
 /**
- * The harmless part of an error, its causes included: drivers put statements, packets and commands
- * with their arguments on theirs.
+ * Picks the fields of an error and its causes that are safe to log. Drivers attach statements,
+ * packets and command arguments to their errors.
  */
 function loggedError(error: unknown, depth = 0): Readonly<Record<string, unknown>> {
   if (!(error instanceof Error))
@@ -17,7 +17,7 @@ function loggedError(error: unknown, depth = 0): Readonly<Record<string, unknown
   return { type: name, message, code, errno, stack, ...deeper };
 }
 
-/** JSON lines on stdout. */
+/** Creates a logger that writes JSON lines to stdout. */
 export const createLog = (name: string, level: string): Logger =>
   pino({
     level,

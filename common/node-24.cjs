@@ -1,5 +1,5 @@
-// Loaded before each program of package.json. Says what to do when Node is too old or the packages
-// are missing. Must run on old versions of Node itself.
+// Preloaded by the scripts in package.json. Prints the remedy if Node is too old or dependencies
+// are missing, so this file must itself run on old Node versions.
 'use strict';
 
 const { existsSync } = require('node:fs');
@@ -8,7 +8,7 @@ const path = require('node:path');
 const NEEDED = 24;
 
 function problem() {
-  // In an installed package, the dependencies may be in any node_modules above.
+  // In an installed package, the dependencies may be in any ancestor's node_modules.
   if (!module.paths.some((directory) => existsSync(path.join(directory, 'mysql2'))))
     return 'The dependencies are not installed. Run npm ci first.';
   const found = process.versions.node;
@@ -25,8 +25,7 @@ if (text !== undefined) {
   process.exit(1);
 }
 
-// With the compiled code of an earlier start, this program and those that it starts begin in half
-// the time.
+// The compile cache halves the startup time of this program and of its child processes.
 const { cacheDir } = require('./cache-dir.cjs');
 process.env.NODE_COMPILE_CACHE = path.join(cacheDir(), 'compiled');
 require('node:module').enableCompileCache();

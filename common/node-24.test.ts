@@ -17,7 +17,7 @@ function guarded(guard: string, version: string) {
   return { status, stdout, stderr };
 }
 
-test('with an old Node the message says what to do', () => {
+test('exits with upgrade instructions on a Node version before 24', () => {
   assert.deepEqual(guarded(GUARD, '20.20.2'), {
     status: 1,
     stdout: '',
@@ -27,7 +27,7 @@ test('with an old Node the message says what to do', () => {
   assert.deepEqual(guarded(GUARD, '24.0.0'), { status: 0, stdout: 'went on', stderr: '' });
 });
 
-test('without packages the message says what to do', () => {
+test('exits with install instructions when dependencies are missing', () => {
   const directory = temporaryDirectory('holdfast-node-');
   mkdirSync(join(directory, 'common'));
   cpSync(GUARD, join(directory, 'common/node-24.cjs'));
@@ -38,7 +38,7 @@ test('without packages the message says what to do', () => {
   });
 });
 
-test('every script that starts Node is guarded', () => {
+test('every npm script that starts Node checks the Node version', () => {
   const unguarded = Object.entries(manifest.scripts).filter(
     ([, script]) =>
       script.startsWith('node ') &&
@@ -47,9 +47,9 @@ test('every script that starts Node is guarded', () => {
   assert.deepEqual(unguarded, []);
 });
 
-test('in the lock, Node for Linux needs glibc', () => {
-  // Else npm would put them before the machine's own Node on Alpine, where they do not run.
-  // `npm update` removes these entries: put them back by hand.
+test('package-lock.json restricts the Linux Node binaries to glibc', () => {
+  // Otherwise, on Alpine, npm would put binaries that cannot run ahead of the system's Node.
+  // `npm update` removes the `libc` entries. Restore them manually.
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly libc?: readonly string[] }>>;
   };

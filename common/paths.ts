@@ -5,7 +5,7 @@ import { cacheDir } from './cache-dir.cjs';
 /** The directory with holdfast's code: a checkout, or the compiled copy in an installed package. */
 export const ROOT: string = join(import.meta.dirname, '..');
 
-/** Whether the TypeScript sources run. An installed package contains JavaScript. */
+/** Whether holdfast runs from its TypeScript sources. An installed package contains JavaScript. */
 export const IS_CHECKOUT: boolean = extname(import.meta.filename) === '.ts';
 
 /**
@@ -20,8 +20,9 @@ const usesCheckout = (): boolean =>
   (IS_CHECKOUT && ['.data', '.env'].some((name) => existsSync(join(ROOT, name))));
 
 /**
- * Where `.data`, `.env` and `holdfast.yaml` are: the working directory. A checkout uses its own top
- * directory when the command runs below it, or when it already has data or settings there.
+ * The directory that contains `.data`, `.env` and `holdfast.yaml`: normally the working directory.
+ * A checkout uses its root instead if the command runs inside the checkout, or if the root already
+ * has data or settings.
  */
 export const WORK_DIR: string = usesCheckout() ? ROOT : process.cwd();
 

@@ -1,14 +1,14 @@
 import { COUNTS } from '../common/deployment/kubernetes.ts';
 
-/** A setting of 0.1.0 that has no effect any more. */
+/** A setting from release 0.1.0 that no longer has any effect. */
 export interface DeprecatedSetting {
-  /** Completes "it is ignored: …". */
+  /** The reason, which completes the warning "it is ignored: …". */
   readonly why: string;
   /** The only value that any release accepted. */
   readonly only?: number;
 }
 
-/** They are accepted, with a warning. */
+/** These settings are still accepted, but cause a warning. */
 export const DEPRECATED_SETTINGS: ReadonlyMap<string, DeprecatedSetting> = new Map([
   ['mysql.members', { why: `there are always ${COUNTS.mysql} members`, only: COUNTS.mysql }],
   ['mysql.syncRelayLog', { why: 'the relay log is synced unless mysql.durability is received' }],

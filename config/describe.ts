@@ -4,7 +4,7 @@ import type { Effective, Resolved } from './settings.ts';
 
 const HIDDEN = '(hidden)';
 
-/** The effective settings without secrets, also those inside a repository's URL. */
+/** Returns the effective settings with secrets redacted, including passwords in URLs. */
 export const printable = ({
   effective,
 }: Pick<Resolved, 'effective'>): ReadonlyMap<string, Effective> =>
@@ -21,7 +21,7 @@ export const printable = ({
       }),
   );
 
-/** Paths whose values differ. */
+/** Returns the paths of the settings that differ between two configurations. */
 export const changedPaths = (
   { effective: before }: Resolved,
   { effective: after }: Resolved,

@@ -3,7 +3,9 @@ import { parseEnv } from 'node:util';
 /** The content of a `.env` file. */
 export interface Dotenv {
   readonly variables: Readonly<Record<string, string>>;
-  /** Each starts with its line number. No value appears in them: it may be a password. */
+  /**
+   * Each warning starts with a line number. Values are never included, as they may be passwords.
+   */
   readonly warnings: readonly string[];
 }
 
@@ -12,8 +14,8 @@ const ENTRY = /[^\n=#]*=[ \t]*(["'`])[^]*?\1.*\n?|.+\n?|\n/g;
 const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)\s*=\s*([^]*?)\s*$/;
 
 /**
- * Parses `.env` with Node's rules, one entry at a time: Node alone skips a malformed line without
- * a word, and sometimes the next one with it.
+ * Parses `.env` with Node's rules, one entry at a time. Given the whole file, Node silently skips a
+ * malformed line, and sometimes the following line too.
  */
 export function parseDotenv(text: string): Dotenv {
   const variables = new Map<string, string>();

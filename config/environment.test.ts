@@ -26,7 +26,7 @@ test('a default replaces a missing value, but not 0', () => {
   });
 });
 
-test('every wrong setting is reported, and no secret is shown', () => {
+test('reports every invalid setting without revealing secrets', () => {
   assert.throws(
     () => readConfig(SETTINGS, { PORT: '70000', PASSWORD: 'hunter2' }),
     (error: unknown) => {
@@ -43,7 +43,7 @@ test('every wrong setting is reported, and no secret is shown', () => {
   );
 });
 
-test('the environment overrides a file of settings', () => {
+test('environment variables override the .env file', () => {
   const directory = temporaryDirectory('holdfast-config-');
   const file = join(directory, '.env');
   writeFileSync(file, 'HOLDFAST_TEST_ONLY=7\nPATH=nowhere\n');

@@ -6,8 +6,8 @@ import { parseDotenv, type Dotenv } from './dotenv.ts';
 import { readTextFile } from './text-file.ts';
 
 /*
- * What a single program reads from its environment: addresses and passwords that its platform
- * passes to it. The settings of an installation are in schema.ts.
+ * Reads a single program's environment variables, such as the addresses and passwords that its
+ * platform passes to it. The settings of an installation are defined in schema.ts.
  */
 
 /** Environment variables. */
@@ -20,19 +20,19 @@ export type Parse<T> = (text: string) => T;
 export interface Setting<T> {
   readonly variable: string;
   readonly parse: Parse<T>;
-  /** Meaning with unit, for `--help` and error messages. */
+  /** A description including the unit, for `--help` and error messages. */
   readonly meaning: string;
   readonly fallback?: T;
-  /** Its value never appears in messages. */
+  /** If set, the value never appears in messages. */
   readonly secret?: true;
 }
 
-/** What {@link readConfig} returns for a record of settings. */
+/** The parsed values that {@link readConfig} returns for a record of settings. */
 export type Config<S extends Record<string, Setting<unknown>>> = {
   readonly [K in keyof S]: S[K] extends Setting<infer T> ? T : never;
 };
 
-/** All invalid settings, one on each line. */
+/** An error whose message lists all invalid settings, one per line. */
 export class ConfigError extends Error {
   override name = 'ConfigError';
   readonly problems: readonly string[];
@@ -46,7 +46,7 @@ export class ConfigError extends Error {
  * Reads all settings of a program at once.
  * @param settings one entry per setting
  * @param env variables, normally from {@link environment}
- * @throws ConfigError that names every wrong or missing one
+ * @throws ConfigError that lists every invalid or missing setting
  */
 export function readConfig<S extends Record<string, Setting<unknown>>>(
   settings: S,
@@ -91,14 +91,14 @@ export function readDotenv(file: string): Dotenv {
 }
 
 /**
- * The environment, and below it the entries of `.env`.
- * @throws ConfigError when that file cannot be read
+ * Merges `.env` with the process's environment, which takes precedence.
+ * @throws ConfigError if the file cannot be read
  */
 export const environment = (
   file: string = join(WORK_DIR, '.env'),
 ): Record<string, string | undefined> => ({ ...readDotenv(file).variables, ...process.env });
 
-/** A whole number in a closed range. */
+/** Creates a parser for an integer from `min` to `max`, inclusive. */
 export const integer =
   ({ min, max }: { min: number; max: number }): Parse<number> =>
   (text) => {
@@ -111,7 +111,7 @@ export const integer =
 /** A TCP port, 1–65535. */
 export const port: Parse<number> = integer({ min: 1, max: 65_535 });
 
-/** One of the given words. */
+/** Creates a parser that accepts only the given words. */
 export const oneOf =
   <const W extends readonly string[]>(words: W): Parse<W[number]> =>
   (text) => {
@@ -127,7 +127,7 @@ export function textSetting(variable: string, meaning: string, fallback?: string
   return { variable, meaning, parse: text, ...(fallback !== undefined && { fallback }) };
 }
 
-/** A required text that never appears in messages. */
+/** A required string setting whose value never appears in messages. */
 export function secretSetting(variable: string, meaning: string): Setting<string> {
   return { variable, meaning, parse: text, secret: true };
 }

@@ -3,12 +3,12 @@ import { SCHEMA } from './schema.ts';
 
 /** A setting of the schema, as opposed to a section. */
 export interface Field {
-  /** Such as `edge.cacheSeconds`. */
+  /** The dotted path, such as `edge.cacheSeconds`. */
   readonly path: string;
   readonly node: Node;
-  /** Undefined: both. */
+  /** Undefined if the setting applies to both platforms. */
   readonly platform: Platform | undefined;
-  /** Such as `HOLDFAST_EDGE_CACHE_SECONDS`. */
+  /** The environment variable, such as `HOLDFAST_EDGE_CACHE_SECONDS`. */
   readonly variable: string;
 }
 
@@ -29,10 +29,10 @@ function fieldsBelow(node: Node, path: string, inherited: Platform | undefined):
 /** All settings, in the order of the schema. */
 export const FIELDS: readonly Field[] = fieldsBelow(SCHEMA, '', undefined);
 
-/** The setting whose keys are free: options of MySQL. */
+/** The setting that accepts arbitrary keys, which are MySQL server options. */
 export const MYSQL_CONFIG = 'mysql.config';
 
-/** The setting with this path, or the one that contains it, as `mysql.config` does. */
+/** Finds a setting by path. A path below `mysql.config` resolves to `mysql.config` itself. */
 export const fieldAt = (path: string): Field | undefined =>
   FIELDS.find(
     (field) => field.path === (path.startsWith(`${MYSQL_CONFIG}.`) ? MYSQL_CONFIG : path),

@@ -9,35 +9,35 @@ import {
 } from '@sinclair/typebox';
 import { QUANTITY } from './quantity.ts';
 
-/* The kinds of setting that schema.ts is made of. */
+/* Builders for the setting types used in schema.ts. */
 
 /** Where holdfast runs. */
 export type Platform = 'local' | 'kubernetes';
 
-/** What the schema says about a setting, in addition to its type and default. */
+/** A setting's metadata, in addition to its type and default. */
 export interface Annotations {
-  /** For the reference page and for editors, with the unit. */
+  /** Shown in the reference documentation and in editors. It includes the unit. */
   readonly description: string;
-  /** The only platform that uses it. A section passes this on to its settings. */
+  /** Restricts the setting to one platform. Settings inherit this from their section. */
   readonly platform?: Platform;
   /** The default of the local stack, if it differs. */
   readonly localDefault?: number;
   /** An additional, shorter environment variable, for the local stack only. */
   readonly variable?: string;
-  /** Its value is never printed, and is not accepted from a YAML file. */
+  /** The value is never printed, and is not accepted from a YAML file. */
   readonly secret?: true;
-  /** `holdfast reload` cannot change it. */
+  /** Changing the setting requires a restart. `holdfast reload` does not apply it. */
   readonly needsRestart?: true;
 }
 
 /** A node of the schema. */
 export interface Node extends TSchema, Partial<Omit<Annotations, 'description'>> {
   readonly properties?: Readonly<Record<string, Node>>;
-  /** Completes "expected …" in an error. */
+  /** Describes the valid values. It completes the error message "expected …". */
   readonly expected?: string;
   /**
-   * Converts a value, as people write it, to the form that is validated.
-   * @throws Error with the reason
+   * Converts user input to its canonical form before validation.
+   * @throws Error with the reason if the input is invalid
    */
   readonly normalize?: (value: unknown) => unknown;
 }
@@ -46,7 +46,7 @@ export interface Node extends TSchema, Partial<Omit<Annotations, 'description'>>
 export const section = <P extends TProperties>(properties: P, platform?: Platform): TObject<P> =>
   Type.Object(properties, { additionalProperties: false, ...(platform && { platform }) });
 
-/** A number from a TypeScript caller, such as `cpu: 1`, is the same as its text. */
+/** Converts a number from a TypeScript caller, such as `cpu: 1`, to a string. */
 const asText = (value: unknown): unknown => (typeof value === 'number' ? String(value) : value);
 
 /** A string, which may have to match a pattern. */
@@ -73,7 +73,7 @@ export const integer = (
 function toInteger(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const digits = value.trim();
-  // Neither "1,000" nor "1.000": each is one in some countries and a thousand in others.
+  // Reject "1,000" and "1.000": each means 1 in some locales and 1000 in others.
   const isInteger = /^(?:[+-]?\d+(?:_\d{3})*(?:\.0)?(?:e\d+)?|0x[\da-f]+|0o[0-7]+)$/i.test(digits);
   return isInteger ? Number(digits.replaceAll('_', '')) : value;
 }
@@ -94,7 +94,7 @@ function toBoolean(value: unknown): unknown {
   return ['false', 'no', 'off', '0'].includes(word) ? false : value;
 }
 
-/** One of several words, in any case. */
+/** An enum setting, matched case-insensitively. */
 export const choice = <const W extends string>(
   value: NoInfer<W>,
   words: readonly W[],
@@ -128,8 +128,9 @@ export const objectName = (kind: string, description: string, platform?: Platfor
   });
 
 /**
- * CPU has no limit, since a throttled operator would lose its Lease. On a busy node, containers get
- * CPU in proportion to their requests: MySQL most, since writes need it while other pods start.
+ * A container's resource settings. There is no CPU limit, because a throttled operator would lose
+ * its Lease. A busy node shares CPU in proportion to the requests. MySQL has the largest request,
+ * so that writes continue while other pods start.
  */
 export const resources = (
   container: string,
@@ -144,5 +145,5 @@ export const resources = (
     'kubernetes',
   );
 
-/** What is wrong with a setting. */
+/** A validation error of one setting. */
 export type Violation = readonly [path: string, reason: string];

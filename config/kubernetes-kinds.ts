@@ -1,7 +1,7 @@
 import { Type, type TUnsafe } from '@sinclair/typebox';
 import { isTree } from './tree.ts';
 
-/* Kinds of setting whose values go into Kubernetes objects as they are. */
+/* Setting types whose values are copied into Kubernetes objects unchanged. */
 
 const DNS_LABEL = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
 const LABEL_PART = '[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?';
@@ -11,7 +11,7 @@ export const DNS_SUBDOMAIN = `${DNS_LABEL}(\\.${DNS_LABEL})*`;
 export const QUALIFIED_NAME = `^(${DNS_SUBDOMAIN}/)?${LABEL_PART}$`;
 export const LABEL_VALUE = `^(${LABEL_PART})?$`;
 
-/** `--set` and environment variables give a map or a list of maps as JSON. */
+/** Parses the JSON in which `--set` and environment variables pass maps and lists of maps. */
 export function fromJson(value: unknown): unknown {
   if (typeof value !== 'string' || !/^\s*[[{]/.test(value)) return value;
   try {

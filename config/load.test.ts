@@ -20,7 +20,7 @@ function load(platform: Platform, files: Record<string, string | Buffer>, source
 const BOTH = 'platforms: [local, kubernetes]\n';
 const PRODUCTION = 'backup:\n  repository: s3:https://s.example/production\n';
 
-test('priority rises from the file over .env and the environment to --set', () => {
+test('--set overrides the environment, which overrides .env, which overrides the YAML file', () => {
   const { effective } = load(
     'local',
     {
@@ -58,7 +58,7 @@ test('a file applies to the local stack only when it opts in', () => {
     );
 });
 
-test('an empty variable turns backups off, whatever the files say', () => {
+test('an empty BACKUP_REPOSITORY disables backups that the files configure', () => {
   const files = {
     'holdfast.yaml': BOTH + PRODUCTION,
     '.env': 'HOLDFAST_BACKUP_REPOSITORY=/a\nBACKUP_REPOSITORY=/b',
@@ -69,7 +69,7 @@ test('an empty variable turns backups off, whatever the files say', () => {
   );
 });
 
-test('only HOLDFAST_ variables reach the manifests', () => {
+test('only variables with the HOLDFAST_ prefix apply to Kubernetes', () => {
   const env = {
     HOLDFAST_WEB_REPLICAS: '5',
     HOLDFAST_MYSQL_CONFIG_MAX_CONNECTIONS: '900',

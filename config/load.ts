@@ -19,7 +19,7 @@ export interface Sources {
   readonly set?: readonly string[] | undefined;
   /** Default: the environment of this process. */
   readonly env?: Variables;
-  /** Where `.env` and `holdfast.yaml` are. Default: the working directory. */
+  /** The directory that contains `.env` and `holdfast.yaml`. Default: the working directory. */
   readonly directory?: string;
 }
 
@@ -28,7 +28,10 @@ export interface Loaded extends Resolved {
   readonly file: string | undefined;
 }
 
-/** Every scalar is a string, and the schema gives it its type: `1.10` and large integers stay as written. */
+/**
+ * Parses every scalar as a string and leaves typing to the schema, so that `1.10` and large
+ * integers are not altered.
+ */
 const parseYaml = (text: string): unknown =>
   parse(text, { schema: 'failsafe', customTags: ['null'], merge: true, logLevel: 'error' });
 
@@ -48,7 +51,7 @@ function findFile(directories: readonly string[], warnings: string[]): string | 
   return file;
 }
 
-/** Editors on Windows may add an extension. */
+/** Warns about configuration files to which a Windows editor has appended `.txt`. */
 const misnamed = (directory: string): readonly string[] =>
   ['.env', 'holdfast.yaml', 'holdfast.yml']
     .filter((name) => existsSync(join(directory, `${name}.txt`)))
@@ -56,7 +59,7 @@ const misnamed = (directory: string): readonly string[] =>
 
 function readYaml(file: string): unknown {
   try {
-    // Web pages and chat programs indent with no-break spaces.
+    // YAML pasted from a web page or chat may be indented with no-break spaces.
     const text = readTextFile(file).replaceAll(/^[ \u00a0]+|:\u00a0/gm, (found) =>
       found.replaceAll('\u00a0', ' '),
     );
@@ -67,7 +70,10 @@ function readYaml(file: string): unknown {
   }
 }
 
-/** Whether a file could opt in. One that does not is never parsed, so it cannot stop a local start. */
+/**
+ * Whether a file may have a `platforms` key. A file without one is not parsed for the local stack,
+ * so its errors cannot prevent a local start.
+ */
 function mentionsPlatforms(file: string): boolean {
   try {
     return /^[^#\n]*platforms?["']?\s*:/im.test(readTextFile(file));
@@ -77,8 +83,9 @@ function mentionsPlatforms(file: string): boolean {
 }
 
 /**
- * Files of earlier releases describe a production cluster, with its backup repository. So a file
- * applies to the local stack only if it says so, or if `--settings` names it.
+ * Loads the YAML file if it applies to the platform. It applies to the local stack only if its
+ * `platforms` key says so or `--settings` names it, because files from earlier releases describe a
+ * production cluster, including its backup repository.
  */
 function fileLayer(
   file: string,
@@ -115,7 +122,8 @@ function assignment(text: string): Layer {
   const path = text.slice(0, at).trim();
   const written = text.slice(at + 1).trim();
   try {
-    // Only quotes, lists and maps are YAML: any other value may contain "#" or ": ".
+    // Parse only quoted strings, lists, maps and null as YAML. Other values may contain "#" or ":
+    // ".
     const value = /^(?:["'[{]|null$)/.test(written) ? parseYaml(written) : written;
     return { source: '--set', values: { [path]: value } };
   } catch (cause) {
@@ -124,7 +132,10 @@ function assignment(text: string): Layer {
   }
 }
 
-/** A file may describe both platforms, but an option of one command is meant to have an effect. */
+/**
+ * Warns about `--set` options that this platform ignores. Files get no such warning, because they
+ * may configure both platforms.
+ */
 const withoutEffect = ({ values }: Layer, platform: Platform): readonly string[] =>
   Object.keys(values as object).flatMap((path) => {
     const field = fieldAt(path);
@@ -133,7 +144,8 @@ const withoutEffect = ({ values }: Layer, platform: Platform): readonly string[]
   });
 
 /**
- * Loads the configuration. In rising priority: defaults, the YAML file, `.env`, the environment, `--set`.
+ * Loads the configuration. From lowest to highest precedence: defaults, the YAML file, `.env`, the
+ * environment, `--set`.
  * @throws ConfigError that names every invalid value, with its source
  */
 export function loadSettings(platform: Platform, sources: Sources = {}): Loaded {

@@ -1,6 +1,6 @@
-/** MySQL options that `mysql.config` refuses. `*` stands for any text. */
+/** A group of MySQL options that `mysql.config` rejects. `*` in a name is a wildcard. */
 export interface ProtectedOptions {
-  /** Completes "it is protected because …". */
+  /** Completes the error message "this option is protected because …". */
   readonly reason: string;
   readonly names: readonly string[];
 }
@@ -55,7 +55,7 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
 export const canonicalOption = (name: string): string =>
   name.trim().toLowerCase().replaceAll('-', '_');
 
-/** Prefixes with which mysqld sets the same option. */
+/** Option modifiers: with any of these prefixes, mysqld still sets the same option. */
 const MODIFIERS = /^(?:(?:loose|skip|disable|enable|maximum)_)+/;
 
 /** The options that decide whether every client can read the binary log, and their safe values. */
@@ -73,7 +73,7 @@ export const undoesBinlogCompatibility = (option: string, value: unknown): boole
 /** Why an option cannot be set; undefined when it can. */
 export function whyRefused(option: string, value: unknown): string | undefined {
   if (!/^[a-z][a-z\d_.]*$/.test(option)) return 'this is not the name of a MySQL option';
-  // Existing settings may repeat holdfast's own value.
+  // Allow existing configurations that set this protected option to the value holdfast uses.
   if (
     /^(?:loose_)?innodb_native_foreign_keys=(?:on|true|yes|1)$/i.test(`${option}=${String(value)}`)
   )
@@ -97,7 +97,7 @@ export function whyRefused(option: string, value: unknown): string | undefined {
   return undefined;
 }
 
-/** The text for `my.cnf`. mysqld would take `yes` for OFF. */
+/** Converts a value to its `my.cnf` form. mysqld would interpret a literal `yes` as OFF. */
 export function normalizeMysqlOption(value: unknown): unknown {
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean')
     return value;

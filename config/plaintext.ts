@@ -6,7 +6,7 @@ import { oneOf } from './environment.ts';
  */
 export const PLAINTEXT_KEY = 'allow-plaintext';
 
-/** How a program reads that entry from its environment. */
+/** The environment variable through which programs receive the {@link PLAINTEXT_KEY} entry. */
 export const ALLOW_PLAINTEXT_SETTING = {
   variable: 'MYSQL_ALLOW_PLAINTEXT',
   parse: (text: string): boolean => oneOf(['yes', 'no'])(text) === 'yes',

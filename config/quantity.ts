@@ -1,6 +1,6 @@
 /* Kubernetes resource quantities, such as `100m`, `1.5Gi` and `129e6`. */
 
-/** A quantity that is not negative: its number, and its suffix or exponent. */
+/** Matches a non-negative quantity, and captures its number and its suffix or exponent. */
 export const QUANTITY: string = String.raw`^\+?(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$`;
 
 function factorOf(suffix: string): number {
@@ -9,11 +9,11 @@ function factorOf(suffix: string): number {
   return suffix.length > 1 ? Number(`1${suffix}`) : 1000 ** ('num kMGTPE'.indexOf(suffix) - 3);
 }
 
-/** A valid quantity in its base unit, such as CPUs or bytes. */
+/** Converts a valid quantity to its base unit, such as CPUs or bytes. */
 export function amountOf(quantity: string): number {
   const [, number = '', suffix = ''] = new RegExp(QUANTITY).exec(quantity) ?? [];
   return Number(number) * factorOf(suffix);
 }
 
-/** A valid quantity of bytes in MiB, rounded up. */
+/** Converts a valid quantity of bytes to MiB, rounded up. */
 export const mebibytes = (quantity: string): number => Math.ceil(amountOf(quantity) / 2 ** 20);

@@ -92,7 +92,9 @@ ${[...DEPRECATED_SETTINGS].map(([path, { why }]) => `| ${code(path)} | ${why} |`
   );
 });
 
-/** Without holdfast's own annotations, and with every setting optional. */
+/**
+ * Converts the schema for editors: drops holdfast's annotations and makes all settings optional.
+ */
 function forEditors(node: Node): object {
   const {
     type,

@@ -16,10 +16,10 @@ import { valueAt } from './tree.ts';
 
 /** Memory of Redis in addition to its data, MiB: buffers, and the fork of a full resynchronization. */
 const REDIS_MIB = 64;
-/** Less than this is a mistake in the unit, such as `512m` for `512Mi`. */
+/** A smaller quantity indicates a mistyped unit, such as `512m` instead of `512Mi`. */
 const LEAST_MIB = 2;
 
-/** Namespaces of the cluster itself. Policies and a removal would affect everything in them. */
+/** System namespaces. holdfast's policies, or uninstalling it, would affect everything in them. */
 const RESERVED_NAMESPACE = /^(?:default|kube-.*)$/;
 const REMOTE_REPOSITORY = /^(?:|(?:s3|rest|azure|gs|b2|swift):\S+)$/;
 
@@ -81,7 +81,9 @@ function* binlogViolations({ mysql }: Settings): Generator<Violation> {
   }
 }
 
-/** Checks what depends on the platform, or on several settings. Each setting is valid by itself. */
+/**
+ * Checks platform-specific and cross-setting rules, after each setting was validated on its own.
+ */
 export const violations = (settings: Settings, platform: Platform): readonly Violation[] => [
   ...(platform === 'local' ? onThisMachine(settings) : onKubernetes(settings)),
   ...binlogViolations(settings),

@@ -29,12 +29,16 @@ import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
- * Every setting of an installation, on either platform. Validation, environment variables,
- * `holdfast config`, the reference page and holdfast.schema.json all follow from this file. After a
- * change, `npm run docs` regenerates the last two.
+ * Defines every setting of an installation, for both platforms. Validation, environment variables,
+ * `holdfast config`, the reference page and holdfast.schema.json are all derived from this file.
+ * After a change, run `npm run docs` to regenerate the last two.
+ *
+ * - sections/: the larger groups of settings
+ * - load.ts: reads the YAML file, `.env`, the environment and `--set`
+ * - settings.ts, rules.ts: merge and validate the values
  */
 
-/** How many ports, from `local.basePort` on, the local stack uses. */
+/** The number of consecutive ports that the local stack uses, starting at `local.basePort`. */
 export const PORT_SPAN = 90;
 
 const MAX_MIB = 1_048_576;
@@ -52,7 +56,7 @@ const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 function restorePoint(value: unknown): unknown {
   if (typeof value !== 'string' || value === '') return value;
   if (GTID.test(value.trim())) return value.trim().toLowerCase();
-  // Manifests must not depend on when and where they are generated.
+  // Require a date and a zone, so that manifests do not depend on when or where they are generated.
   if (!/^\s*\d{4}.*\d:\d.*(?:z|utc|gmt|[+-]\d\d(?::?\d\d)?)\s*$/i.test(value))
     throw new Error(
       'expected a date and time with a zone, such as 2026-12-17T10:00:00Z, or a GTID',

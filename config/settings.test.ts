@@ -57,7 +57,7 @@ test('reports every invalid value with its path', () => {
   );
 });
 
-test('refuses the namespaces of the cluster itself', () => {
+test('refuses Kubernetes system namespaces', () => {
   for (const namespace of ['default', 'kube-system', 'kube-public']) {
     assert.deepEqual(problemsOf({ namespace }), [
       `namespace: "${namespace}" is a system namespace: choose a dedicated namespace for holdfast`,
@@ -89,7 +89,7 @@ test('refuses a cache that does not fit into its container', () => {
   );
 });
 
-test('refuses a list in place of settings', () => {
+test('refuses a list where a map of settings is expected', () => {
   assert.deepEqual(problemsOf(['namespace']), [
     'settings: expected settings by name, not ["namespace"]',
   ]);
@@ -106,7 +106,7 @@ test('accepts every form of Kubernetes quantity', () => {
   );
 });
 
-test('restore.until is an existing time with a zone, or a GTID', () => {
+test('restore.until accepts a valid time with a zone, or a GTID', () => {
   const until = (value: string) => settingsFrom([{ 'restore.until': value }]).restore.until;
   assert.equal(until('2026-12-17T10:00:00Z'), '2026-12-17T10:00:00Z');
   assert.equal(until('2026-12-17 8:42 +0100'), '2026-12-17T07:42:00Z');
@@ -143,7 +143,7 @@ test('refuses every spelling of a protected MySQL option', () => {
   assert.equal(optionProblem('log_bin_trust_function_creators', 0), '');
 });
 
-test('a MySQL option cannot smuggle in another', () => {
+test('a MySQL option cannot inject another option into my.cnf', () => {
   assert.match(optionProblem('init_connect', 'x\nsync_binlog=0'), /one line/);
   assert.match(optionProblem('a=1\nsync_binlog', 0), /not the name of a MySQL option/);
   assert.match(optionProblem('sql_mode', ['ANSI']), /expected a single value/);

@@ -14,9 +14,9 @@ export type { Settings } from './schema.ts';
 
 /** Settings from one source. */
 export interface Layer {
-  /** Such as `holdfast.yaml` or `--set`. */
+  /** The source's name for messages, such as `holdfast.yaml` or `--set`. */
   readonly source: string;
-  /** Nested, or with dotted keys. Null restores a default. */
+  /** A nested object, or one with dotted keys. A null value restores the default. */
   readonly values: unknown;
 }
 
@@ -38,7 +38,7 @@ const PATHS = FIELDS.map(({ path }) => path);
 const isSection = (path: string): boolean =>
   path === MYSQL_CONFIG || PATHS.some((one) => one.startsWith(`${path}.`));
 
-/** Longer values are cut in messages. */
+/** Values longer than this are truncated in messages. */
 const SHOWN_LENGTH = 100;
 
 const shown = (value: unknown): string => {
@@ -46,13 +46,13 @@ const shown = (value: unknown): string => {
   return text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text;
 };
 
-/** The paths and values of a tree. An empty section has none. */
+/** Flattens a tree into path and value pairs. An empty section yields no pair. */
 function entriesOf(tree: Tree, prefix = ''): readonly (readonly [string, unknown])[] {
   return Object.entries(tree).flatMap(([key, value]) => {
     const path = prefix + key;
     if (value === undefined || (value === null && isSection(path))) return [];
     if (!isTree(value)) return [[path, value] as const];
-    // An unknown section is opened too, so that the error can suggest a whole path.
+    // Descend into unknown sections too, so that the error can suggest a full path.
     const isUnknown = fieldAt(path) === undefined && Object.keys(value).length > 0;
     return isSection(path) || isUnknown ? entriesOf(value, `${path}.`) : [[path, value] as const];
   });
@@ -60,7 +60,7 @@ function entriesOf(tree: Tree, prefix = ''): readonly (readonly [string, unknown
 
 const ajv = new Ajv({ strict: false, meta: false, validateSchema: false });
 
-/** @throws Error with the reason */
+/** Normalizes a value and validates it against its schema. Throws if it is invalid. */
 function checked(node: Node, given: unknown): unknown {
   const value = node.normalize === undefined ? given : node.normalize(given);
   const validate: ValidateFunction = ajv.compile(node);
@@ -82,7 +82,7 @@ function unknownSetting(path: string): Error {
   return new Error(`unknown setting; ${remedy}`);
 }
 
-/** @throws Error with the reason */
+/** Returns a setting's validated value. The error quotes an invalid value unless it is secret. */
 function valueFor({ node, path }: Field, given: unknown): unknown {
   try {
     return checked(path === MYSQL_CONFIG ? (node['additionalProperties'] as Node) : node, given);
@@ -92,10 +92,13 @@ function valueFor({ node, path }: Field, given: unknown): unknown {
   }
 }
 
-/** Collects the values of all layers, and what is wrong with them. */
+/** Merges the values of all layers, and collects their errors and warnings. */
 class Merger {
   readonly given = new Map<string, Effective>();
-  /** By path: an invalid value does not matter once a later layer overrides it. */
+  /**
+   * Errors are keyed by path, so that a later layer that overrides an invalid value clears its
+   * error.
+   */
   readonly problems = new Map<string, string>();
   readonly warnings: string[] = [];
 
@@ -127,7 +130,7 @@ class Merger {
 
   #store(path: string, entry: Effective): void {
     const { value, source } = entry;
-    // Such as max-connections and max_connections. An option may be repeated on purpose.
+    // Warn about duplicates such as max-connections and max_connections. Repeating --set is fine.
     if (this.given.get(path)?.source === source && source !== '--set')
       this.warnings.push(`${path} is set twice in ${source}; the last value is used.`);
     if (typeof value === 'string' && /^[“”„‘’]/.test(value) && fieldAt(path)?.node.secret !== true)

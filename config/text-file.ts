@@ -1,9 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 
-/** The largest configuration file, bytes. */
+/** The maximum size of a configuration file. */
 const MAX_BYTES = 1_048_576;
 
-/** UTF-16 is recognized by its byte order mark, or by the zero half of an ASCII character. */
+/** Detects UTF-16 by its byte order mark, or by the zero byte of a leading ASCII character. */
 function encodingOf([first, second]: Buffer): string {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
   return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';

@@ -11,8 +11,9 @@ const SINGLE = FIELDS.filter(({ path }) => path !== MYSQL_CONFIG && path !== 'pl
 const MYSQL_PREFIX = 'HOLDFAST_MYSQL_CONFIG_';
 
 /**
- * Paths by variable; later ones override earlier ones. The short names, such as BACKUP_REPOSITORY,
- * never reach Kubernetes: a `.env` for development must not change production manifests.
+ * Maps variable names to setting paths. Later entries take precedence. Short names such as
+ * BACKUP_REPOSITORY do not apply to Kubernetes, so that a development `.env` cannot change
+ * production manifests.
  */
 const pathsFor = (platform: Platform): ReadonlyMap<string, string> =>
   new Map([
@@ -27,7 +28,7 @@ export const isSettingVariable = (name: string): boolean =>
   pathsFor('local').has(name) || name.startsWith(MYSQL_PREFIX);
 
 /**
- * A layer for each variable that is a setting. An empty one restores the default.
+ * Returns one layer per variable that names a setting. An empty variable restores the default.
  * @param origin such as `.env`
  */
 export function layersOf(
@@ -51,7 +52,7 @@ export function layersOf(
   return [...options, ...singles];
 }
 
-/** Read by a program that is started by itself, by drills, or by tests. */
+/** Known variables that are not settings. Standalone programs, drills and tests read them. */
 const PROGRAM_VARIABLES = `
   NAME HOST METRICS_PORT OPERATOR_PORT BACKUP_PORT BACKUP_FOLDER PLATFORM INITIALISED_MARK OUTDATED_MEMBERS COOKIE_SECRET MYSQL_MEMBERS MYSQL_CA
   MYSQL_SERVICE_PASSWORD MYSQL_MIGRATION_PASSWORD MYSQL_OPERATOR_PASSWORD MYSQL_REPLICATION_PASSWORD
@@ -101,7 +102,7 @@ export function dotenvWarnings(variables: Variables): readonly string[] {
   ];
 }
 
-/** Warnings about misspelled settings in the environment, which is full of other names. */
+/** Warns about likely misspellings of settings in the environment, and ignores other variables. */
 export const environmentWarnings = (variables: Variables): readonly string[] =>
   Object.keys(variables)
     .filter((name) => /^(?:HOLDFAST|BACKUP)_/.test(name) && isUnknown(name))

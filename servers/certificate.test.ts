@@ -30,7 +30,7 @@ test('accepts a BOM, CRLF, indentation, UTF-16, a reversed chain and a combined 
   assert.equal(read(Buffer.from(saved, 'utf16le'), key).pem, expected);
 });
 
-test('names the cause of each refusal', (t) => {
+test('explains why an invalid certificate or key is rejected', (t) => {
   const expired = issue(-0.5);
   const encrypted = createPrivateKey(key).export({
     type: 'pkcs8',

@@ -3,17 +3,17 @@ import { createSecureContext } from 'node:tls';
 import { Problem } from '../common/errors/problem.ts';
 import { readTextFile } from '../config/text-file.ts';
 
-/** Paths of the user's PEM files. They may be the same. */
+/** The paths of the user's PEM files. Both may point to the same file. */
 export interface PemFiles {
   readonly certificate: string;
   readonly key: string;
 }
 
-/** A certificate that can be served now. */
+/** A validated certificate that is within its validity period. */
 export interface Certificate {
   /** The certificate, its intermediates and its private key. */
   readonly pem: string;
-  /** Its names and its expiry, for logs. */
+  /** The certificate's host names and expiry date, for logs. */
   readonly summary: string;
 }
 
@@ -29,7 +29,9 @@ function orRefuse<T>(step: () => T, reason: (message: string) => string): T {
   }
 }
 
-/** Without indentation and blank lines, which pasting adds and OpenSSL rejects. */
+/**
+ * Reads a PEM file and strips indentation and blank lines, which OpenSSL rejects in pasted text.
+ */
 const readPem = (path: string): string =>
   orRefuse(
     () => readTextFile(path).replaceAll(/\s*\n\s*/g, '\n'),
@@ -86,7 +88,8 @@ export function readCertificate(files: PemFiles): Certificate {
   const cert = [leaf, ...chain.filter((one) => one !== leaf)].map((one) => one.toString()).join('');
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   orRefuse(
-    // Level 2 is the default of current distributions, whose nginx would fail every handshake.
+    // Current distributions default to security level 2. With a weaker certificate, their nginx
+    // would fail every handshake.
     () => createSecureContext({ cert, key, ciphers: 'DEFAULT:@SECLEVEL=2' }),
     (message) =>
       `OpenSSL rejects ${files.certificate} (${message}). Use SHA-256, and ECDSA or RSA with at least 2048 bits`,

@@ -9,19 +9,22 @@ import { type BinlogFile, type Catalog, timeText } from '../catalog.ts';
 import { changedRows } from '../changed-rows.ts';
 import type { Repository } from '../repository.ts';
 
-/** Deleted or updated rows are shown from so many bytes in one transaction on. */
+/** A transaction is listed if it deletes or updates at least this many bytes of a table's rows. */
 const MANY_BYTES = 50_000;
-/** Characters that are shown of a statement. */
+/** The maximum number of characters to print of a statement. */
 const SHOWN = 160;
 
-/** What a transaction changed that could be a mistake; nothing for ordinary writes. */
+/**
+ * Describes a transaction that could be a mistake: DDL, or a bulk update or delete. Returns
+ * undefined for ordinary writes.
+ */
 export async function suspicionOf(
   path: string,
   transaction: Transaction,
 ): Promise<string | undefined> {
   const { statement, database = '', payload, from, to } = transaction;
   if (statement !== undefined) {
-    // The service runs the first kind at each start.
+    // The service runs CREATE … IF NOT EXISTS at each start.
     const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA )/.test(statement);
     if (isHarmless) return undefined;
     return (
@@ -40,9 +43,9 @@ export async function suspicionOf(
 interface Options {
   /** Working directory of the backup process. */
   readonly directory: string;
-  /** Only called when that directory has no archive. */
+  /** Called only when the working directory has no archive. */
   readonly openRepository: () => Promise<Repository>;
-  /** How to get back what was there before a TRANSACTION. Default: as on this machine. */
+  /** Instructions for restoring to just before a transaction. Default: the local command. */
   readonly remedy?: string;
   readonly from: number;
   readonly to: number;
@@ -53,10 +56,13 @@ const filesFor = ({ sections }: Catalog, { from, to }: Options): readonly Binlog
     .flatMap(({ files }) => files)
     .filter((file) => file.to >= from && file.from <= to && file.from > 0);
 
-/** A week of binlogs need not fit into the temporary directory: only so many bytes and one file. */
+/**
+ * Limits each download to this size plus one file, because a week of binlogs may not fit in the
+ * temporary directory.
+ */
 const BATCH_BYTES = 500_000_000;
 
-/** The paths of binlogs, in the groups in which they are downloaded. */
+/** Groups the paths of the binlogs into download batches. */
 export function batchesOf(files: readonly BinlogFile[]): readonly (readonly string[])[] {
   let total = 0;
   const batches = Map.groupBy(files, ({ bytes }) => Math.floor((total += bytes) / BATCH_BYTES));
@@ -65,7 +71,7 @@ export function batchesOf(files: readonly BinlogFile[]): readonly (readonly stri
 
 const REMEDY = 'npx holdfast restore --data NEW_DIRECTORY --before GTID';
 
-/** `holdfast backup changes`. */
+/** Implements `holdfast backup changes`. */
 export async function changes(options: Options): Promise<number> {
   const { from, to } = options;
   if (from > Math.min(to, Date.now())) {
@@ -75,7 +81,7 @@ export async function changes(options: Options): Promise<number> {
     );
   }
   const own = join(options.directory, 'archive');
-  // What the stack of this machine has archived need not be fetched.
+  // If the local stack has an archive, read it instead of downloading from the repository.
   const found = Archive.isIn(own)
     ? await suspicionsIn(own, batchesOf(filesFor(Archive.read(own), options)).flat(), options)
     : await fetched(options);

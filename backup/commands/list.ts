@@ -5,7 +5,7 @@ import type { Repository } from '../repository.ts';
 const row = (copy: string, size: string, verified: string): string =>
   `  ${copy.padEnd(24)}  ${size.padStart(9)}  ${verified}`;
 
-/** What `holdfast backup list` shows of a cluster. */
+/** Formats one cluster for `holdfast backup list`. */
 export function listLines(catalog: Catalog): readonly string[] {
   const { cluster, copies } = catalog;
   if (copies.length === 0) return [`Cluster ${cluster} has no verified full backup yet.`, ''];
@@ -22,7 +22,7 @@ export function listLines(catalog: Catalog): readonly string[] {
   ];
 }
 
-/** What `holdfast backup list --json` shows of a cluster. */
+/** Builds one cluster's entry for `holdfast backup list --json`. */
 export const listEntry = (catalog: Catalog) => ({
   cluster: catalog.cluster,
   ranges: rangesOf(catalog),
@@ -30,7 +30,7 @@ export const listEntry = (catalog: Catalog) => ({
   copies: catalog.copies,
 });
 
-/** `holdfast backup list`. */
+/** Implements `holdfast backup list`. */
 export async function list(
   repository: Repository,
   { json = false }: { readonly json?: boolean },

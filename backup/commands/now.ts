@@ -5,20 +5,20 @@ import { EXIT } from '../../common/terminal/command.ts';
 import { progressDisplay } from '../../common/terminal/display.ts';
 import type { BackupView } from '../status.ts';
 
-const LOOK_EVERY_MS = 500;
+const POLL_MS = 500;
 
 /**
- * Tells the process that makes backups to make a full copy.
- * @param port of that process, on this machine or in this pod
- * @param password of the replication account
+ * Requests a full backup from the backup process, and shows its progress.
+ * @param port the port of the backup process, on this machine or in this pod
+ * @param password the password of the replication account
  */
 export async function copyNow(port: number, password: string): Promise<number> {
   const { progress, close } = progressDisplay(process.stdout);
   const show = async (): Promise<void> => {
-    const { work } = (await fetchJson(port, '/status', LOOK_EVERY_MS)) as BackupView;
+    const { work } = (await fetchJson(port, '/status', POLL_MS)) as BackupView;
     if (work !== null) progress.busy('full backup', work);
   };
-  const showing = setInterval(() => void show().catch(() => undefined), LOOK_EVERY_MS);
+  const showing = setInterval(() => void show().catch(() => undefined), POLL_MS);
   try {
     progress.done('full backup', await requestBackup(port, operatorToken(password)));
     return EXIT.ok;
@@ -28,11 +28,11 @@ export async function copyNow(port: number, password: string): Promise<number> {
   }
 }
 
-/** @throws Problem with the reason when there is no new copy */
+/** @throws Problem with the reason if the backup fails */
 export async function requestBackup(port: number, token: string): Promise<string> {
   const headers = { authorization: `Bearer ${token}` };
   const request = { method: 'POST', path: BACKUP_API.copy, headers } as const;
-  // It may take hours.
+  // There is no timeout, because a full backup may take hours.
   const response = await ask(port, request, new AbortController().signal).catch(
     (cause: unknown) => {
       const remedy = 'Check npx holdfast logs backup, then retry';

@@ -9,8 +9,8 @@ const PORT = 9000;
 /**
  * Starts the S3 server of `s3.ts` in a new namespace, which the caller deletes.
  * @param image any image with Node.js
- * @param authority signs its certificate; without one, it serves HTTP
- * @returns the address of a backup repository
+ * @param authority the CA that signs the server's certificate; omit it for plain HTTP
+ * @returns the location of a backup repository
  */
 export function startS3Pod(namespace: string, image: string, authority?: Certified): string {
   const host = `store.${namespace}.svc.cluster.local`;
@@ -46,7 +46,7 @@ export function startS3Pod(namespace: string, image: string, authority?: Certifi
   return `s3:${tls ? 'https' : 'http'}://${host}:${PORT}/backups`;
 }
 
-/** The Secret with which an installation opens that repository. */
+/** Builds the Secret with the credentials for the repository of {@link startS3Pod}. */
 export const backupSecret = (authority?: Certified): object => ({
   apiVersion: 'v1',
   kind: 'Secret',

@@ -9,16 +9,16 @@ import {
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
-interface Answer {
+interface S3Response {
   readonly status: number;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: Buffer | string;
 }
 
 /**
- * A small S3 for tests, in memory: as much of it as restic uses. It knows no passwords, and has
- * every bucket.
- * @param port 0: a free one
+ * Starts an in-memory S3 server that implements the subset that restic uses. It accepts any
+ * credentials and any bucket name.
+ * @param port 0 selects a free port
  */
 export async function startS3(
   port = 0,
@@ -35,7 +35,10 @@ export async function startS3(
   return { port: (server.address() as AddressInfo).port, server };
 }
 
-async function responseTo(objects: Map<string, Buffer>, request: IncomingMessage): Promise<Answer> {
+async function responseTo(
+  objects: Map<string, Buffer>,
+  request: IncomingMessage,
+): Promise<S3Response> {
   const { pathname, searchParams: query } = new URL(request.url ?? '/', 'http://localhost');
   const sent = bodyOf(request, await buffer(request));
   const name = decodeURIComponent(pathname);
@@ -55,7 +58,10 @@ async function responseTo(objects: Map<string, Buffer>, request: IncomingMessage
   return partOf(objects.get(name), request);
 }
 
-/** Keys that begin with the prefix, also deeper ones: restic has none where it wants none. */
+/**
+ * Lists the keys with the requested prefix. It ignores `delimiter`, because restic has no nested
+ * keys under the prefixes that it lists non-recursively.
+ */
 function listed(
   objects: ReadonlyMap<string, Buffer>,
   bucket: string,
@@ -72,7 +78,7 @@ function listed(
     .join('')}`;
 }
 
-/** Signed uploads come in chunks, each behind a line with its length in hexadecimal. */
+/** Decodes an `aws-chunked` body, in which a line with a hexadecimal length precedes each chunk. */
 function bodyOf({ headers }: IncomingMessage, sent: Buffer): Buffer {
   const isSigned = String(headers['x-amz-content-sha256']).startsWith('STREAMING');
   if (!isSigned && headers['content-encoding'] !== 'aws-chunked') return sent;
@@ -86,8 +92,8 @@ function bodyOf({ headers }: IncomingMessage, sent: Buffer): Buffer {
   }
 }
 
-/** All of an object, or the range that is asked for. */
-function partOf(object: Buffer | undefined, { method, headers }: IncomingMessage): Answer {
+/** Responds with the whole object, or with the requested byte range. */
+function partOf(object: Buffer | undefined, { method, headers }: IncomingMessage): S3Response {
   if (object === undefined) return xml('<Error><Code>NoSuchKey</Code></Error>', 404);
   const [, from = '0', to = ''] = /^bytes=(\d+)-(\d*)$/.exec(headers.range ?? '') ?? [];
   const body = object.subarray(Number(from), to === '' ? undefined : Number(to) + 1);
@@ -104,7 +110,7 @@ function partOf(object: Buffer | undefined, { method, headers }: IncomingMessage
   };
 }
 
-const xml = (text: string, status = 200): Answer => ({
+const xml = (text: string, status = 200): S3Response => ({
   status,
   headers: { 'content-type': 'application/xml' },
   body: `<?xml version="1.0" encoding="UTF-8"?>${text}`,

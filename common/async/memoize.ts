@@ -1,6 +1,6 @@
 /**
- * Caches the results of a pure function of a text, and evicts the oldest first.
- * @param mostCharacters the total length of the cached texts
+ * Caches the results of a pure function of one string, and evicts the oldest entries first.
+ * @param mostCharacters the maximum total length of the cached keys
  */
 export function memoize<T>(
   mostCharacters: number,
@@ -11,7 +11,7 @@ export function memoize<T>(
   return (text) => {
     const known = results.get(text);
     if (known !== undefined) return known;
-    // In V8, a substring keeps the whole string alive that it was cut from.
+    // Copy the key, because a substring in V8 keeps its entire parent string in memory.
     const copy = JSON.parse(JSON.stringify(text)) as string;
     const result = compute(copy);
     results.set(copy, result);

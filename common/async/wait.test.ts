@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from './wait.ts';
 
-test('waits until there is something to see', async () => {
-  let looks = 0;
+test('polls until the callback returns a value', async () => {
+  let polls = 0;
   const wait = { what: 'It', timeoutMs: 1000, everyMs: 1 };
-  assert.equal(await until(wait, () => ((looks += 1) < 3 ? null : looks)), 3);
+  assert.equal(await until(wait, () => ((polls += 1) < 3 ? null : polls)), 3);
 });
 
-test('says what did not happen, and why the last look failed', async () => {
+test('a timeout names the operation and has the last rejection as its cause', async () => {
   const wait = { what: 'Restarting web-0', timeoutMs: 5, everyMs: 1 };
   await assert.rejects(
     until(wait, () => Promise.reject(new Error('refused'))),
@@ -19,7 +19,7 @@ test('says what did not happen, and why the last look failed', async () => {
   );
 });
 
-test('ends at once when it is interrupted', async () => {
+test('rejects immediately when the signal is aborted', async () => {
   const interrupted = AbortSignal.abort(new Error('interrupted'));
   await assert.rejects(
     until({ what: 'It', timeoutMs: 60_000, signal: interrupted }, () => null),

@@ -1,18 +1,21 @@
 import type { Socket } from 'node:net';
 import type { Connection } from 'mysql2';
 
-/* mysql2 can neither encode tags nor return events unparsed, so it only logs in for a dump. */
+/*
+ * Packet framing for a binlog dump. mysql2 can neither encode GTID tags nor return raw events, so
+ * it only authenticates, and this module then takes over its socket.
+ */
 
 /** A packet with a payload of this length is continued in the next one. */
 export const FULL_PACKET = 0xff_ff_ff;
 const PACKET_HEADER = 4;
-/** The first byte of a packet. */
+/** The first payload byte of an OK packet and of an ERR packet. */
 export const OK = 0;
 export const ERR = 0xff;
 /** The offset of the message in an error packet. */
 export const MESSAGE_AT = 9;
 
-/** Sends a dump request. @returns the socket, which the driver no longer reads */
+/** Sends a dump request, and returns the socket after detaching the driver from it. */
 export function startDump(connection: Connection, request: Buffer): Socket {
   const { stream: socket } = connection as unknown as { readonly stream: Socket };
   socket.removeAllListeners('data');
@@ -29,7 +32,7 @@ function send(socket: Socket, payload: Buffer): void {
   }
 }
 
-/** Yields the payloads of all whole packets that have arrived. */
+/** Yields the payloads of complete packets, in batches as they arrive. */
 export async function* payloadsOf(
   socket: AsyncIterable<Buffer>,
 ): AsyncGenerator<readonly Buffer[]> {

@@ -4,7 +4,7 @@ import type { GtidSet, Interval } from '../gtid/set.ts';
 
 const COM_BINLOG_DUMP = 0x12;
 const COM_BINLOG_DUMP_GTID = 0x1e;
-/** The binary format of a GTID set that has tags. */
+/** The format code of an encoded GTID set that contains tags. */
 const TAGGED_FORMAT = 1;
 /** The offset of a binary log's first event. */
 const FIRST_POSITION = 4;
@@ -22,14 +22,14 @@ function encodeEntry(
   const [uuid = '', tag = ''] = key.split(':');
   return Buffer.concat([
     Buffer.from(uuid.replaceAll('-', ''), 'hex'),
-    // A variable-length integer: a lowest bit of 0 means that it has one byte.
+    // The tag's length is a variable-length integer. A low bit of 0 marks the one-byte form.
     ...(hasTags ? [littleEndian(tag.length * 2, 1), Buffer.from(tag)] : []),
     littleEndian(intervals.length, 8),
     ...intervals.flatMap(({ first, last }) => [littleEndian(first, 8), littleEndian(last + 1, 8)]),
   ]);
 }
 
-/** MySQL 8.0 knows only the format without tags. */
+/** Uses the tagged format only if the set has tags, because MySQL 8.0 does not support it. */
 function encodeSet(set: GtidSet): Buffer {
   const hasTags = set.keys().some((key) => key.includes(':'));
   const format = littleEndian(TAGGED_FORMAT, 1);
@@ -37,7 +37,7 @@ function encodeSet(set: GtidSet): Buffer {
   return Buffer.concat([...size, ...set.entries().map((entry) => encodeEntry(entry, hasTags))]);
 }
 
-/** The payload of the command for a source without GTIDs. */
+/** Encodes COM_BINLOG_DUMP, for a source without GTIDs. */
 export function fileDumpRequest(serverId: number, file: string, offset: number): Buffer {
   const flags = 0;
   return Buffer.concat([
@@ -49,7 +49,10 @@ export function fileDumpRequest(serverId: number, file: string, offset: number):
   ]);
 }
 
-/** The command's payload. It names no file, so the source fails if it has purged what is missing. */
+/**
+ * Encodes COM_BINLOG_DUMP_GTID. The file name is empty, so the source returns an error if it has
+ * purged a required transaction.
+ */
 export function dumpRequest(serverId: number, without: GtidSet): Buffer {
   const set = encodeSet(without);
   const flags = 0;

@@ -4,7 +4,7 @@ import { crc32, createZstdDecompress } from 'node:zlib';
 
 /* The binary log's event format. Memory use does not depend on the size of an event. */
 
-/** Bytes of the file's magic number, of an event's header, and of its checksum. */
+/** The sizes in bytes of the file's magic number, an event header and an event checksum. */
 export const MAGIC = 4;
 export const HEADER = 19;
 export const CHECKSUM = 4;
@@ -31,23 +31,27 @@ export const EVENT = {
 /** An event in a file. */
 export interface Event {
   readonly type: number;
-  /** `server_id` of the server where it originated. */
+  /** The `server_id` of the server where the event originated. */
   readonly serverId: number;
-  /** Offset of its header in the file. */
+  /** The file offset of the event's header. */
   readonly at: number;
-  /** Bytes, with header and checksum. */
+  /** The event's size in bytes, including header and checksum. */
   readonly length: number;
-  /** Reads at most so many bytes of its body. They are valid until the next read. */
+  /** Reads up to `most` bytes of the event's body. The buffer is valid until the next read. */
   readonly body: (most: number) => Buffer;
 }
 
-/** Reads bytes of a file. They are valid until the next call; what the file lacks is left out. */
+/**
+ * Reads a byte range, truncated at the end of the file. The buffer is valid until the next call.
+ */
 export type ReadAt = (from: number, length: number) => Buffer;
 
-/** The most that one call of a {@link ReadAt} returns. */
+/** The maximum number of bytes that one {@link ReadAt} call returns. */
 const CHUNK = 64 * 1024;
 
-/** Most events have under 100 bytes, and a system call costs more than parsing one. */
+/**
+ * Buffers reads: most events are under 100 bytes, and a system call costs more than parsing one.
+ */
 export function buffered(file: number): ReadAt {
   const buffer = Buffer.allocUnsafe(CHUNK);
   let start = 0;
@@ -78,7 +82,7 @@ export function isIntact(read: ReadAt, { at, length }: Event): boolean {
   return sum === read(end, CHECKSUM).readUInt32LE();
 }
 
-/** Bytes of a file: `from` is the first one, `to` the first one after them. */
+/** A byte range of a file. `from` is inclusive and `to` is exclusive. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -86,17 +90,17 @@ export interface Span {
 
 /** The events of a transaction that was written with `binlog_transaction_compression`. */
 export interface Payload extends Span {
-  /** MySQL stores them as they are when it fails to compress them. */
+  /** False if compression failed and MySQL stored the events uncompressed. */
   readonly isCompressed: boolean;
   readonly uncompressedBytes: number;
 }
 
 const FIELD = { end: 0, compression: 2, uncompressedSize: 3 } as const;
 const ZSTD = 0;
-/** The fields of a payload event fit into so many bytes. */
+/** An upper bound for the size of a payload event's header fields, in bytes. */
 const FIELDS = 128;
 
-/** A length-encoded integer of the MySQL protocol, and the offset after it. */
+/** Reads a MySQL length-encoded integer, and returns it with the offset that follows it. */
 function packedAt(bytes: Buffer, at: number): readonly [value: number, next: number] {
   const first = bytes.readUInt8(at);
   if (first === 252) return [bytes.readUIntLE(at + 1, 2), at + 3];
@@ -129,7 +133,7 @@ export interface EventHead extends Pick<Event, 'type' | 'length'> {
   readonly head: Buffer;
 }
 
-/** Enough for the names in a Table_map event. */
+/** The number of body bytes to read from each event: enough for the names in a Table_map event. */
 const HEAD = 512;
 
 /** Streams the events in a part of a file, and decompresses them if necessary. */
@@ -143,7 +147,7 @@ export async function* eventsIn(
     ? pipeline(stored, createZstdDecompress(), () => undefined)
     : stored;
   let pending: Buffer = Buffer.alloc(0);
-  /** Offset of the next event in `pending`. Beyond its end while a long event is skipped. */
+  /** The offset of the next event in `pending`. It is past the end while skipping a long event. */
   let at = 0;
   for await (const chunk of chunks) {
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);

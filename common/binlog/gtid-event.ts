@@ -7,13 +7,13 @@ export interface GtidEvent {
   readonly tag?: string;
   /** 0 for an anonymous transaction. */
   readonly number: number;
-  /** On the server where it originated. Replicas preserve it. */
+  /** The commit time on the originating server, which replicas preserve. */
   readonly committedAt: number;
-  /** On the server that wrote this event. */
+  /** The commit time on the server that wrote this event. */
   readonly loggedAt: number;
 }
 
-/** Microseconds since 1970 in seven bytes, of which the highest bit means something else. */
+/** Reads a 7-byte Unix timestamp in microseconds, ignoring the flag in its highest bit. */
 const millisecondsAt = (bytes: Buffer, at: number): number =>
   (bytes.readUIntLE(at, 6) + ((bytes[at + 6] ?? 0) & 0x7f) * 2 ** 48) / 1000;
 
@@ -27,7 +27,7 @@ export function decodeGtidEvent(type: number, body: Buffer): GtidEvent {
     const loggedAt = loggedAtUs / 1000;
     return { uuid: uuidOf(uuid), tag, number, committedAt, loggedAt };
   }
-  // A replica's binlog has its own time, followed by that of the primary.
+  // In a replica's binlog, the local commit time is followed by the primary's commit time.
   const hasOriginal = ((body[48] ?? 0) & 0x80) !== 0;
   return {
     uuid: uuidOf(body.subarray(1, 17)),

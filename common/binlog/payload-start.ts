@@ -1,11 +1,13 @@
-/* Finds the first events in a Transaction_payload event, of which only the start is at hand. */
+/* Decompresses the first events of a Transaction_payload event, given only its first bytes. */
 
 const HEADER = 19;
 const ZSTD_MAGIC = 0xfd_2f_b5_28;
 
-/** The first block of a zstd frame: the least that can be decompressed, into at most 128 KiB. */
+/**
+ * The first block of a zstd frame. It is the smallest decodable unit and yields at most 128 KiB.
+ */
 export interface FirstBlock {
-  /** Offsets in the event: of the frame, and after the block. */
+  /** Offsets in the event: `from` is the start of the frame, and `to` is the end of the block. */
   readonly from: number;
   readonly to: number;
 }
@@ -14,7 +16,7 @@ export interface FirstBlock {
 export function firstBlockOf(event: Uint8Array): FirstBlock {
   const bytes = Buffer.from(event);
   let from = HEADER;
-  // Fields of a type, a length and a value, up to the type 0.
+  // Skip the type-length-value fields, which end with type 0.
   while (bytes.readUInt8(from) !== 0) from += 2 + bytes.readUInt8(from + 1);
   from += 1;
   if (bytes.readUInt32LE(from) !== ZSTD_MAGIC) throw new Error('The payload is not compressed');
@@ -28,7 +30,7 @@ export function firstBlockOf(event: Uint8Array): FirstBlock {
 
 /** @throws Error if the block is corrupt */
 export function decompress(event: Uint8Array, { from, to }: FirstBlock): Uint8Array {
-  // Not imported, since the simulation loads this module in a browser.
+  // zlib is not imported statically, because the simulation loads this module in a browser.
   const { zstdDecompressSync, constants } = process.getBuiltinModule('node:zlib');
   return zstdDecompressSync(event.subarray(from, to), { finishFlush: constants.ZSTD_e_flush });
 }

@@ -14,70 +14,73 @@ import {
 } from './events.ts';
 import { decodeGtidEvent } from './gtid-event.ts';
 
-/* Finds the transactions in a binlog, compressed or not, also while it is being written. */
+/* Reads compressed and uncompressed transactions from a binlog, even while it is being written. */
 
-/** Bytes that are read of a statement, and of a GTID event. */
+/** The maximum number of bytes to read from a Query event and from a GTID event. */
 const TEXT = 4096;
 const GTID = 256;
 
 /**
- * Bytes of binlogs to parse between two turns of the event loop, which also serves the liveness
- * probe and starts uploads.
+ * The number of binlog bytes to parse before yielding to the event loop, which must also serve the
+ * liveness probe and start uploads.
  */
 export const SLICE_BYTES = 2_000_000;
 
 /** One transaction of a binlog. */
 export interface Transaction {
-  /** `server_uuid` of the primary that made it, and its number there. */
+  /** The GTID consists of the originating primary's `server_uuid` and a sequence number. */
   readonly uuid: string;
   readonly number: number;
-  /** The tag of its GTID, if any. Each tag has its own sequence of numbers. */
+  /** The GTID's tag, if any. Each tag has its own sequence numbers. */
   readonly tag?: string;
-  /** By the primary's clock, milliseconds since 1970. */
+  /** The commit time by the primary's clock (Unix time in ms). */
   readonly committedAt: number;
-  /** Whether it originated on the server that wrote this binlog, which then never replayed it. */
+  /**
+   * Whether the transaction originated on the server that wrote this binlog, rather than being
+   * applied there by replication.
+   */
   readonly isOwn: boolean;
-  /** Its first byte in the file, and the first one behind it. */
+  /** The transaction's byte range in the file. `to` is exclusive. */
   readonly from: number;
   readonly to: number;
-  /** The beginning of its text, where it changes tables and not rows. */
+  /** The beginning of the SQL text, for a statement such as DDL. Absent for row changes. */
   readonly statement?: string;
-  /** The default database of that statement; empty if it had none. */
+  /** The default database of `statement`, or an empty string if it had none. */
   readonly database?: string;
-  /** Where its events are, if it was written with `binlog_transaction_compression`. */
+  /** The location of the events, if they were written with `binlog_transaction_compression`. */
   readonly payload?: Payload;
 }
 
-/** What the last event of a transaction adds to it. */
+/** The fields that come from a transaction's last event. */
 type Ending = Pick<Transaction, 'statement' | 'database' | 'payload'>;
 
 interface Draft extends Omit<Transaction, 'to' | 'isOwn' | keyof Ending> {
-  /** Whether BEGIN was read: what follows are rows, up to the commit. */
+  /** Whether BEGIN was read, so that row events follow until the commit. */
   hasRows: boolean;
 }
 
 type Named = Pick<Transaction, 'uuid' | 'tag' | 'number'>;
 
-/** Its key in a {@link GtidSet}. */
+/** Returns a transaction's key in a {@link GtidSet}. */
 const keyOf = ({ uuid, tag }: Named): string => (tag === undefined ? uuid : `${uuid}:${tag}`);
 
-/** The name of a transaction. */
+/** Formats a transaction's GTID. */
 export const gtidOf = (named: Named): string => `${keyOf(named)}:${named.number}`;
 
-/** Whether a set has a transaction. */
+/** Whether a GTID set contains a transaction. */
 export const holds = (set: GtidSet, named: Named): boolean =>
   set
     .get(keyOf(named))
     ?.some(({ first, last }) => first <= named.number && named.number <= last) === true;
 
-/** One binlog, read from its start to its end, and on when it has grown. */
+/** Reads one binlog incrementally. Each read resumes where the previous one stopped. */
 export class BinlogReader {
   readonly #path: string;
   #at = MAGIC;
   #whole = MAGIC;
   #hasMore = false;
   #draft: Draft | undefined;
-  /** `server_id` of the file's writer, and of the current transaction's origin. */
+  /** The `server_id` of the server that wrote the file, and of the current transaction's origin. */
   #writer: number | undefined;
   #origin = 0;
 
@@ -85,7 +88,7 @@ export class BinlogReader {
     this.#path = path;
   }
 
-  /** The file can be used up to this byte: behind it stands half a transaction. */
+  /** The offset up to which the file is known to contain only complete transactions. */
   get whole(): number {
     return this.#whole;
   }
@@ -101,9 +104,9 @@ export class BinlogReader {
   }
 
   /**
-   * Reads the transactions that have become whole since it was last called.
-   * @param mostBytes it stops at the first event after so many, also within a transaction
-   * @throws Error when the file is damaged
+   * Yields the transactions that have become complete since the last call.
+   * @param mostBytes stop at the first event after this many bytes, even within a transaction
+   * @throws Error if the file is corrupt
    */
   *read(mostBytes = Infinity): Generator<Transaction> {
     const file = openSync(this.#path, 'r');
@@ -139,7 +142,7 @@ export class BinlogReader {
     return { ...rest, to: this.#at, isOwn: this.#origin === this.#writer, ...ending };
   }
 
-  /** @returns something when the transaction ends with this event */
+  /** Processes one event. Returns undefined unless the event ends the transaction. */
   #take(event: Event, read: ReadAt): Ending | undefined {
     const draft = this.#draft;
     switch (event.type) {
@@ -158,7 +161,8 @@ export class BinlogReader {
       case EVENT.query:
         return draft === undefined ? undefined : endOf(draft, statementOf(event));
       case EVENT.payload:
-        // One event holds the whole transaction, so no later header reveals a lost block.
+        // Verify the checksum: this event holds the whole transaction, so no invalid event header
+        // would reveal a lost disk block.
         if (!isIntact(read, event)) throw this.#damaged();
         return { payload: payloadOf(event) };
       case EVENT.xid:
@@ -196,7 +200,7 @@ function endOf(draft: Draft, query: Query): Ending | undefined {
   return undefined;
 }
 
-/** Collects transactions, which mostly come in the order of their numbers. */
+/** Accumulates GTIDs into a set. It is optimized for consecutive sequence numbers. */
 export class GtidTally {
   #base: GtidSet;
   readonly #added = new Map<string, { first: number; last: number }[]>();
@@ -215,7 +219,7 @@ export class GtidTally {
     else this.#added.set(key, [{ first: number, last: number }]);
   }
 
-  /** All of them. */
+  /** The initial set plus all added GTIDs. */
   get set(): GtidSet {
     if (this.#added.size > 0) this.#base = union(this.#base, this.#added);
     this.#added.clear();
@@ -223,6 +227,6 @@ export class GtidTally {
   }
 }
 
-/** A statement on one line, for display. It ends before any password hash. */
+/** Formats a statement on one line for display, truncated before any password hash. */
 export const summaryOf = (statement: string): string =>
   statement.replaceAll(/\s+/g, ' ').replace(/ IDENTIFIED (?:WITH|BY) .*/i, ' IDENTIFIED …');

@@ -3,7 +3,7 @@
  * message of MySQL's serialization library, in which each field is an ID followed by a value.
  */
 
-/** The fields of the event that identify and date a transaction. */
+/** The GTID, commit times and length of a transaction. */
 export interface TaggedGtid {
   /** The 16 bytes of the `server_uuid`. */
   readonly uuid: Buffer;
@@ -11,9 +11,9 @@ export interface TaggedGtid {
   readonly number: number;
   /** Commit time on the primary, microseconds since 1970. */
   readonly committedAtUs: number;
-  /** The same on the server that wrote this event. */
+  /** Commit time on the server that wrote this event, microseconds since 1970. */
   readonly loggedAtUs: number;
-  /** Bytes of all events of the transaction. */
+  /** The total size of the transaction's events, in bytes. */
   readonly length: number;
 }
 
@@ -40,7 +40,10 @@ class Message {
     this.#bytes = bytes;
   }
 
-  /** A little-endian integer. The trailing one bits of its first byte count the further bytes. */
+  /**
+   * Reads a variable-length little-endian integer. The number of trailing 1 bits in its first byte
+   * is the number of bytes that follow.
+   */
   unsigned(): bigint {
     const first = this.#bytes.readUInt8(this.#at);
     let length = 1;
@@ -71,7 +74,7 @@ class Message {
 /** @throws Error when the body does not have the fields of MySQL 8.3 and later */
 export function decodeTaggedGtid(body: Buffer): TaggedGtid {
   const message = new Message(body);
-  // The format version, the message size, and the last field that a decoder must know.
+  // Skip the format version, the message size, and the ID of the last non-ignorable field.
   for (let skipped = 0; skipped < 3; skipped += 1) message.unsigned();
   message.field(FIELD.flags).unsigned();
   message.field(FIELD.uuid);
@@ -82,7 +85,7 @@ export function decodeTaggedGtid(body: Buffer): TaggedGtid {
   message.field(FIELD.lastCommitted).unsigned();
   message.field(FIELD.sequenceNumber).unsigned();
   const immediate = message.field(FIELD.immediateCommitTime).unsigned();
-  // Only a replica's binlog has both times.
+  // The original commit time is present only in a replica's binlog.
   const hasOriginal = Number(message.unsigned()) === FIELD.originalCommitTime;
   const committedAtUs = Number(hasOriginal ? message.unsigned() : immediate);
   if (hasOriginal) message.field(FIELD.transactionLength);

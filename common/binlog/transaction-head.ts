@@ -7,15 +7,20 @@ import { decodeTaggedGtid } from './tagged-gtid-event.ts';
  */
 
 export interface TransactionHead {
-  /** Of its GTID event in the file. */
+  /** The file offset of the transaction's GTID event. */
   readonly offset: number;
-  /** Bytes of all its events. */
+  /** The total size of the transaction's events, in bytes. */
   readonly length: number;
   /** `UUID:NUMBER` or `UUID:TAG:NUMBER`. */
   readonly gtid: string;
-  /** Whether it leaves no trace if crash recovery finds it prepared, and not in the binary log. */
+  /**
+   * Whether crash recovery rolls the transaction back completely if it is prepared but missing from
+   * the binary log.
+   */
   readonly isAtomic: boolean;
-  /** How many of its bytes it takes to tell that, and whether fewer were at hand. */
+  /**
+   * The number of bytes needed to determine `isAtomic`. `isTooShort` is set if fewer were given.
+   */
   readonly headBytes: number;
   readonly isTooShort: boolean;
 }
@@ -23,7 +28,10 @@ export interface TransactionHead {
 const HEADER = 19;
 const TYPE = { query: 2, gtid: 33, payload: 40 } as const;
 
-/** An unsigned little-endian integer. @throws RangeError if the bytes end before it does */
+/**
+ * Reads an unsigned little-endian integer.
+ * @throws RangeError if the buffer is too short
+ */
 function integer(bytes: Uint8Array, at: number, length: number): number {
   if (at + length > bytes.length) throw new RangeError('The binary log event is incomplete');
   return bytes.subarray(at, at + length).reduceRight((value, byte) => value * 256 + byte, 0);
@@ -34,7 +42,9 @@ const uuidOf = (bytes: Uint8Array): string =>
     .join('')
     .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
-/** @returns undefined unless the bytes begin with a whole GTID event that belongs at this offset */
+/**
+ * @returns undefined unless the bytes begin with a complete GTID event whose position is `offset`
+ */
 export function decodeHead(offset: number, bytes: Uint8Array): TransactionHead | undefined {
   try {
     const size = integer(bytes, 9, 4);
@@ -48,7 +58,7 @@ export function decodeHead(offset: number, bytes: Uint8Array): TransactionHead |
 
 type Identity = Pick<TransactionHead, 'gtid' | 'length'>;
 
-/** Bytes of a length-encoded integer, by its prefix. */
+/** The width in bytes of a length-encoded integer, by its prefix byte. */
 const ENCODED_BYTES: Readonly<Record<number, number>> = { 252: 2, 253: 3, 254: 8 };
 
 function untagged(body: Uint8Array): Identity {
@@ -67,7 +77,7 @@ function tagged(body: Uint8Array): Identity {
   return { gtid: `${uuidOf(uuid)}:${tag}:${number}`, length };
 }
 
-/** @param at where the event after the GTID event begins */
+/** @param at the offset of the event that follows the GTID event */
 function inspect(bytes: Uint8Array, at: number): Omit<TransactionHead, keyof Identity | 'offset'> {
   const event = bytes.subarray(at);
   const unknown = { isAtomic: false, headBytes: bytes.length, isTooShort: false };
@@ -86,7 +96,10 @@ function inspect(bytes: Uint8Array, at: number): Omit<TransactionHead, keyof Ide
  * recovery commits an XA transaction if the log has an earlier commit with the same ID.
  */
 const HARMLESS = /^(?:BEGIN|FLUSH |OPTIMIZE )/i;
-/** Recovery restores no discarded tablespace, and 8.4 leaves a new database's directory behind. */
+/**
+ * Statements that crash recovery may not undo completely: it does not restore a discarded
+ * tablespace, and MySQL 8.4 leaves a new database's directory behind.
+ */
 const CHANGES_FILES = /(?<![a-z_])(?:DATABASE|SCHEMA|TABLESPACE)/i;
 const STATUS_VARIABLES = HEADER + 13;
 
@@ -100,7 +113,7 @@ function beginsAtomically(event: Uint8Array): boolean {
 }
 
 const STATUS = { timeZone: 5, catalog: 6, invoker: 11, databases: 12, xid: 17 } as const;
-/** Bytes of the other status variables that can precede the XID, by their code. */
+/** The sizes in bytes of the fixed-length status variables that can precede the XID, by code. */
 const STATUS_BYTES: Readonly<Record<number, number>> = {
   0: 4,
   1: 8,

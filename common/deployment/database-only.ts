@@ -1,8 +1,8 @@
 import { Problem } from '../errors/problem.ts';
 
 /**
- * The refusal of a command that needs the API.
- * @param what such as `holdfast seed`
+ * Builds the error for a command that needs the API in a database-only installation.
+ * @param what the command, such as `holdfast seed`
  */
 export const needsApi = (what: string): Problem =>
   new Problem(

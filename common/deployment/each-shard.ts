@@ -2,9 +2,9 @@ import { Problem } from '../errors/problem.ts';
 import { EXIT, print } from '../terminal/command.ts';
 
 /**
- * Runs a command for each shard in turn, under a heading if there are several.
- * @returns the first exit code that is not 0
- * @throws Problem that names the shards on which it failed, after it has run on all
+ * Runs a command for each shard in turn, and prints a heading per shard if there are several.
+ * @returns the first nonzero exit code
+ * @throws Problem that names the failed shards, after all shards were attempted
  */
 export async function onEachShard<T>(
   shards: readonly T[],

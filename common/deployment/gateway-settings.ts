@@ -3,17 +3,20 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /*
- * How settings reach a running gateway. It polls a directory with one file for each variable, as
- * Kubernetes mounts them, and reports which values it has applied.
+ * Live reloading of gateway settings. A gateway polls a directory that has one file per variable,
+ * like a Kubernetes volume mount, and reports which values it has applied.
  */
 
-/** The variable with the path of that directory. Its files override the environment. */
+/** The variable that holds the settings directory's path. Its files override the environment. */
 export const SETTINGS_VARIABLE = 'GATEWAY_SETTINGS';
 
-/** On the metrics port, for loopback clients. A gateway without the directory responds with 404. */
+/**
+ * The endpoint that reports the applied settings to loopback clients, on the metrics port. A
+ * gateway without a settings directory responds with 404.
+ */
 export const APPLIED_PATH = '/settings';
 
-/** A changed annotation makes kubelet update a pod's volumes at once, not within a minute. */
+/** Changing this annotation makes kubelet refresh a pod's volumes now, not up to a minute later. */
 export const REFRESH_ANNOTATION = 'holdfast/settings-changed-at';
 
 export type GatewayVariables = Readonly<Record<string, string>>;
@@ -21,7 +24,7 @@ export type GatewayVariables = Readonly<Record<string, string>>;
 /** The response at {@link APPLIED_PATH}. */
 export interface Applied {
   readonly shards: number;
-  /** Of each file's content. */
+  /** A digest of each variable's applied value. */
   readonly digests: GatewayVariables;
 }
 

@@ -5,20 +5,22 @@ import type { Endpoint, MemberAddress } from '../mysql/members.ts';
 /** The default namespace. */
 export const DEFAULT_NAMESPACE = 'holdfast';
 
-/** Workloads. Each name is also the value of {@link LABELS.component}, and that of any Service. */
+/** Workload names. Each is also the workload's {@link LABELS.component} and its Service's name. */
 export const WORKLOADS = {
   mysql: 'mysql',
   redis: 'redis',
-  /** Has no pods where the Redis servers are independent. */
+  /** This workload has no pods when the Redis servers are independent. */
   sentinel: 'sentinel',
   web: 'web',
   edge: 'edge',
   operator: 'operator',
-  /** The maintenance reconciler. Absent up to release 0.3.0, and in further shards. */
+  /**
+   * The maintenance reconciler. Only the first shard has one, and releases up to 0.3.0 have none.
+   */
   maintenance: 'maintenance',
   /** The MySQL endpoint for applications. */
   gateway: 'gateway',
-  /** Only where the settings name a repository. */
+  /** Exists only if a backup repository is configured. */
   backup: 'backup',
 } as const;
 
@@ -26,38 +28,38 @@ export const WORKLOADS = {
 export type Workload = keyof typeof WORKLOADS;
 
 /**
- * Labels. Only Services select by the last two: a pod without them gets no clients, but is not
- * replaced.
+ * Label keys. Only Services select on `inService` and `role`, so a pod without these labels
+ * receives no traffic but is not replaced by its controller.
  */
 export const LABELS = {
   name: 'app.kubernetes.io/name',
   component: 'app.kubernetes.io/component',
-  /** `yes` at first; the operator sets `no` on a pod that does not answer. */
+  /** Initially `yes`. The operator sets it to `no` on an unresponsive pod. */
   inService: 'holdfast/in-service',
   /** `primary` or `replica`; the operator sets it on MySQL's pods. */
   role: 'holdfast/role',
 } as const;
 
-/** The value of {@link LABELS.name} on everything. */
+/** The value of {@link LABELS.name} on every object. */
 export const APP = 'holdfast';
 
-/** Annotations. */
 export const ANNOTATIONS = {
-  /** On a workload: its count in the settings. The operator scales it whenever this changes. */
+  /** A workload's configured replica count. The operator scales the workload when this changes. */
   initialReplicas: 'holdfast/initial-replicas',
-  /** On such a Deployment: version 0.1.0 has scaled it. Newer ones note that in their ConfigMap. */
+  /** Marks a Deployment that release 0.1.0 scaled. Newer operators record that in a ConfigMap. */
   scaled: 'holdfast/scaled',
   /**
-   * On a MySQL pod, set to `yes` by a person: its node is lost, so pod and claim may be replaced.
+   * An administrator sets this to `yes` on a MySQL pod whose node is lost, to allow replacing the
+   * pod and its PersistentVolumeClaim.
    */
   replace: 'holdfast/replace',
-  /** On the lease: `yes` while a person has paused the operators. */
+  /** Set to `yes` on the Lease while an administrator has paused the operators. */
   paused: 'holdfast/paused',
-  /** On the claim of a MySQL member: it has held data. */
+  /** Marks a MySQL member's PersistentVolumeClaim once it has held data. */
   initialized: 'holdfast/initialised',
-  /** On a pod: a digest of its configuration. A change rolls the pods out. */
+  /** A digest of a pod's configuration. Changing it triggers a rollout. */
   checksum: 'holdfast/configuration',
-  /** On a MySQL pod: the setting `cluster.domain`, for the CLI. Absent before 0.3.0. */
+  /** Exposes the setting `cluster.domain` to the CLI, on MySQL pods. Absent before 0.3.0. */
   clusterDomain: 'holdfast/cluster-domain',
 } as const;
 
@@ -67,21 +69,21 @@ export const ANNOTATIONS = {
  */
 export const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Services for all clients of MySQL, which select by {@link LABELS.role}. */
+/** The Services for MySQL clients. They select pods by {@link LABELS.role}. */
 export const ROLE_SERVICES = { primary: 'mysql-primary', replicas: 'mysql-replicas' } as const;
 
 /** The ClusterIP Service of the Koa pods that are ready. */
 export const WEB_READY_SERVICE = 'web-ready';
 
 /**
- * The field manager of what the operator and the CLI write. Flux reverts fields whose manager is
- * kubectl.
+ * The field manager for changes by the operator and the CLI. Flux would revert fields that are
+ * managed by kubectl.
  */
 export const FIELD_MANAGER = 'holdfast';
 
 /**
- * The Secret with all passwords, which the operator makes. Its keys are these and the values of
- * USERS.
+ * The name and keys of the password Secret, which the operator creates. The Secret also has a key
+ * for each MySQL account in USERS.
  */
 export const SECRET = {
   name: 'holdfast-passwords',
@@ -92,15 +94,15 @@ export const SECRET = {
 } as const;
 
 /**
- * The Secret in which the operator keeps certificates, and renews them: those of the servers in
- * {@link CERTIFIED}, and that of the authority that has signed them, with its key. Where
- * cert-manager makes MySQL's certificate, that one is in another Secret.
+ * The Secret in which the operator stores and renews the certificates of the {@link CERTIFIED}
+ * servers, and the CA's certificate and key. If cert-manager issues MySQL's certificate, that
+ * certificate is in a separate Secret.
  */
 export const CERTIFICATE_SECRET = { name: 'holdfast-tls', ca: 'ca.crt', caKey: 'ca.key' } as const;
 
 /**
- * The servers that have a certificate, and under which names it stands in the Secret. Each has its
- * own, so that a thief in one of them cannot pretend to be another.
+ * The Secret keys of each server's certificate and private key. Each kind of server has its own, so
+ * that an attacker who compromises one cannot impersonate another.
  */
 export const CERTIFIED = {
   mysql: { certificate: 'tls.crt', key: 'tls.key' },
@@ -111,49 +113,52 @@ export const CERTIFIED = {
 /** One of {@link CERTIFIED}. */
 export type CertifiedServer = keyof typeof CERTIFIED;
 
-/** The directory with a server's certificate in its pods. */
+/** The directory where a server's TLS files are mounted in its pods. */
 const TLS_PATH = '/etc/holdfast-tls';
-/** The files there: the authority's certificate, and the server's own with its key. */
+/** The paths in a pod of the CA certificate, and of the server's certificate and private key. */
 export const TLS_FILES = {
   ca: `${TLS_PATH}/ca.crt`,
   certificate: `${TLS_PATH}/tls.crt`,
   key: `${TLS_PATH}/tls.key`,
 } as const;
 
-/** Asks a Redis server or a Sentinel, in its own pod. */
+/** The command that queries a Redis server or a Sentinel from inside its pod. */
 export const REDIS_CLI = `redis-cli --tls --cacert ${TLS_FILES.ca}`;
 
 /**
- * The Secret that a person makes for backups: BACKUP_PASSWORD, and the credentials of their server
- * as restic reads them, such as AWS_ACCESS_KEY_ID.
+ * The Secret that an administrator creates for backups. It holds BACKUP_PASSWORD and restic's
+ * variables for the storage backend, such as AWS_ACCESS_KEY_ID.
  */
 export const BACKUP_SECRET = 'holdfast-backup';
-/** Its keys are also files here, for credentials that restic reads only from a file. */
+/** The mount path of the backup Secret, for credentials that restic reads only from a file. */
 export const BACKUP_SECRET_PATH = '/etc/holdfast-backup';
 
-/** The directory with the passwords of MySQL's accounts in its pods, one file for each key. */
+/** The directory in MySQL pods where the account passwords are mounted, one file per key. */
 export const PASSWORDS_PATH = '/etc/holdfast-passwords';
 
-/** Made and owned by the operator. */
+/** The ConfigMap for the operator's state. The operator creates and owns it. */
 export const STATE_CONFIG_MAP = 'holdfast-state';
-/** The keys of {@link STATE_CONFIG_MAP} that others read. */
+/** The keys of {@link STATE_CONFIG_MAP} that other components read. */
 export const STATE_KEYS = {
   /** The Redis servers, as in REDIS_SERVERS. The web pods mount it. */
   redis: 'redis-servers',
   /** The Sentinels, as in REDIS_SENTINELS. The web pods mount it. */
   sentinel: 'redis-sentinels',
-  /** The {@link generationsOf} the two StatefulSets for which the Sentinels were last updated. */
+  /**
+   * The generations ({@link generationsOf}) of the Redis and Sentinel StatefulSets when the
+   * Sentinels were last reconciled.
+   */
   reconciled: 'sentinels-reconciled',
 } as const;
-/** Made and owned by the operator. */
+/** The Lease for the operator's leader election. The operator creates and owns it. */
 export const LEASE = 'holdfast-operator';
 
 /** Holds the operation record of the maintenance reconciler. */
 export const MAINTENANCE_CONFIG_MAP = 'holdfast-maintenance';
-/** Held by the reconciler that acts. */
+/** The Lease that the active maintenance reconciler holds. */
 export const MAINTENANCE_LEASE = 'holdfast-maintenance';
 
-/** Has the login of a migration's source. `holdfast migrate start` creates it. */
+/** The Secret with the credentials of a migration's source, created by `holdfast migrate start`. */
 export const MIGRATION_SECRET = 'holdfast-migration';
 
 /** Ports inside the cluster. */
@@ -173,7 +178,7 @@ export const PORTS = {
   operator: 8080,
   backup: 8080,
   maintenance: 9090,
-  /** On loopback, in the reconciler's pod. */
+  /** The migration follower listens on this loopback port in the reconciler's pod. */
   follower: 9091,
 } as const;
 
@@ -181,8 +186,8 @@ export const PORTS = {
 export const COUNTS = { mysql: 3, redis: 3, sentinel: 3 } as const;
 
 /**
- * The most Redis servers, and the most Sentinels. Services and certificates cover all of them from
- * the start, so that scaling waits neither for a DNS cache nor for a new certificate.
+ * The maximum number of Redis servers, and of Sentinels. Services and certificates cover this many
+ * from the start, so that scaling waits for neither a DNS cache nor a new certificate.
  */
 export const MAX_REDIS_PODS = 9;
 
@@ -196,7 +201,7 @@ export const SCALED = {
 /** One of {@link SCALED}. */
 export type ScaledWorkload = keyof typeof SCALED;
 
-/** Identifies the specs of some workloads. It changes when one of them is scaled or updated. */
+/** Returns a string that changes whenever one of the workloads is scaled or updated. */
 export const generationsOf = (
   workloads: readonly {
     readonly metadata: { readonly uid: string; readonly generation?: number };
@@ -204,21 +209,21 @@ export const generationsOf = (
 ): string =>
   workloads.map(({ metadata }) => `${metadata.uid}/${metadata.generation ?? 0}`).join(' ');
 
-/** The label of the nodes that have an edge, with a NodePort. */
+/** The label of the nodes that run an nginx (edge) pod when it is exposed through a NodePort. */
 export const EDGE_NODE_LABEL = { key: 'holdfast/edge', value: 'yes' } as const;
 
 /** The label with the zone of a node. */
 export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 
-/** The default domain of a cluster. Names with it are looked up once. */
+/** The default cluster domain. Names that include it resolve in a single DNS lookup. */
 export const CLUSTER_DOMAIN = 'cluster.local';
 
-/** The variable of the setting `cluster.domain`. The operator's containers have it, too. */
+/** The environment variable for `cluster.domain`. It is also set in the operator's containers. */
 export const CLUSTER_DOMAIN_VARIABLE = 'HOLDFAST_CLUSTER_DOMAIN';
 
 const ownDomain = (): string => process.env[CLUSTER_DOMAIN_VARIABLE] ?? CLUSTER_DOMAIN;
 
-/** `mysql-0`, … */
+/** Returns the pod names of a StatefulSet: `mysql-0`, `mysql-1`, … */
 export const podNames = (
   workload: keyof typeof COUNTS,
   count: number = COUNTS[workload],
@@ -226,8 +231,8 @@ export const podNames = (
   Array.from({ length: count }, (_, index) => `${WORKLOADS[workload]}-${index}`);
 
 /**
- * A Service's name in full.
- * @param domain of the cluster. Default, here and below: that of the pod in which this runs
+ * Returns a Service's fully qualified domain name.
+ * @param domain the cluster domain. Here and below, it defaults to the current pod's
  */
 export const serviceHost = (service: string, namespace: string, domain = ownDomain()): string =>
   `${service}.${namespace}.svc.${domain}`;
@@ -236,7 +241,7 @@ export const serviceHost = (service: string, namespace: string, domain = ownDoma
 export const memberHost = (pod: string, namespace: string, domain?: string): string =>
   `${pod}.${serviceHost(WORKLOADS.mysql, namespace, domain)}`;
 
-/** All members. */
+/** Returns the addresses of all MySQL members in a namespace. */
 export const membersIn = (namespace: string, domain?: string): readonly MemberAddress[] =>
   podNames('mysql').map((name) => ({
     name,
@@ -246,7 +251,8 @@ export const membersIn = (namespace: string, domain?: string): readonly MemberAd
   }));
 
 /**
- * Redis servers or Sentinels. Each has a Service, so its name resolves also while the pod is away.
+ * Returns the endpoints of the Redis servers or Sentinels. Each pod has its own Service, so its
+ * name resolves even while the pod is down.
  */
 export const redisEndpoints = (
   namespace: string,
@@ -260,7 +266,7 @@ export const redisEndpoints = (
     port: PORTS[workload],
   }));
 
-/** The same as the service takes them: HOST:PORT, separated by commas. */
+/** Formats {@link redisEndpoints} for the API's settings, as comma-separated HOST:PORT pairs. */
 export const redisAddresses = (
   namespace: string,
   workload: 'redis' | 'sentinel',
@@ -271,7 +277,7 @@ export const redisAddresses = (
     .map(({ host, port }) => `${host}:${port}`)
     .join(',');
 
-/** All names by which clients reach some Services. `*` stands for a pod. */
+/** Returns all DNS names of the given Services. A `*` matches any pod name. */
 const namesOf = (services: readonly string[], namespace: string): readonly string[] =>
   services.flatMap((name) => [
     name,
@@ -280,7 +286,7 @@ const namesOf = (services: readonly string[], namespace: string): readonly strin
     serviceHost(name, namespace),
   ]);
 
-/** The names by which clients reach each server that has a certificate. */
+/** Returns the DNS names that each server's certificate must cover. */
 export const certifiedNames = (namespace: string): Record<CertifiedServer, readonly string[]> => ({
   mysql: namesOf([`*.${WORKLOADS.mysql}`, ...Object.values(ROLE_SERVICES)], namespace),
   gateway: namesOf([WORKLOADS.gateway], namespace),

@@ -1,71 +1,72 @@
 import { createHash } from 'node:crypto';
 
 /**
- * Orders for the operator: `POST` to its status port, on loopback only, with the token as
- * `authorization: Bearer …`. The answer is JSON: `{ ok: true, text }`, or `{ ok: false, text }`
- * with the reason and a status of 4xx.
+ * The operator's command endpoints. Each takes a `POST` on the status port, from loopback only,
+ * with the token as `authorization: Bearer …`. The JSON response is `{ ok: true, text }`, or a 4xx
+ * status with `{ ok: false, text }` and the reason in `text`.
  */
 export const OPERATOR_API = {
-  /** Maintenance: the operator goes on observing, and changes nothing. */
+  /** Pauses the operator for maintenance: it keeps observing, but changes nothing. */
   pause: '/pause',
   resume: '/resume',
-  /** Makes another member the primary: any, or with `{ "to": "mysql-1" }` this one. */
+  /** Makes another member the primary. The optional body `{ "to": "mysql-1" }` selects it. */
   switchover: '/switchover',
   /**
-   * A failover that loses transactions. Without a body, the answer is a {@link FailoverOffer}.
-   * With `{ "plan": … }` of that offer it is carried out, unless something has changed.
+   * Forces a failover with data loss. Without a body, it only returns a {@link FailoverOffer}. With
+   * that offer's `{ "plan": … }`, it performs the failover unless the state has changed since.
    */
   failover: '/failover',
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
   kill: '/kill',
   /**
-   * Copies the data of `{ "member": "mysql-1" }` to all members, with what is in no binary log.
-   * Without `"confirm": "yes"`, the response only says what would be done.
+   * Copies the data of `{ "member": "mysql-1" }` to all members, including unlogged changes.
+   * Without `"confirm": "yes"`, this is a dry run.
    */
   keepData: '/data/keep',
-  /** Re-seeds that member, whatever only it has. Takes the same body. */
+  /** Re-seeds a member, discarding any data that only it has. Takes the same body as `keepData`. */
   discardData: '/data/discard',
 } as const;
 
-/** Orders for the process that makes backups. */
+/** The command endpoints of the backup process. */
 export const BACKUP_API = {
-  /** Makes a full copy. Answers when it was restored and compared. */
+  /** Takes a full backup, and responds once it is verified. */
   copy: '/copy',
 } as const;
 
-/** An order for the operator. */
+/** A command to send to the operator. */
 export interface Order {
   /** One of {@link OPERATOR_API}. */
   readonly path: string;
   readonly body?: unknown;
-  /** Milliseconds for the whole of it. */
+  /** The timeout for the whole request. */
   readonly timeoutMs: number;
 }
 
-/** The operator's answer to an order that it has carried out. */
+/** The operator's response to a successful command. */
 export interface OperatorResponse {
   readonly text: string;
   readonly [more: string]: unknown;
 }
 
-/** A failover with loss, for a person to decide on. */
+/** A proposed failover with data loss, which an administrator must confirm. */
 export interface FailoverOffer {
-  /** Everything in words, with the transactions that would be lost. */
+  /** A description for the user, including the transactions that would be lost. */
   readonly text: string;
-  /** The id of this offer. */
+  /** The ID with which this offer is confirmed. */
   readonly plan: string;
-  /** The next primary. */
+  /** The member that would be promoted. */
   readonly member: string;
   /** The transactions that would be lost: a GTID set, and their number. */
   readonly lost: string;
   readonly lostCount: number;
-  /** Members that do not answer, and may have more transactions that would be lost. */
+  /** Unreachable members, which may have further transactions that would be lost. */
   readonly away: readonly string[];
 }
 
 /**
- * The token for {@link OPERATOR_API}. A web page in a browser on this machine does not have it.
- * @param operatorPassword password of the MySQL account of the operator
+ * Derives the token for {@link OPERATOR_API}. It prevents a web page in a local browser from
+ * sending commands.
+ * @param operatorPassword the password of the operator's MySQL account
  */
 export const operatorToken = (operatorPassword: string): string =>
   createHash('sha256').update(`holdfast operator api:${operatorPassword}`).digest('hex');

@@ -1,10 +1,13 @@
-/* Where the shards of an installation are. Shard 0 is the installation itself. */
+/* The names and locations of an installation's shards. Shard 0 is the installation itself. */
 
 /** The numbers of all shards but shard 0. */
 export const furtherShards = (count: number): readonly number[] =>
   Array.from({ length: count - 1 }, (_, index) => index + 1);
 
-/** A shard's own backup repository. restic ignores further directories in that of shard 0. */
+/**
+ * Returns a shard's backup repository. Additional shards use subdirectories of shard 0's
+ * repository, which restic ignores.
+ */
 export const shardRepository = (repository: string, shard: number): string =>
   shard === 0 ? repository : `${repository.replace(/\/+$/, '')}/shard-${shard}`;
 
@@ -12,26 +15,26 @@ export const shardRepository = (repository: string, shard: number): string =>
 export const shardNamespace = (namespace: string, shard: number): string =>
   shard === 0 ? namespace : `${namespace}-shard-${shard}`;
 
-/** On all objects of a further shard: the namespace of its installation. */
+/** Labels every object of an additional shard with the namespace of its installation. */
 export const SHARD_OF_LABEL = 'holdfast/shard-of';
 
-/** The Secret in the installation's namespace with the passwords and the CA of a further shard. */
+/** The Secret in the installation's namespace that holds an additional shard's passwords and CA. */
 export const shardSecret = (shard: number): string => `holdfast-shard-${shard}`;
 
 /**
- * The ConfigMap in which the reconciler reports on the shards. Its keys contain the number of
- * shards that a pod knows, because that differs during a rollout.
+ * The ConfigMap in which the reconciler reports the status of the shards. Its keys include the
+ * shard count, because pods can be configured with different counts during a rollout.
  */
 export const SHARDS_CONFIG_MAP = 'holdfast-shards';
-/** What is awaited or what fails; empty when nothing is. */
+/** The key whose value describes a pending or failing step. The value is empty if there is none. */
 export const pendingKey = (shards: number): string => `pending-${shards}`;
-/** Exists once these shards have all been in use. */
+/** The key that is set once this number of shards has been in use. */
 export const joinedKey = (shards: number): string => `joined-${shards}`;
 
-/** The variable with the number of shards, in each container that connects to all of them. */
+/** The environment variable with the shard count, set in containers that connect to all shards. */
 export const SHARDS_VARIABLE = 'MYSQL_SHARDS';
 
-/** What {@link shardsKnownTo} reads of a pod. */
+/** The part of a pod spec that {@link shardsKnownTo} reads. */
 export interface WithEnvironment {
   readonly containers?: readonly {
     readonly env?: readonly { readonly name: string; readonly value?: string }[];

@@ -1,6 +1,6 @@
 export interface Versioned<T> {
   readonly value: T;
-  /** Opaque. */
+  /** An opaque token for compare-and-swap. */
   readonly version: string;
 }
 

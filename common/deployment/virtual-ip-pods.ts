@@ -1,6 +1,6 @@
-/* What the manifests, the agent and the CLI share about the virtual IP on Kubernetes. */
+/* Constants for the virtual IP on Kubernetes, shared by the manifests, the agent and the CLI. */
 
-/** The DaemonSet, its container and its ServiceAccount. */
+/** The name of the DaemonSet, its container and its ServiceAccount. */
 export const KEEPALIVED = 'keepalived';
 
 /** keepalived's files in its container. */
@@ -9,13 +9,13 @@ export const KEEPALIVED_DIRECTORY = '/run/keepalived';
 /** The namespace of the DaemonSet, which needs the `privileged` Pod Security level. */
 export const virtualIpNamespace = (namespace: string): string => `${namespace}-virtual-ip`;
 
-/** On a keepalived pod: the virtual IP. */
+/** The annotation on keepalived pods that holds the virtual IP. */
 export const ADDRESS_ANNOTATION = 'holdfast/virtual-ip';
 
-/** On a keepalived pod: `edge.virtualIp.priorities`, separated by commas. */
+/** The annotation on keepalived pods that holds `edge.virtualIp.priorities`, comma-separated. */
 export const PRIORITIES_ANNOTATION = 'holdfast/priorities';
 
-/** On a node: its VRRP priority, instead of the one from `edge.virtualIp.priorities`. */
+/** A node label that overrides the node's VRRP priority from `edge.virtualIp.priorities`. */
 export const PRIORITY_LABEL = 'holdfast/edge-priority';
 
 /** The ports of the virtual IP. */

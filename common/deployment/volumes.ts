@@ -1,6 +1,6 @@
 import { podNames, WORKLOADS } from './kubernetes.ts';
 
-/** On a StatefulSet: `storage.growTo`. Its claim template is immutable, but its metadata is not. */
+/** Stores `storage.growTo` on a StatefulSet, whose volume claim template is immutable. */
 export const GROW_TO_ANNOTATION = 'holdfast/grow-volumes-to';
 
 /** The PersistentVolumeClaims that the operator expands, by their StatefulSet. */

@@ -14,7 +14,7 @@ test('adds the target and the namespace to each suggested command', () => {
   );
 });
 
-test('leaves local messages, complete commands and local-only commands alone', () => {
+test('does not change local messages, commands with a target, or local-only commands', () => {
   const local = { target: 'local', namespace: 'shop' } as const;
   assert.equal(withTarget('Run npx holdfast status.', local), 'Run npx holdfast status.');
   for (const text of ['Run npx holdfast --target kubernetes status.', 'Run npx holdfast start.'])

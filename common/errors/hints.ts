@@ -1,22 +1,25 @@
 import type { Where } from '../terminal/command.ts';
 
-/** A suggested command that acts on an installation, and does not say which. */
+/** Matches a suggested command that acts on an installation but has no `--target`. */
 const SUGGESTED =
   /npx holdfast (?=(?:backup|data|database|doctor|failover|kill|logs|migrate|passwords|pause|resume|status|switchover)\b)/g;
 
-/** A suggested command that acts on one shard, and does not say which. */
+/** Matches a suggested command that acts on one shard but has no `--shard`. */
 const SUGGESTED_FOR_SHARD =
   /npx holdfast (?=(?:backup|data|failover|kill|logs|mysql|pause|resume|status|switchover|upgrade-mysql)\b)/g;
 
-/** Points the commands that a message suggests at a shard. A shard's processes do not know theirs. */
+/**
+ * Adds `--shard` to the commands that a message suggests. The processes that write the messages do
+ * not know their shard number.
+ */
 export const withShard = (text: string, shard: number | undefined): string =>
   shard === undefined
     ? text
     : text.replaceAll(SUGGESTED_FOR_SHARD, `npx holdfast --shard ${shard} `);
 
 /**
- * Points the commands that a message suggests at the user's installation. Code that serves both
- * platforms, such as the operator, writes them for the local one.
+ * Adds the user's target options to the commands that a message suggests. Code that runs on both
+ * platforms, such as the operator, always suggests the local form.
  */
 export const withTarget = (
   text: string,

@@ -4,7 +4,7 @@ import { diskProblem, Problem, saysDiskFull } from './problem.ts';
 
 const refused = (code: string): Error => Object.assign(new Error(`${code}: no`), { code });
 
-test('an error of the file system becomes a sentence with its remedy', () => {
+test('converts a file system error into a Problem with a remedy', () => {
   const problem = diskProblem(refused('ENOSPC'), 'Keeping the binlogs', '/data/mysql-0');
   assert.ok(problem instanceof Problem);
   assert.equal(
@@ -18,13 +18,13 @@ test('an error of the file system becomes a sentence with its remedy', () => {
   );
 });
 
-test('any other error stays as it is', () => {
+test('returns errors that are not file system errors unchanged', () => {
   const error = refused('ECONNREFUSED');
   assert.equal(diskProblem(error, 'x', 'y'), error);
   assert.equal(diskProblem('text', 'x', 'y'), 'text');
 });
 
-test('a full disk is found in what apt, dpkg and mysqld say', () => {
+test('detects a full disk in the output of apt, dpkg and mysqld', () => {
   assert.ok(saysDiskFull('Error writing to file - write (28: No space left on device)'));
   assert.ok(saysDiskFull("E: You don't have enough free space in /x/."));
   assert.ok(

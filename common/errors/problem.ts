@@ -1,6 +1,6 @@
 import type { CodedErrorOptions, ErrorCode } from './codes.ts';
 
-/** An error that the user can solve. The message is whole sentences, shown without a stack. */
+/** An error that the user can fix. Its message is printed as full sentences, without a stack. */
 export class Problem extends Error {
   override name = 'Problem';
   readonly code: ErrorCode;
@@ -10,14 +10,14 @@ export class Problem extends Error {
   }
 }
 
-const NO_RIGHTS =
+const PERMISSION_DENIED =
   'permission denied. Correct its owner or permissions, or choose another directory';
 
 const DISK_REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full. Free disk space and retry',
   EDQUOT: 'the disk quota is exceeded. Free disk space and retry',
-  EACCES: NO_RIGHTS,
-  EPERM: NO_RIGHTS,
+  EACCES: PERMISSION_DENIED,
+  EPERM: PERMISSION_DENIED,
   EROFS: 'the file system is read-only. Choose another directory',
   ENOENT: 'no such file or directory. Check the path',
   EEXIST: 'a file exists where a directory is expected. Move it, or choose another directory',
@@ -28,8 +28,7 @@ const DISK_REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Turns an error of the file system into a sentence with its remedy. Returns any other error as it
- * is.
+ * Converts a file system error into a Problem with a remedy. Returns any other error unchanged.
  * @param operation what failed, such as `Writing the settings of mysql-0`
  * @param path the file or directory
  */

@@ -11,12 +11,12 @@ import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSe
 /** Consecutive keys of one server, each with all of its intervals. */
 interface Block {
   readonly id: number;
-  /** A GTID set in its own right. */
+  /** The block's contents, as the text of a valid GTID set. */
   readonly text: string;
   readonly isCanonical: boolean;
   readonly firstKey: string;
   readonly lastKey: string;
-  /** The number of its keys, and of its transactions. */
+  /** `size` is the number of keys, and `count` is the number of transactions. */
   readonly size: number;
   readonly count: number;
 }
@@ -25,7 +25,7 @@ type Entry = [key: string, intervals: readonly Interval[]];
 
 const UUID_LENGTH = 36;
 const COLON = ':'.codePointAt(0) ?? 0;
-/** A block has 2 to this power keys on average. */
+/** A block has 2^BLOCK_BITS keys on average. */
 const BLOCK_BITS = 6;
 
 const entriesOf = memoize(600_000, readSet);
@@ -47,9 +47,9 @@ const blockOf = memoize(3_000_000, (text): Block => {
   };
 });
 
-/** By first key, the block that the next poll most likely has too. */
+/** The most recently parsed block for each first key. The next poll usually contains it again. */
 const latest = new Map<string, Block>();
-/** What is left of a block without some others, by their IDs. Polls repeat these comparisons. */
+/** Caches the results of block subtractions by block IDs, because each poll repeats them. */
 const differences = new Map<string, readonly Block[]>();
 const MOST_REMEMBERED = 5000;
 
@@ -59,7 +59,7 @@ function remember<T>(cache: Map<string, T>, key: string, value: T): T {
   return value;
 }
 
-/** The offset of the first colon from `from` on with which a block starts, or the text's length. */
+/** Returns the offset of the next colon that starts a block, or the text's length if none does. */
 function nextBoundary(text: string, from: number): number {
   let colon = text.indexOf(':', from);
   if (colon < 0) return text.length;
@@ -68,7 +68,7 @@ function nextBoundary(text: string, from: number): number {
     const code = text.charCodeAt(at);
     hash = Math.imul(hash ^ code, 0x9e_37_79_b1);
     if (code !== COLON) continue;
-    // In ASCII, digits precede the colon, and the first character of a tag follows it.
+    // Split only before a tag. In ASCII, digits sort before ':', and letters and '_' after it.
     if (hash >>> (32 - BLOCK_BITS) === 0 && text.charCodeAt(colon + 1) > COLON) return colon;
     colon = at;
     hash = 0;
@@ -78,7 +78,7 @@ function nextBoundary(text: string, from: number): number {
 
 function blockAt(text: string, from: number): Block {
   const uuid = text.slice(0, UUID_LENGTH);
-  // Comparing a text is much faster than scanning it.
+  // Try the cached block first: comparing strings is much faster than scanning for a boundary.
   const guess = latest.get(uuid + text.slice(from, text.indexOf(':', from + 1)));
   if (guess !== undefined) {
     const end = from + guess.text.length - UUID_LENGTH;
@@ -117,7 +117,7 @@ export class BlockSet implements GtidSet {
     this.size = blocks.reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** @throws Error that names the part that is wrong */
+  /** @throws Error that names the invalid part of the text */
   static parse(text: string): BlockSet {
     const blocks = split(text);
     const isCanonical = blocks.every(
@@ -141,7 +141,7 @@ export class BlockSet implements GtidSet {
     return this.#blocks.reduce((sum, { count }) => sum + count, 0);
   }
 
-  /** @param uuid in lower case */
+  /** @param uuid a `server_uuid` in lowercase */
   ofServer(uuid: string): BlockSet {
     return new BlockSet(this.#blocks.filter(({ text }) => text.startsWith(`${uuid}:`)));
   }
@@ -188,7 +188,7 @@ export class BlockSet implements GtidSet {
     );
   }
 
-  /** The last block that starts at or before a key, or else the first one. */
+  /** Returns the index of the last block that starts at or before a key, or 0 if there is none. */
   #indexOf(key: string): number {
     let low = 0;
     let high = this.#blocks.length - 1;

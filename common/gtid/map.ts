@@ -1,4 +1,4 @@
-/* GTID sets as plain maps, processed key by key. Programs use gtid.ts. */
+/* GTID sets as plain maps, processed key by key. Other code should use the API in set.ts. */
 
 /** Transaction numbers `first` to `last`, both included. */
 export interface Interval {
@@ -7,8 +7,8 @@ export interface Interval {
 }
 
 /**
- * A set of GTIDs. A key is a `UUID`, or `UUID:TAG` for tagged transactions (since MySQL 8.3), in
- * lower case. Its intervals are sorted and do not touch.
+ * A set of GTIDs. A key is a lowercase `UUID`, or `UUID:TAG` for tagged transactions (since MySQL
+ * 8.3). A key's intervals are sorted, and neither overlapping nor adjacent.
  */
 export type GtidSet = ReadonlyMap<string, readonly Interval[]>;
 
@@ -16,7 +16,7 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 const TAG = /^[a-z_][a-z0-9_]{0,31}$/;
 const NUMBERS = /^(\d+)(?:-(\d+))?$/;
 
-/** @throws Error that names the part that is wrong */
+/** @throws Error that names the invalid part of the text */
 export function readSet(text: string): GtidSet {
   const set = new Map<string, Interval[]>();
   const parts = text
@@ -54,7 +54,7 @@ function readInterval(piece: string): Interval {
   throw new Error(`Reading a GTID set: ${wanted} ${JSON.stringify(piece)}`);
 }
 
-/** Sorts intervals, and joins those that touch or overlap. */
+/** Sorts intervals, and merges adjacent or overlapping ones. */
 function joined(intervals: readonly Interval[]): readonly Interval[] {
   if (
     intervals.every(
@@ -100,7 +100,7 @@ export function writeSet(set: GtidSet): string {
 export const sumOf = (set: GtidSet): number =>
   [...set.values()].flat().reduce((sum, { first, last }) => sum + last - first + 1, 0);
 
-/** Every transaction that is in one of the sets. */
+/** Returns the union of the sets. */
 export function merge(...sets: readonly GtidSet[]): GtidSet {
   const all = new Map<string, Interval[]>();
   for (const [key, intervals] of sets.flatMap((set) => [...set]))

@@ -14,7 +14,7 @@ import {
   type GtidSet,
 } from './set.ts';
 
-/** The model: transactions one by one. */
+/** The keys for the reference model, which stores each GTID as a string in a plain Set. */
 const KEYS = [
   'aaaaaaaa-0000-0000-0000-000000000001',
   'aaaaaaaa-0000-0000-0000-000000000001:tag',
@@ -35,7 +35,10 @@ const toModel = (set: GtidSet): Set<string> =>
     ),
   );
 
-/** Large sets are stored in blocks. These share most of theirs, or few, or are small. */
+/**
+ * Enough keys for a set to be stored in blocks. The generated sets share most of their blocks,
+ * share few of them, or are small.
+ */
 const MANY = [KEYS[0], KEYS[2]].flatMap((uuid) =>
   Array.from({ length: 400 }, (_, index) => `${uuid}:t${index}`),
 );
@@ -74,7 +77,7 @@ function checkOperations(a: Set<string>, b: Set<string>): void {
   assert.equal(contains(union(left, right), right), true);
 }
 
-test('every operation agrees with sets of single transactions', () => {
+test('every set operation matches a reference model of individual GTIDs', () => {
   fc.assert(fc.property(transactions, transactions, checkOperations));
   fc.assert(fc.property(largeModel, largeModel, checkOperations), { numRuns: 50 });
 });

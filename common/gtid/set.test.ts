@@ -15,18 +15,18 @@ import {
 const A = 'aaaaaaaa-0000-0000-0000-000000000001';
 const B = 'bbbbbbbb-0000-0000-0000-000000000002';
 
-test("MySQL's text is read with tags, line breaks and capitals", () => {
+test('parses GTID sets with tags, line breaks and uppercase letters', () => {
   const text = `${A.toUpperCase()}:1-5:7:\n backup:3:drill:1-2,\n${B}:9`;
   assert.equal(formatGtidSet(parseGtidSet(text)), `${A}:1-5:7:backup:3:drill:1-2,${B}:9`);
   assert.equal(formatGtidSet(parseGtidSet(`${A}:t:4`)), `${A}:t:4`);
   assert.equal(formatGtidSet(parseGtidSet('')), '');
 });
 
-test('intervals that touch or overlap become one', () => {
+test('merges adjacent and overlapping intervals', () => {
   assert.equal(formatGtidSet(parseGtidSet(`${A}:6-9:1-5:3,${A}:12:11`)), `${A}:1-9:11-12`);
 });
 
-test('a wrong part is named', () => {
+test('a parse error names the invalid part of the GTID set', () => {
   assert.throws(() => parseGtidSet('abc:1'), /expected UUID:NUMBERS, not "abc:1"/);
   assert.throws(() => parseGtidSet(A), /expected UUID:NUMBERS/);
   assert.throws(() => parseGtidSet(`${A}:5-3`), /no range .* is "5-3"/);
@@ -35,7 +35,7 @@ test('a wrong part is named', () => {
   assert.throws(() => parseGtidSet(`${A}:Ä`), /expected a number, FIRST-LAST or a tag, not "ä"/);
 });
 
-test('a tagged transaction differs from the untagged one with its number', () => {
+test('distinguishes tagged from untagged transactions with the same number', () => {
   const plain = parseGtidSet(`${A}:1-3`);
   const tagged = parseGtidSet(`${A}:t:1-3`);
   assert.equal(contains(plain, tagged), false);
@@ -51,7 +51,7 @@ test('a large set is normalized and validated like a small one', () => {
   assert.throws(() => parseGtidSet(`${text}:5-3`), /no range .* is "5-3"/);
 });
 
-test('a long set is abbreviated after a whole interval', () => {
+test('abbreviates a long set at an interval boundary', () => {
   assert.equal(abbreviateGtidSet(parseGtidSet(`${A}:1-5`)), `${A}:1-5`);
   assert.match(
     abbreviateGtidSet(parseGtidSet(largeGtidSet(A))),

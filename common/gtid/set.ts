@@ -4,19 +4,18 @@ import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSe
 
 export type { GtidSet, Interval };
 
-/** The set without a transaction. */
 export const EMPTY_GTID_SET: GtidSet = new Map();
 
-/** A set with more characters, or more keys, is stored as a {@link BlockSet}. */
+/** A set that exceeds either limit is stored as a {@link BlockSet}. */
 const SMALL = { characters: 2048, keys: 128 };
 
-/** The members report the same texts again and again. */
+/** Memoized, because successive polls of the members often return the same sets. */
 const parseSmall = memoize(32_000, readSet);
 
 /**
- * Reads MySQL's text form, such as `UUID:1-5:7:tag:1-3,UUID:…`, as `@@gtid_executed` shows it;
- * line breaks are allowed.
- * @throws Error that names the part that is wrong
+ * Parses the text format of `@@gtid_executed`, such as `UUID:1-5:7:tag:1-3,UUID:…`. Line breaks are
+ * allowed.
+ * @throws Error that names the invalid part of the text
  */
 export const parseGtidSet = (text: string): GtidSet =>
   text.length > SMALL.characters ? BlockSet.parse(text) : parseSmall(text);
@@ -28,16 +27,16 @@ export const parseGtidSet = (text: string): GtidSet =>
 export const formatGtidSet = (set: GtidSet): string =>
   set instanceof BlockSet ? set.text : writeSet(set);
 
-/** The most characters of a set in a message. */
+/** The maximum number of characters of a set to show in a message. */
 const SHOWN = 500;
 
-/** The text form for messages: a long set is cut off after a whole interval. */
+/** Formats a set for messages. A long set is truncated at an interval boundary. */
 export function abbreviateGtidSet(set: GtidSet): string {
   const text = formatGtidSet(set);
   if (text.length <= SHOWN) return text;
   const [shown = ''] = /^.*:[\d-]+(?=[:,])/.exec(text.slice(0, SHOWN)) ?? [];
   const rest = count(set) - count(parseGtidSet(shown));
-  // Unlike concatenation, join copies, so the message does not keep the whole text alive.
+  // Unlike concatenation, join() copies its parts, so the result does not retain the full text.
   return [shown, 'and', rest, 'more'].join(' ');
 }
 
@@ -52,7 +51,7 @@ export function identifyGtidSet(set: GtidSet): string {
   return `${count(set)}-${(hash >>> 0).toString(16)}`;
 }
 
-/** Every transaction that is in one of the sets. */
+/** Returns the transactions that are in any of the sets. */
 export function union(...sets: readonly GtidSet[]): GtidSet {
   const large = sets.filter((set) => set instanceof BlockSet).sort((a, b) => b.count - a.count);
   const rest = merge(...sets.filter((set) => !(set instanceof BlockSet)));
@@ -71,11 +70,11 @@ export function subtract(from: GtidSet, what: GtidSet): GtidSet {
   return left.size > SMALL.keys ? left : new Map(left);
 }
 
-/** Every transaction that is in both. */
+/** Returns the transactions that are in both sets. */
 export const intersection = (a: GtidSet, b: GtidSet): GtidSet => subtract(a, subtract(a, b));
 
 /**
- * The transactions that one server made, also tagged ones.
+ * Returns the tagged and untagged transactions that originated on one server.
  * @param uuid its `server_uuid`
  */
 export const ofServer = (set: GtidSet, uuid: string): GtidSet =>

@@ -10,12 +10,12 @@ import { groupHeaders } from './kubeconfig.ts';
 export { defaultKubeConfig } from './kubeconfig.ts';
 export { pathsOf, type List, type Meta, type Paths, type Pod } from './resources.ts';
 
-/** How long a response may take, ms. */
+/** The default request timeout. */
 const DEADLINE_MS = 2000;
-/** How long old connections are kept, ms, so that requests in them can end. */
+/** How long retired connections stay open, so that their in-flight requests can finish. */
 const LINGER_MS = 5000;
 
-/** The API server refused, or did not respond. */
+/** The API server rejected a request or did not respond. */
 export class ApiError extends Problem {
   override name = 'ApiError';
   /** HTTP status; 0 where there was no response. */
@@ -62,9 +62,9 @@ export function withTimeout(timeoutMs: number, signal?: AbortSignal): AbortSigna
 }
 
 /**
- * JSON requests to the API server. The package's typed client costs several times as much for each
- * response, and the lease alone is renewed twice a second. Finding the server and the credentials
- * is still the package's work.
+ * Sends JSON requests to the API server. The typed client of @kubernetes/client-node costs several
+ * times as much per response, and the Lease alone is renewed twice a second. That library is still
+ * used to resolve the server and the credentials.
  */
 export class Api {
   readonly config: KubeConfig;
@@ -98,7 +98,7 @@ export class Api {
     } catch (cause) {
       call.signal?.throwIfAborted();
       if (cause instanceof ApiError) throw cause;
-      // A kept connection may lead to a server that is gone. The next request opens another.
+      // Keep-alive connections may point to a dead server, so make the next request reconnect.
       this.close();
       const problem = signal.aborted
         ? `no response within ${deadlineMs} ms`
@@ -109,8 +109,8 @@ export class Api {
   }
 
   /**
-   * The events of a watch, on a connection of its own, until the server ends it.
-   * @throws ApiError when it is refused or cut, or the signal ends it
+   * Yields the events of a watch over a dedicated connection, until the server ends it.
+   * @throws ApiError if the watch is rejected, the connection breaks, or the signal is aborted
    */
   async *watch<T>(path: string, signal: AbortSignal): AsyncGenerator<T, void> {
     const call = { verb: 'get', path } as const;
@@ -128,7 +128,7 @@ export class Api {
     }
   }
 
-  /** Ends its connections. Requests in them have time to end, and the next one opens another. */
+  /** Closes the connections after a grace period for in-flight requests. New requests reconnect. */
   close(): void {
     const old = this.#agent;
     this.#agent = newAgent();
@@ -149,7 +149,7 @@ export class Api {
     );
   }
 
-  /** @returns the response, as soon as it begins */
+  /** Sends a request, and resolves as soon as the response headers arrive. */
   async #send(call: Call, signal: AbortSignal, agent: Agent | false): Promise<IncomingMessage> {
     const { verb, path, body, patchType = 'merge' } = call;
     const options = await this.credentials(signal);
@@ -157,22 +157,22 @@ export class Api {
     const headers = {
       ...(options.headers as OutgoingHttpHeaders | undefined),
       accept: call.accept ?? 'application/json, */*',
-      // The API server records it as the manager of the fields that a request writes.
+      // The API server uses the user agent as the field manager's name.
       'user-agent': FIELD_MANAGER,
       'content-type': verb === 'patch' ? `application/${patchType}-patch+json` : 'application/json',
-      // For a DELETE Node would send the body without its length.
+      // For DELETE, Node would otherwise send the body without a Content-Length.
       ...(content !== undefined && { 'content-length': Buffer.byteLength(content) }),
     };
     const isPlain = this.#server.startsWith('http:');
     const sent = (isPlain ? plainRequest : request)(this.#server + path, {
       ...options,
       headers,
-      // The package's agent supports proxies, but keeps no connection open.
+      // The client library's agent supports proxies, but not keep-alive.
       agent: isPlain || this.config.getCurrentCluster()?.proxyUrl ? options.agent : agent,
       signal,
       method: METHODS[verb],
     });
-    // What goes wrong once the response has begun is thrown to its reader.
+    // Errors after the response has started are thrown to the code that reads its body.
     sent.on('error', () => undefined);
     sent.end(content);
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
@@ -185,7 +185,7 @@ export class Api {
 const newAgent = (): Agent => new Agent({ keepAlive: true, maxSockets: 20 });
 const whatOf = ({ verb, path }: Call): string => `${verb} ${path.split('?')[0]}`;
 
-/** The sentence in the server's response. */
+/** Extracts the message from the body of an error response. */
 function reasonOf(response: string): string {
   try {
     const { message } = JSON.parse(response) as { readonly message?: string };

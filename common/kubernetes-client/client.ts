@@ -17,7 +17,7 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
   /** Default: 30 seconds. */
   readonly timeoutMs?: number;
-  /** Such as `labelSelector`, `dryRun` or `fieldManager`. */
+  /** Query parameters, such as `labelSelector`, `dryRun` or `fieldManager`. */
   readonly query?: Readonly<Record<string, string>>;
 }
 
@@ -30,7 +30,7 @@ export class Kube {
   readonly paths: Paths;
   #api: Api | undefined;
 
-  /** @param api default: that of {@link defaultKubeConfig}, which is read at the first request */
+  /** @param api defaults to a client for {@link defaultKubeConfig}, loaded at the first request */
   constructor(namespace: string, api?: Api) {
     this.namespace = namespace;
     this.paths = pathsOf(namespace);
@@ -42,7 +42,7 @@ export class Kube {
     return this.#api;
   }
 
-  /** Another namespace, over the same connections. */
+  /** Returns a client for another namespace that shares this client's connections. */
   in(namespace: string): Kube {
     return new Kube(namespace, this.api);
   }
@@ -95,8 +95,8 @@ export class Kube {
   }
 
   /**
-   * Requests the deletion, and does not wait for it. A missing object is no error.
-   * @param options with `uid`, fails with 409 when the object has been replaced
+   * Requests the deletion without waiting for it to finish. A missing object is not an error.
+   * @param options if `uid` is set, the request fails with 409 when the object has been replaced
    */
   async delete(
     resource: Resource,
@@ -144,7 +144,7 @@ export class Kube {
     return status?.allowed === true;
   }
 
-  /** Any other request. */
+  /** Sends a request that has no dedicated method. */
   async call<T>(call: Call, options?: RequestOptions): Promise<T> {
     return await this.api.call<T>(withOptions(call, options));
   }

@@ -56,7 +56,7 @@ test('finds a token file and a credential plugin relative to the kubeconfig', as
   }
 });
 
-test('gives a credential plugin the cluster only if it asks for it', async () => {
+test('passes cluster details to a credential plugin only with provideClusterInfo', async () => {
   const script = `const { cluster = {} } = JSON.parse(process.env.KUBERNETES_EXEC_INFO).spec;
     JSON.stringify({ status: { token: Object.values(cluster).join() } })`;
   const extensions = [{ name: 'client.authentication.k8s.io/exec', extension: 'audience' }];

@@ -8,13 +8,13 @@ import { Problem } from '../errors/problem.ts';
 
 const require = createRequire(import.meta.url);
 
-/** Loads the package on first use. That takes most of a second, which local commands save. */
+/** Loads the client library lazily: it takes almost a second, and local commands do not need it. */
 export const library = (): typeof Library => require('@kubernetes/client-node') as typeof Library;
 
 /**
- * The current kubeconfig or, without one, the pod's service account. Files are merged as by
- * kubectl: the first definition wins. The package's own loader would take the last file's current
- * context, and fall back to localhost:8080.
+ * Loads the current kubeconfig, or the pod's service account if there is none. As in kubectl, the
+ * first definition wins when files are merged. The client library's own loader would use the last
+ * file's current context, and fall back to localhost:8080.
  * @throws Problem when no cluster is configured
  */
 export function defaultKubeConfig(env = process.env): Library.KubeConfig {
@@ -35,7 +35,7 @@ export function defaultKubeConfig(env = process.env): Library.KubeConfig {
       .map((cluster) => ({
         ...cluster,
         proxyUrl: cluster.proxyUrl ?? proxyFor(cluster.server, env),
-        // The package refuses an http:// server, such as `kubectl proxy`, without this.
+        // Without this, the client library rejects an http:// server such as `kubectl proxy`.
         skipTLSVerify: cluster.skipTLSVerify || cluster.server.startsWith('http:'),
       })),
     users: files.flatMap((file) => file.users),
@@ -69,7 +69,7 @@ function load(path: string): Library.KubeConfig {
     });
     return config;
   } catch (error) {
-    // The other lines of a YAML error quote the file, which holds credentials.
+    // Keep only the first line: the rest of a YAML error quotes the file, which holds credentials.
     const [reason] = (error as Error).message.split('\n');
     throw new Problem(`Reading ${path} failed: ${reason}. Correct it, or set KUBECONFIG.`, {
       code: 'KUBECTL_FAILED',
@@ -77,7 +77,7 @@ function load(path: string): Library.KubeConfig {
   }
 }
 
-/** The parts of a file that the package does not read. */
+/** The kubeconfig fields that the client library ignores. */
 interface Entries {
   readonly clusters?: readonly { name: string; cluster: Extensions }[] | null;
   readonly users?: readonly UserEntry[] | null;
@@ -101,7 +101,7 @@ interface UserEntry {
   };
 }
 
-/** What the package lacks: `tokenFile`, and a plugin with a relative path. */
+/** Resolves `tokenFile` and relative plugin paths, which the client library does not support. */
 function credentialsOf({ tokenFile, exec }: UserEntry['user'], directory: string): object {
   const file = tokenFile && resolve(directory, tokenFile);
   if (file && existsSync(file)) return { token: readFileSync(file, 'utf8').trim() };
@@ -130,7 +130,7 @@ function withExecInfo(user: Library.User, current: Library.Cluster & Extensions)
   return { ...user, exec: { ...exec, env } };
 }
 
-/** The header for `as-groups`. The package only sends the one for `as`. */
+/** Builds the impersonation header for `as-groups`. The client library handles only `as`. */
 export function groupHeaders(config: Library.KubeConfig): Record<string, string[]> {
   const groups = (config.getCurrentUser() as { groups?: string[] } | null)?.groups;
   return groups ? { 'Impersonate-Group': groups } : {};

@@ -9,8 +9,8 @@ import { ApiError, withTimeout, type Api } from './api.ts';
 import { library } from './kubeconfig.ts';
 
 /*
- * The two requests that run over a WebSocket: exec and port forwarding. Its handshake needs the RBAC
- * verb `get`. For a role with only `create`, kubectl takes over, because it can fall back to SPDY.
+ * Pod exec and port forwarding over WebSockets. The WebSocket handshake needs the RBAC verb `get`.
+ * If the role has only `create`, kubectl is used instead, because it can fall back to SPDY.
  */
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -30,7 +30,7 @@ export interface Container {
 export interface ExecOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs: number;
-  /** Appended to the command; in a script, `$1` and so on. */
+  /** Arguments appended to the command. A script receives them as `$1`, `$2` and so on. */
   readonly args?: readonly string[];
   /** The standard input. Unlike the arguments, it stays out of the API server's audit log. */
   readonly input?: string;
@@ -107,7 +107,7 @@ export async function forward(
   const closed = new AbortController();
   local.once('close', () => closed.abort());
   const client = new (library().PortForward)(configFor(api, closed.signal));
-  // Without retries, the package returns the socket itself.
+  // Without retries, the client library returns the socket itself.
   const socket = (await client
     .portForward(namespace, pod, [port], local, null, local)
     .catch((cause: unknown) => {
@@ -132,7 +132,7 @@ export async function forward(
   local.once('close', () => socket.terminate());
 }
 
-/** The package leaves its sockets untyped. */
+/** The socket methods used here. The client library does not type its sockets. */
 type WebSocket = EventEmitter & Record<'ping' | 'pause' | 'resume' | 'terminate', () => void>;
 
 function keepAlive(socket: WebSocket): void {
@@ -140,7 +140,7 @@ function keepAlive(socket: WebSocket): void {
   socket.once('close', () => clearInterval(timer));
 }
 
-/** The package has no other way to give a handshake a signal and a timeout. */
+/** Adds a signal and a handshake timeout via the config, since the library has no such options. */
 function configFor(api: Api, signal: AbortSignal): KubeConfig {
   const config = Object.create(api.config) as KubeConfig;
   config.applyToHTTPSOptions = async (options) => {
@@ -153,7 +153,7 @@ function configFor(api: Api, signal: AbortSignal): KubeConfig {
 }
 
 function failure(subresource: string, pod: string, error: unknown): ApiError {
-  // A failed handshake is an event, and no cause to log: it refers to the request's credentials.
+  // Do not attach the error as a cause: a handshake's error event references the credentials.
   const { message } = error as Error;
   const status = Number(/^Unexpected server response: (\d+)/.exec(message)?.[1] ?? 0);
   const remedy = [401, 403].includes(status)

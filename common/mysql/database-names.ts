@@ -16,14 +16,14 @@ function syntaxReason(name: string, maxLength: number): string | undefined {
   return name.length > maxLength ? `MySQL allows at most ${maxLength} characters` : undefined;
 }
 
-/** Why an application cannot have a database of this name; undefined when it can. */
+/** Returns why a name is invalid for an application's database, or undefined if it is valid. */
 export function databaseReason(name: string): string | undefined {
   if (SYSTEM_SCHEMA.test(name)) return 'it is a MySQL system schema';
   if (OWN_SCHEMA.test(name)) return "holdfast and holdfast_* are reserved for holdfast's schemas";
   return syntaxReason(name, 64);
 }
 
-/** Why an application cannot have an account of this name; undefined when it can. */
+/** Returns why a name is invalid for an application's account, or undefined if it is valid. */
 export function userReason(name: string): string | undefined {
   if (/^root$/i.test(name)) return 'it is the administrative account';
   if (/^mysql\./i.test(name)) return 'mysql.* is reserved for MySQL system accounts';
@@ -53,13 +53,13 @@ export type Role = (typeof ROLES)[number];
 
 const ACCOUNT_KEY = 'account/';
 
-/** A login is stored under a key: the name of its database, or this for an account with a role. */
+/** The key of a role account's stored login. A database owner's key is just the database name. */
 export const accountKey = (user: string): string => `${ACCOUNT_KEY}${user}`;
 
-/** What the key of a stored login stands for. */
+/** Parses the key of a stored login into its kind and name. */
 export const ownerOf = (key: string): readonly [kind: 'account' | 'database', name: string] =>
   key.startsWith(ACCOUNT_KEY) ? ['account', key.slice(ACCOUNT_KEY.length)] : ['database', key];
 
-/** The Kubernetes Secret of a login. Its name has no capitals and no `_`, and does not end in `-`. */
+/** Returns the name of a login's Kubernetes Secret: lowercase, without `_` or a trailing `-`. */
 export const secretNameOf = (key: string): string =>
   ownerOf(key).join('-').toLowerCase().replaceAll('_', '-').replace(/-+$/, '');

@@ -1,6 +1,6 @@
-/* What the operator and servers/mysql/rewind.sh agree on. */
+/* Conventions shared by the operator and servers/mysql/rewind.sh. */
 
-/** Whatever runs mysqld kills it when this file appears in the data directory. */
+/** The process that supervises mysqld kills it when this file appears in the data directory. */
 export const KILL_REQUEST_FILE = 'kill.requested';
 
 /**

@@ -3,9 +3,9 @@ export interface MemberAddress {
   /** Stable name, such as `mysql-0`. */
   readonly name: string;
   readonly host: string;
-  /** Clients and replication. */
+  /** The port for clients and replication. */
   readonly port: number;
-  /** `admin_port`, which has room when the other one has too many connections. */
+  /** MySQL's `admin_port`, which accepts connections even when `max_connections` is reached. */
   readonly adminPort: number;
 }
 
@@ -20,8 +20,8 @@ const MEMBER = new RegExp(String.raw`^([a-z0-9][a-z0-9-]{0,62})=([^\s:=,/]+):${P
 const ENDPOINT = new RegExp(String.raw`^([^\s:=,/]+):${PORT}$`);
 
 /**
- * Reads `mysql-0=127.0.0.1:18000/18010,mysql-1=…`: name, host, port, admin port.
- * @throws Error that says which entry is wrong, or which name stands twice
+ * Parses `mysql-0=127.0.0.1:18000/18010,mysql-1=…`: name, host, port, admin port.
+ * @throws Error that names the invalid entry or the duplicate name
  */
 export function parseMembers(list: string): readonly MemberAddress[] {
   const members = list.split(',').map((entry) => {
@@ -39,7 +39,7 @@ export function parseMembers(list: string): readonly MemberAddress[] {
   return members;
 }
 
-/** The setting that names all members, for each program that needs them. */
+/** The definition of MYSQL_MEMBERS, shared by all programs that connect to the members. */
 export const MEMBERS_SETTING = {
   variable: 'MYSQL_MEMBERS',
   parse: parseMembers,
@@ -72,8 +72,8 @@ export function parseEndpoints(list: string): readonly Endpoint[] {
 export const acknowledgments = (members: number): number => Math.floor((members - 1) / 2);
 
 /**
- * How many members a failover must fence: N − A. One of them has each acknowledged commit, since A
- * + 1 members have it.
- * @param members N
+ * How many members a failover must fence: N − A, where A is {@link acknowledgments}. Every
+ * acknowledged commit is on A + 1 members, so at least one fenced member has it.
+ * @param members N, the number of members of the cluster
  */
 export const quorum = (members: number): number => members - acknowledgments(members);

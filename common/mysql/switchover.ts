@@ -1,7 +1,10 @@
 /* How long the gateways may take to drain before a switchover. The operator waits for the sum. */
 
-/** For closing the idle ones of so many sessions on the primary. Nothing is held meanwhile. */
+/**
+ * The time allowed for closing idle sessions on the primary, given the number of sessions. The
+ * gateways hold no statements during this phase.
+ */
 export const releaseMs = (sessions: number): number => Math.min(3 * sessions, 5000);
 
-/** For open transactions to finish. The gateways replay the others. */
+/** The time allowed for open transactions to finish. The gateways replay those that do not. */
 export const FINISH_MS = 2000;

@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000;
 const authority = makeAuthority();
 const server = makeCertificate(authority, { names: NAMES, days: 90 });
 
-test('a certificate is signed by its authority, for its names and days', () => {
+test('issues a CA-signed certificate with the requested names and validity', () => {
   const [ca, own] = [authority, server].map(({ certificate }) => new X509Certificate(certificate));
   assert.ok(ca !== undefined && own !== undefined);
   assert.equal(ca.ca, true);
@@ -22,11 +22,11 @@ test('a certificate is signed by its authority, for its names and days', () => {
   assert.equal(own.checkHost('mysql-0.mysql.there.svc.cluster.local'), undefined);
   const days = (own.validToDate.getTime() - Date.now()) / DAY_MS;
   assert.ok(days > 89 && days <= 90, `${days}`);
-  // A date after 2049 has another form.
+  // X.509 encodes dates after 2049 differently (as GeneralizedTime).
   assert.ok(ca.validToDate.getTime() - Date.now() > 49 * 365 * DAY_MS);
 });
 
-test('a client trusts a server by the authority alone', async (t) => {
+test('a TLS client verifies the server with only the CA certificate', async (t) => {
   const { certificate: cert, key } = server;
   const listening = createServer({ cert, key }, (socket) => socket.end()).listen(0, '127.0.0.1');
   t.after(() => listening.close());

@@ -14,7 +14,7 @@ import * as x509 from '@peculiar/asn1-x509';
 
 /** Absolute paths of PEM files. They may be replaced while a server runs. */
 export interface CertificateFiles {
-  /** Of the CA that has signed the certificates of all servers. */
+  /** The certificate of the CA that signed all server certificates. */
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
@@ -28,7 +28,7 @@ export interface Certified {
 
 const DAY_MS = 86_400_000;
 const CA_NAME = 'holdfast CA';
-/** Only the installation trusts the CA, and its expiry would be an outage. */
+/** The CA is long-lived: only this installation trusts it, and its expiry would cause an outage. */
 const CA_DAYS = 50 * 365;
 const CLOCK_SKEW_MS = DAY_MS;
 const COMMON_NAME = '2.5.4.3';
@@ -48,7 +48,7 @@ const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' 
 const publicKeyOf = (key: KeyObject): Buffer =>
   createPublicKey(key).export({ type: 'spki', format: 'der' });
 
-/** Stored CA certificates contain this identifier, so the method cannot change. */
+/** Stored CA certificates contain this key identifier, so its derivation must not change. */
 const identifierOf = (key: KeyObject): x509.KeyIdentifier =>
   new x509.KeyIdentifier(createHash('sha256').update(publicKeyOf(key)).digest().subarray(0, 20));
 

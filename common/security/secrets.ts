@@ -10,7 +10,7 @@ export const SECRET_KEYS = [
   'cookie',
 ] as const;
 
-/** Secrets that data of version 0.1.0 lacks. Nothing in the data was made with them. */
+/** Secrets that installations of release 0.1.0 lack. No stored data depends on them. */
 export const ADDED_LATER: readonly string[] = ['redis_service'];
 
 const BYTES = 24;

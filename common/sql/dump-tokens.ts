@@ -1,16 +1,16 @@
 import type { Quoting } from './spans.ts';
 import { DEFAULT_DIALECT, Tokenizer } from './tokenizer.ts';
 
-/* The tokens of a dump's statements, and edits of them. All SQL text here has one character for each byte. */
+/* Tokenizes and edits the statements of a dump. All SQL here is latin1: one character per byte. */
 
 export interface Token {
-  /** As in the statement, with its quotes. */
+  /** The token's original text, including any quotes. */
   readonly text: string;
   /** A keyword or symbol in upper case; empty for anything quoted. */
   readonly word: string;
   readonly start: number;
   readonly end: number;
-  /** The number of parentheses around it. A parenthesis is outside itself. */
+  /** The parenthesis nesting depth. A parenthesis itself has the depth of the enclosing level. */
   readonly depth: number;
 }
 
@@ -70,7 +70,7 @@ export interface Edit {
   readonly text: string;
 }
 
-/** An edit for each token, which leaves the markers of executable comments between them intact. */
+/** Removes tokens with one edit each, which preserves executable comment markers between them. */
 export const removal = (tokens: readonly Token[]): readonly Edit[] =>
   tokens.map(({ start, end }) => ({ start, end, text: '' }));
 

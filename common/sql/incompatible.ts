@@ -1,17 +1,20 @@
 import { BYTE } from './spans.ts';
 import { DEFAULT_DIALECT, Tokenizer } from './tokenizer.ts';
 
-/* What works in MySQL 8.4 and not in 9.7, as far as the database itself shows it. */
+/* Finds accounts and stored objects that work in MySQL 8.4 but not in 9.7. */
 
-/** Reserved in 9.7, and not in 8.4. */
+/** Words that are reserved in MySQL 9.7 but not in 8.4. */
 export const RESERVED = ['CUBE', 'EXTERNAL', 'LIBRARY', 'QUALIFY', 'TABLESAMPLE'];
-/** 9.7 has them only in an optional component. */
+/** Functions that MySQL 9.7 provides only through an optional component. */
 const REMOVED_FUNCTIONS = ['MD5', 'SHA1', 'SHA'];
 
 const ACCOUNTS = `SELECT JSON_QUOTE(CONCAT(QUOTE(user), '@', QUOTE(host))) FROM mysql.user
   WHERE plugin = 'mysql_native_password' ORDER BY user, host`;
 
-/** Kind, table of information_schema, its schema column, the rest of the name, and the SQL text. */
+/**
+ * Each entry has an object kind, its information_schema table, and that table's columns for the
+ * schema, the object's name and the SQL text.
+ */
 export const PROGRAMS = [
   ['routine', 'routines', 'routine_schema', 'routine_name', 'routine_definition'],
   ['trigger', 'triggers', 'trigger_schema', 'trigger_name', 'action_statement'],
@@ -51,7 +54,7 @@ function unescaped(sql: string): Buffer {
   return bytes;
 }
 
-/** The unquoted words that are no part of a qualified name, and those of them that are called. */
+/** Returns the unquoted, unqualified words in the SQL, and the subset that are function calls. */
 function wordsIn(sql: Buffer): Readonly<Record<'words' | 'calls', ReadonlySet<string>>> {
   const words = new Set<string>();
   const calls = new Set<string>();
@@ -67,7 +70,7 @@ function wordsIn(sql: Buffer): Readonly<Record<'words' | 'calls', ReadonlySet<st
   return { words, calls };
 }
 
-/** What 9.7 refuses in the SQL of a stored object, with the remedy. */
+/** Lists the constructs in a stored object's SQL that MySQL 9.7 rejects, each with a remedy. */
 export function refusedIn(sql: string): readonly string[] {
   const { words, calls } = wordsIn(unescaped(sql));
   return [
@@ -82,7 +85,7 @@ export function refusedIn(sql: string): readonly string[] {
 
 /**
  * @param query runs a statement on the primary, and parses each row as JSON
- * @returns a sentence for each account or stored object that must be changed first
+ * @returns a message for each account or stored object that must be changed before the upgrade
  */
 export async function findIncompatible(
   query: (sql: string) => Promise<readonly unknown[]>,
@@ -101,7 +104,10 @@ export async function findIncompatible(
   ];
 }
 
-/** The stored objects of {@link findIncompatible}. @param schemas a condition, such as `IN ('shop')` */
+/**
+ * Like {@link findIncompatible}, but checks only stored objects.
+ * @param schemas a condition on the schema name, such as `IN ('shop')`
+ */
 export async function incompatibleObjects(
   query: (sql: string) => Promise<readonly unknown[]>,
   schemas: string,

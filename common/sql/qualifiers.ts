@@ -1,6 +1,9 @@
 import { DEFAULT_DIALECT, Tokenizer } from './tokenizer.ts';
 
-/** The names before a dot, also in strings, which a routine can prepare. */
+/**
+ * Returns the qualifiers in a statement, such as `shop` in `shop.orders`. It also searches string
+ * literals, because a routine can execute them with PREPARE.
+ */
 export function qualifiersIn(sql: string, mode = ''): ReadonlySet<string> {
   const tokens = new Tokenizer(Buffer.from(sql), {
     ...DEFAULT_DIALECT,

@@ -1,6 +1,8 @@
-/* Where the lexical elements of MySQL's SQL end. Positions are byte offsets; an end is exclusive. */
+/*
+ * Finds the ends of MySQL's lexical elements. Positions are byte offsets, and ends are exclusive.
+ */
 
-/** Returned instead of an end if the text ends first. */
+/** Returned instead of an end offset if the text ends inside the element. */
 export const UNTERMINATED = -1;
 
 export const BYTE = {
@@ -32,7 +34,7 @@ export const BYTE = {
   delete: 0x7f,
 } as const;
 
-/** Has 1 at the index of each member. */
+/** A lookup table with 1 at the index of each byte in the set. */
 type ByteSet = Readonly<Uint8Array>;
 
 export const byteSet = (pattern: RegExp): ByteSet =>
@@ -47,10 +49,10 @@ const TAG_BYTES = byteSet(/[\w\x80-\xff]/);
 const HEX_DIGITS = byteSet(/[\da-f]/i);
 const BITS = byteSet(/[01]/);
 
-/** NUL past the end, as in the server. */
+/** Returns NUL past the end of the text, like the server's lexer. */
 export const byteAt = (sql: Buffer, at: number): number => (at < sql.length ? (sql[at] ?? 0) : 0);
 
-/** For a comparison with a lower-case ASCII letter. */
+/** Returns the byte with its ASCII case bit set, for comparison with a lowercase letter. */
 export const letterAt = (sql: Buffer, at: number): number => byteAt(sql, at) | 0x20;
 
 export const isAt = (sql: Buffer, at: number, set: ByteSet): boolean => set[byteAt(sql, at)] === 1;
@@ -95,13 +97,16 @@ export function quoteEnd(sql: Buffer, start: number, quoting: Quoting): number {
   return UNTERMINATED;
 }
 
-/** The length of the `$$` or `$tag$` that the dollar sign at `start` begins; otherwise 0. */
+/** Returns the length of the `$$` or `$tag$` delimiter at `start`, or 0 if there is none. */
 export function dollarTagLength(sql: Buffer, start: number): number {
   const end = runEnd(sql, start + 1, TAG_BYTES);
   return byteAt(sql, end) === BYTE.dollar ? end + 1 - start : 0;
 }
 
-/** The end of the dollar-quoted string at `start`. Linear, since a tag has no dollar sign inside. */
+/**
+ * Returns the end of the dollar-quoted string at `start`. This takes linear time, because a tag
+ * cannot contain a dollar sign.
+ */
 export function dollarQuoteEnd(sql: Buffer, start: number): number {
   const length = dollarTagLength(sql, start);
   let at = find(sql, BYTE.dollar, start + length);
@@ -150,7 +155,7 @@ export const opensComment = (sql: Buffer, at: number): boolean =>
 export const closesComment = (sql: Buffer, at: number): boolean =>
   sql[at] === BYTE.star && byteAt(sql, at + 1) === BYTE.slash;
 
-/** The end of the skipped comment at `start`. A versioned one may contain one level of comments. */
+/** Returns the end of the block comment at `start`. A versioned comment allows one nested level. */
 export function blockCommentEnd(sql: Buffer, start: number): number {
   const maxDepth = byteAt(sql, start + 2) === BYTE.exclamation ? 2 : 1;
   const { star, slash } = BYTE;
@@ -173,7 +178,10 @@ export function versionEnd(sql: Buffer, start: number): number {
   return first + (digits === 6 && isAt(sql, first + 6, SPACES) ? 6 : 5);
 }
 
-/** The first version that runs the content of the comment at `start`; undefined if none does. */
+/**
+ * Returns the minimum server version that executes the comment at `start`, or undefined for an
+ * ordinary comment.
+ */
 export function commentVersion(sql: Buffer, start: number): number | undefined {
   if (byteAt(sql, start + 2) !== BYTE.exclamation) return undefined;
   let version = 0;

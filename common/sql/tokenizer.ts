@@ -27,7 +27,7 @@ import {
 } from './spans.ts';
 
 export interface Dialect extends Quoting {
-  /** Such as 90704. It decides which versioned comments are code. */
+  /** The server version, such as 90704. It determines which versioned comments are executed. */
   readonly version: number;
 }
 
@@ -39,10 +39,10 @@ export type TokenKind =
   | 'word'
   /** A name in backticks, or in double quotes under ANSI_QUOTES. */
   | 'identifier'
-  /** Also `N'a'`, `X'1f'`, `B'10'` and `$tag$a$tag$`. */
+  /** A string literal, including `N'a'`, `X'1f'`, `B'10'` and `$tag$a$tag$`. */
   | 'string'
   | 'number'
-  /** With its `@`. Also the host of an account. */
+  /** A user variable including its `@`. The `@host` of an account name also has this kind. */
   | 'userVariable'
   /** Only the `@@`. The scope, the dot and the name follow as tokens. */
   | 'systemVariable'
@@ -61,7 +61,7 @@ const OLDEST_VERSION = 80_400;
 const MAX_NAME_BYTES = 256;
 const SHORT_NAME_BYTES = 12;
 
-/** @returns undefined if it is long, or has a quote */
+/** The fast path of `name()`. Returns undefined if the name is long or contains a quote. */
 function shortName(sql: Buffer, start: number, end: number): string | undefined {
   if (end - start > SHORT_NAME_BYTES) return undefined;
   let name = '';
@@ -87,12 +87,12 @@ export class Tokenizer {
   start: number;
   /** The byte offset after the token. */
   end: number;
-  /** Whether it has passed a versioned comment that some supported servers run and others skip. */
+  /** Whether a versioned comment was seen that only some supported servers execute. */
   dependsOnVersion = false;
   readonly #sql: Buffer;
   readonly #dialect: Dialect;
   #isInComment = false;
-  /** Where a name is expected even if it looks like a literal, as in `t.1e5`. */
+  /** The offset at which a token is a name even if it looks like a literal, as in `t.1e5`. */
   #nameAt = -1;
 
   constructor(sql: Buffer, dialect: Dialect, start = 0) {

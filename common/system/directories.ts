@@ -1,14 +1,14 @@
 import { mkdirSync, statfsSync } from 'node:fs';
 
-/** Free space on the disk where a directory is, in bytes. */
+/** Returns the free space on a directory's file system, in bytes. */
 export function freeBytes(directory: string): number {
   const { bavail, bsize } = statfsSync(directory);
   return bavail * bsize;
 }
 
 /**
- * Makes the directory for a command's results, before the command begins.
- * @throws Refusal with the directory and the remedy
+ * Creates a command's `--out` directory before the command starts its work.
+ * @throws Refusal that names the directory and the remedy
  */
 export function makeOutDir(
   directory: string,
@@ -25,5 +25,5 @@ export function makeOutDir(
   }
 }
 
-/** Free space in bytes that a start needs: the first one makes the files of three members. */
+/** The free disk space required to start. The first start also creates three members' data. */
 export const LEAST_FREE_BYTES = { first: 1_500_000_000, later: 300_000_000 } as const;

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { LOOPBACK } from '../names.ts';
 
-/** An answer of one of the stack's own HTTP servers. */
+/** A response from one of the stack's own HTTP servers. */
 export interface HttpResponse {
   readonly status: number;
   readonly body: string;
 }
 
-/** A request to one of them. */
+/** A request to one of the stack's own HTTP servers. */
 export interface HttpRequest {
   readonly method: 'GET' | 'DELETE' | 'POST';
   readonly path: string;
@@ -17,9 +17,9 @@ export interface HttpRequest {
 }
 
 /**
- * Sends a request on a connection of its own.
- * @param signal ends it, such as `AbortSignal.timeout`
- * @throws Error when there is no answer before that
+ * Sends a request to a loopback port over a new connection.
+ * @param signal aborts the request, such as `AbortSignal.timeout`
+ * @throws Error if the request fails or is aborted
  */
 export async function ask(
   port: number,
@@ -35,9 +35,9 @@ export async function ask(
 }
 
 /**
- * Reads a JSON document.
- * @param timeoutMs milliseconds for all of it
- * @throws Error when it does not come in time, or the status is not 200
+ * Fetches a JSON document from a loopback port.
+ * @param timeoutMs the timeout for the whole request
+ * @throws Error on timeout, or if the status is not 200
  */
 export async function fetchJson(port: number, path: string, timeoutMs: number): Promise<unknown> {
   const limit = AbortSignal.timeout(timeoutMs);

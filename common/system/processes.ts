@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A process, told apart from a later one with the same pid. */
+/** Identifies a process uniquely, even if its PID is later reused. */
 export interface Identity {
   readonly pid: number;
-  /** When it started: on Linux the boot and the clock tick, elsewhere the time that `ps` shows. */
+  /** The start time: the boot ID and clock tick on Linux, and the time from `ps` elsewhere. */
   readonly born: string;
 }
 
@@ -14,7 +14,7 @@ interface Stat {
   readonly parent: number;
   readonly group: number;
   readonly startTick: string;
-  /** Processor time, in hundredths of a second. */
+  /** CPU time, in hundredths of a second. */
   readonly cpuTicks: number;
 }
 
@@ -33,7 +33,7 @@ function readOrNothing(path: string): string | undefined {
 function linuxStat(pid: number | `${number}/task/${string}`): Stat | undefined {
   const text = readOrNothing(`/proc/${pid}/stat`);
   if (text === undefined) return undefined;
-  // The program's name is in parentheses and may contain blanks and parentheses itself.
+  // The program's name is in parentheses, and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state = '', parent, group] = fields;
   return {
@@ -77,7 +77,7 @@ export function stateOf(pid: number): 'runs' | 'stopped' | 'gone' {
   return state.startsWith('T') ? 'stopped' : 'runs';
 }
 
-/** Whether this process still runs; false when another one has its pid by now. */
+/** Whether a process is still running. False if another process has reused its PID. */
 export const isAlive = (identity: Identity): boolean =>
   identify(identity.pid)?.born === identity.born;
 
@@ -88,13 +88,13 @@ export function parentOf(pid: number): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-/** The command line of a process, words separated by blanks; empty when it is not known. */
+/** Returns a process's space-separated command line, or an empty string if it is unknown. */
 export function commandLine(pid: number): string {
   if (process.platform !== 'linux') return psColumns(pid, 'command=') ?? '';
   return (readOrNothing(`/proc/${pid}/cmdline`) ?? '').replaceAll('\0', ' ').trim();
 }
 
-/** The living processes of a process group, with their programs. */
+/** Lists the processes in a process group with their executables, excluding zombies. */
 export function groupMembers(group: number): readonly { pid: number; program: string }[] {
   if (process.platform !== 'linux') return groupMembersByPs(group);
   const pids = readdirSync('/proc')
@@ -116,14 +116,14 @@ function groupMembersByPs(group: number): readonly { pid: number; program: strin
     });
 }
 
-/** Processor time that a process has used, in milliseconds; 0 when it is gone, and off Linux. */
+/** Returns a process's CPU time in ms. Returns 0 if it has exited, or on systems without /proc. */
 export const cpuMsOf = (pid: number): number => (linuxStat(pid)?.cpuTicks ?? 0) * TICK_MS;
 
-/** How a process group uses the CPU. */
+/** The CPU usage of a process group. */
 export interface CpuUse {
-  /** Since its start. */
+  /** The total CPU time since the processes started. */
   readonly usedMs: number;
-  /** A thread is running or waits for a CPU. */
+  /** Whether any thread is running or waiting for a CPU. */
   readonly isRunnable: boolean;
 }
 
@@ -138,7 +138,7 @@ function isRunnable(pid: number): boolean {
   }
 }
 
-/** How many threads run or wait for a CPU, estimated from at most 250 of them. Off Linux: 0. */
+/** Estimates a process's runnable threads from a sample of up to 250. Always 0 except on Linux. */
 export function runnableThreads(pid: number): number {
   try {
     const ids = readdirSync(`/proc/${pid}/task`);
@@ -151,7 +151,7 @@ export function runnableThreads(pid: number): number {
   }
 }
 
-/** Off Linux, every group looks idle. */
+/** Measures a process group's CPU usage. On systems other than Linux, it always appears idle. */
 export function cpuUse(group: number): CpuUse {
   const pids = process.platform === 'linux' ? groupMembers(group).map(({ pid }) => pid) : [];
   return {
@@ -164,17 +164,17 @@ export function cpuUse(group: number): CpuUse {
 export function programOf(pid: number): string {
   if (process.platform !== 'linux') return psColumns(pid, 'ucomm=') ?? '';
   try {
-    // Not the name in /proc/PID/stat: programs such as Node change that.
+    // Do not use the name in /proc/PID/stat, because programs such as Node change it.
     return readlinkSync(`/proc/${pid}/exe`);
   } catch {
     return '';
   }
 }
 
-/** Sends a signal to a process group, named by the pid of its first process. It may be gone. */
+/** Signals a process group, given its leader's PID. Does nothing if the group no longer exists. */
 export const signalGroup = (group: number, signal: NodeJS.Signals): void => send(-group, signal);
 
-/** Sends a signal to one process, which may be gone. */
+/** Signals one process. Does nothing if it has already exited. */
 export const signalProcess = (pid: number, signal: NodeJS.Signals): void => send(pid, signal);
 
 function send(target: number, signal: NodeJS.Signals): void {
@@ -184,30 +184,31 @@ function send(target: number, signal: NodeJS.Signals): void {
   try {
     process.kill(target, signal);
   } catch (error) {
-    // macOS answers EPERM for a group of which only zombies are left.
+    // macOS returns EPERM for a group that contains only zombies.
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'ESRCH' && code !== 'EPERM') throw error;
   }
 }
 
-/** Asks a process to end, which may be gone. */
+/** Sends SIGTERM to a process, unless it has already exited. */
 export const sendSigterm = async (pid: number): Promise<void> => signalProcess(pid, 'SIGTERM');
 
-/** How {@link endGroup} ends a process group. */
+/** Options for {@link endGroup}. */
 export interface Ending {
-  /** The pid of its first process. */
+  /** The PID of the process group's leader. */
   readonly pid: number;
-  /** Asks it to end; may fail or hang. */
+  /** Requests a graceful shutdown. It may fail or hang. */
   readonly ask: (pid: number) => Promise<void>;
-  /** Settles when the first process has ended. */
+  /** Settles when the group's leader has exited. */
   readonly ended: Promise<unknown>;
-  /** Milliseconds from asking to SIGKILL. */
+  /** The grace period between the shutdown request and SIGKILL. */
   readonly timeoutMs: number;
 }
 
 /**
- * Asks a process to end. The whole group gets SIGKILL when that fails or takes too long, and also
- * afterwards: the workers of a killed nginx would go on answering.
+ * Shuts a process down gracefully, and sends SIGKILL to its group if that fails or times out. The
+ * group also gets SIGKILL after the process exits, because orphaned nginx workers would keep
+ * serving.
  * @returns whether the process had to be killed
  */
 export async function endGroup({

@@ -5,24 +5,24 @@ import { printableLines } from '../terminal/printable.ts';
 
 /** How to start a program. */
 export interface Program {
-  /** Such as `9.7.4`. */
+  /** The program's version, such as `9.7.4`. */
   readonly version: string;
-  /** The program, or the loader that runs it with its arguments. */
+  /** The executable, preceded by a dynamic loader and the loader's arguments if it needs one. */
   readonly command: readonly string[];
-  /** Arguments for the end: some programs take `--defaults-file` only as the first. */
+  /** Arguments that go last, because some programs require `--defaults-file` to come first. */
   readonly extraArgs: readonly string[];
   /** Variables to add to the environment. */
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Program and arguments. */
+/** Builds the full command line for running a program with the given arguments. */
 export const argvOf = (program: Program, args: readonly string[]): readonly string[] => [
   ...program.command,
   ...args,
   ...program.extraArgs,
 ];
 
-/** What a program wrote. */
+/** The captured output of a program. */
 export interface Output {
   readonly stdout: string;
   readonly stderr: string;
@@ -36,14 +36,14 @@ export interface RunOptions {
   readonly signal?: AbortSignal;
   /** Text for the standard input, which is empty otherwise. */
   readonly input?: string;
-  /** Called with each line of the standard output, of which only the end is then kept. */
+  /** Called with each line of stdout. If this is set, only the tail of stdout is captured. */
   readonly onLine?: (line: string) => void;
 }
 
 /** A program could not be started, or did not exit with 0. */
 export class RunError extends Error {
   override name = 'RunError';
-  /** Its standard error, then its standard output. */
+  /** The program's stderr, followed by its stdout. */
   readonly output: string;
   constructor(message: string, output: string, options?: ErrorOptions) {
     super(message, options);
@@ -51,11 +51,11 @@ export class RunError extends Error {
   }
 }
 
-/** Characters that are kept of an output that is read line by line: it may go on for hours. */
+/** The number of stdout characters to keep with `onLine`, because the program may run for hours. */
 const TAIL = 65_536;
 
 /**
- * Runs a program to its end.
+ * Runs a program and waits for it to exit.
  * @param argv program and arguments
  * @throws RunError
  */
@@ -86,7 +86,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
 }
 
 /**
- * Runs a program on this terminal. Ctrl-C is for the program.
+ * Runs a program attached to this terminal. Ctrl-C interrupts the program, not this process.
  * @param output whether control characters in its standard output are escaped
  * @returns its exit code
  * @throws Problem when it cannot be started

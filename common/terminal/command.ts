@@ -4,18 +4,17 @@ import { resolve } from 'node:path';
 import type { CodedErrorOptions, ErrorCode } from '../errors/codes.ts';
 import { printable, printableLines } from './printable.ts';
 
-/** How a command ended, for the shell. */
+/** The CLI's exit codes. */
 export const EXIT = {
   ok: 0,
-  /** It failed. */
   failed: 1,
-  /** Wrong arguments or settings. */
+  /** Invalid arguments or settings. */
   usage: 2,
-  /** No stack runs. Init scripts use the same code. */
+  /** The stack is not running. Init scripts use the same exit code for this. */
   notRunning: 3,
 } as const;
 
-/** Wrong arguments. The message is whole sentences. */
+/** Invalid command-line arguments. The message consists of full sentences. */
 export class UsageError extends Error {
   override name = 'UsageError';
   readonly code: ErrorCode;
@@ -30,7 +29,7 @@ export const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-/** When the reader of the output ends, as `head` does, the command ends quietly. */
+/** Exits silently when stdout's pipe is closed, as happens with `| head`. */
 export function endWithReader(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
@@ -71,12 +70,12 @@ export function pathFrom(text: string, { preferExisting = false } = {}): string 
 export const errorText = (message: string, code: ErrorCode): string =>
   `${message === '' ? '' : `${printableLines(message)}\n`}Error code: ${code}\n`;
 
-/** Which stack is meant: options of every command. */
+/** The global options that select the installation on which a command acts. */
 export interface Where {
   /** Absolute path of the data directory. */
   readonly data: string;
   readonly target: 'local' | 'kubernetes';
   readonly namespace: string;
-  /** With `--shard`. `data` and `namespace` are then those of that shard. */
+  /** Set by `--shard`, in which case `data` and `namespace` refer to that shard. */
   readonly shard?: number;
 }

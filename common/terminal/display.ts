@@ -3,12 +3,12 @@ import { printable } from './printable.ts';
 import { plainProgress, type Progress } from './progress.ts';
 import { Screen } from './screen.ts';
 
-/** The output of a command that takes a while. */
+/** The progress output of a long-running command. */
 export interface ProgressDisplay {
   readonly progress: Progress;
-  /** Prints a line that stays. */
+  /** Prints a permanent line, which later progress does not overwrite. */
   readonly say: (line: string) => void;
-  /** Prints a last result, and starts a new list of topics. */
+  /** Prints a final result, and starts a new block of progress lines. */
   readonly ready: (text: string) => void;
   /** Restores the terminal. */
   readonly close: () => void;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { plainProgress } from './progress.ts';
 
-test('where lines stay, those of one topic come seldom, but its end always', (context) => {
+test('plain output throttles progress per topic, but always prints completion', (context) => {
   let now = 0;
   context.mock.method(performance, 'now', () => now);
   const lines: string[] = [];

@@ -1,17 +1,17 @@
 import { printable } from './printable.ts';
 
-/** What a starting stack does: one line for each topic, with its latest text. */
+/** Reports progress, such as during startup, as one status line per topic. */
 export interface Progress {
   readonly busy: (topic: string, text: string) => void;
   readonly done: (topic: string, text: string) => void;
 }
 
-/** Milliseconds between two lines of a topic that is not done. */
+/** The minimum interval between two progress lines of an unfinished topic. */
 const QUIET_MS = 3000;
 
 /**
- * Writes each change as a line of its own, as for a file. Of a topic that is not done there is one
- * every {@link QUIET_MS}.
+ * Writes each update as a new line, for output that is not a terminal. Updates of an unfinished
+ * topic are limited to one per {@link QUIET_MS}.
  */
 export function plainProgress(write: (line: string) => void): Progress {
   const written = new Map<string, { readonly line: string; readonly at: number }>();

@@ -10,14 +10,14 @@ test('an error is shown with its causes', () => {
   );
 });
 
-test('a bar is never more than full', () => {
+test('clamps a progress bar between empty and full', () => {
   assert.deepEqual(
     [-1, 0, 0.5, 1, 2].map((share) => bar(share, 4)),
     ['[----]', '[----]', '[##--]', '[####]', '[####]'],
   );
 });
 
-test('a duration has milliseconds below a second, else seconds', () => {
+test('formats durations under a second in milliseconds, and longer ones in seconds', () => {
   assert.deepEqual([0.4, 999.4, 999.5, 61_234].map(durationText), [
     '0 ms',
     '999 ms',
@@ -26,11 +26,11 @@ test('a duration has milliseconds below a second, else seconds', () => {
   ]);
 });
 
-test("the time in a file's name has only digits", () => {
+test('formats the timestamp for file names as YYYYMMDD-HHMMSS', () => {
   assert.match(stampNow(), /^\d{8}-\d{6}$/);
 });
 
-test('an error names the directory that cannot be made', () => {
+test('the error names an --out directory that cannot be created', () => {
   class Refusal extends Error {}
   const make = (): void => makeOutDir(`${process.execPath}/reports`, Refusal);
   assert.throws(make, Refusal);

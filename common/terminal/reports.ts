@@ -1,8 +1,8 @@
-/** The time in a file's name, such as `20261122-233607`: UTC. */
+/** Returns the current UTC time for use in file names, such as `20261122-233607`. */
 export const stampNow = (): string =>
   new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
 
-/** `12 ms`, `1.25 s`. */
+/** Formats a duration, such as `12 ms` or `1.25 s`. */
 export const durationText = (ms: number): string =>
   ms < 999.5 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(2)} s`;
 
@@ -12,7 +12,10 @@ export function reasonOf(error: unknown): string {
   return error.cause === undefined ? error.message : `${error.message} ← ${reasonOf(error.cause)}`;
 }
 
-/** A progress bar, such as `[####----]`. @param share 0 to 1 */
+/**
+ * Draws a progress bar, such as `[####----]`.
+ * @param share the completed fraction, from 0 to 1
+ */
 export function bar(share: number, width: number): string {
   const full = Math.round(Math.min(Math.max(share, 0), 1) * width);
   return `[${'#'.repeat(full)}${'-'.repeat(width - full)}]`;

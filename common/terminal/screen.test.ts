@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { WriteStream } from 'node:tty';
 import { Screen } from './screen.ts';
 
-test('a frame replaces the last one, also where the terminal has wrapped its lines', () => {
+test('a new frame replaces the previous one, including lines that the terminal wrapped', () => {
   let written = '';
   const terminal = { rows: 5, columns: 80, write: (text: string) => (written = text) };
   const screen = new Screen(terminal as unknown as WriteStream);

@@ -2,13 +2,13 @@ import type { WriteStream } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
 
 const ESCAPE = '\u001B[';
-/** A terminal shows everything between these two at once, or ignores them. */
+/** Synchronized output: a terminal that supports these codes draws the frame atomically. */
 const BEGIN_FRAME = `${ESCAPE}?2026h`;
 const END_FRAME = `${ESCAPE}?2026l`;
 const HIDE_CURSOR = `${ESCAPE}?25l`;
 const SHOW_CURSOR = `${ESCAPE}?25h`;
 
-/** The last lines of a terminal, which are drawn again and again. Others scroll above them. */
+/** A region at the bottom of a terminal that is redrawn in place. Earlier output stays above it. */
 export class Screen {
   readonly #terminal: WriteStream;
   #drawn: readonly string[] = [];
@@ -18,20 +18,20 @@ export class Screen {
     terminal.write(HIDE_CURSOR);
   }
 
-  /** Whether the terminal has room for the lines, of which it wraps the long ones. */
+  /** Whether the lines fit on the terminal, allowing for line wrapping. */
   fits(lines: readonly string[]): boolean {
     // The last row is for the cursor.
     return this.#heightOf(lines) < this.rows;
   }
 
-  /** How many rows the terminal has. Some say 0, or nothing. */
+  /** The terminal's height. Some terminals report 0 or undefined. */
   get rows(): number {
     return this.#terminal.rows || 24;
   }
 
   /** Replaces the lines that were drawn. Those that do not fit are left out. */
   draw(lines: readonly string[]): void {
-    // Measured anew: a terminal that became narrower has wrapped them.
+    // Measure the previous frame again: if the terminal was narrowed, its lines have rewrapped.
     const height = this.#heightOf(this.#drawn);
     const up = height === 0 ? '' : `${ESCAPE}${height}A`;
     const drawn = [...lines];
@@ -41,12 +41,12 @@ export class Screen {
     this.#drawn = drawn;
   }
 
-  /** Leaves the lines where they are. The next ones are drawn below. */
+  /** Makes the current lines permanent. The next frame is drawn below them. */
   keep(): void {
     this.#drawn = [];
   }
 
-  /** Gives the terminal back as it was. */
+  /** Keeps the last frame and restores the cursor. */
   close(): void {
     this.keep();
     this.#terminal.write(SHOW_CURSOR);

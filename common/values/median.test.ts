@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { median, medianRatio, percentile } from './median.ts';
 
-test('the median is the middle one, or the mean of the two in the middle', () => {
+test('the median is the middle value, or the mean of the two middle values', () => {
   assert.equal(median([9, 1, 5]), 5);
   assert.equal(median([4, 1, 3, 2]), 2.5);
   assert.equal(median([10, 9, 100]), 10);
@@ -10,7 +10,7 @@ test('the median is the middle one, or the mean of the two in the middle', () =>
   assert.throws(() => median([]), RangeError);
 });
 
-test('a percentile is one of the numbers', () => {
+test('percentile uses the nearest rank, without interpolation', () => {
   const hundred = Array.from({ length: 100 }, (_, index) => 100 - index);
   assert.equal(percentile(hundred, 99), 99);
   assert.equal(percentile(hundred, 50), 50);
@@ -20,7 +20,7 @@ test('a percentile is one of the numbers', () => {
   assert.throws(() => percentile([], 50), RangeError);
 });
 
-test('the median ratio is that of the pairs', () => {
+test('medianRatio returns the median of the pairwise ratios', () => {
   assert.equal(medianRatio([50, 80, 10], [100, 100, 40]), 0.5);
   assert.equal(medianRatio([100, 10, 1], [100, 20, 10]), 0.5);
   assert.throws(() => medianRatio([1], [1, 2]), /Comparing 1 figures with 2/);

@@ -1,6 +1,6 @@
 /**
- * The number in the middle, or the mean of the two in the middle.
- * @throws RangeError when there are none
+ * Returns the middle value, or the mean of the two middle values.
+ * @throws RangeError if the list is empty
  */
 export function median(numbers: readonly number[]): number {
   const sorted = numbers.toSorted((a, b) => a - b);
@@ -12,9 +12,9 @@ export function median(numbers: readonly number[]): number {
 }
 
 /**
- * The percentile by nearest rank, which is always one of the numbers.
+ * Returns the nearest-rank percentile, which is always an element of the list.
  * @param percent above 0, up to 100
- * @throws RangeError when there are none
+ * @throws RangeError if the list is empty
  */
 export function percentile(numbers: readonly number[], percent: number): number {
   const sorted = numbers.toSorted((a, b) => a - b);
@@ -24,9 +24,9 @@ export function percentile(numbers: readonly number[], percent: number): number 
 }
 
 /**
- * The median of the ratios of pairs. Both of a pair were measured right after each other, so other
- * work on the machine concerns both.
- * @throws RangeError when the lists are empty or not equally long
+ * Returns the median of the pairwise ratios. Each pair is measured back to back, so background load
+ * on the machine affects both values.
+ * @throws RangeError if the lists are empty or differ in length
  */
 export function medianRatio(these: readonly number[], beside: readonly number[]): number {
   if (these.length !== beside.length)

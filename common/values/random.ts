@@ -1,7 +1,7 @@
 /**
- * Pseudo-random numbers, always the same for a seed (mulberry32, public domain).
- * @param seed a whole number; its lowest 32 bits are used
- * @returns the next number at each call, from 0 to less than 1
+ * Creates a deterministic pseudo-random number generator (mulberry32, public domain).
+ * @param seed an integer, of which the lowest 32 bits are used
+ * @returns a function that returns the next number in [0, 1)
  */
 export function randomFrom(seed: number): () => number {
   let state = seed >>> 0;

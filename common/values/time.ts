@@ -32,9 +32,9 @@ const DAY_MS = 86_400_000;
 type Fields = Readonly<Partial<Record<string, string>>>;
 
 export interface TimeOptions {
-  /** The time zone of a time that names none. Default: that of this machine. */
+  /** The time zone to assume if the text has none. Default: the machine's time zone. */
   readonly zone?: 'local' | 'utc';
-  /** Rejects a time of day alone, which otherwise means today. For values that are stored. */
+  /** Rejects a time without a date, which would mean today. Use this for stored values. */
   readonly requireDate?: boolean;
 }
 

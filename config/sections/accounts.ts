@@ -13,10 +13,10 @@ import { databaseList, placementOf, requirementOf } from './databases.ts';
 export interface AccountDeclaration {
   readonly name: string;
   readonly role: Role;
-  /** Empty for an administrator, who has all databases of a shard. */
+  /** Empty for the admin role, which has access to all databases of a shard. */
   readonly databases: readonly string[];
   readonly requireTls?: boolean;
-  /** Absent: the shard that has the account or its databases, or else 0. */
+  /** Defaults to the shard that already has the account or its databases, and otherwise to 0. */
   readonly shard?: number;
 }
 
@@ -24,8 +24,8 @@ const FORM = 'a map such as {ops: {role: admin}, reports: {role: read-only, data
 const KEYS = ['role', 'databases', 'requireTls', 'shard'];
 
 /**
- * Why a role cannot have these databases; undefined when it can.
- * @param option where the user lists them
+ * Returns why a list of databases is invalid for a role, or undefined if it is valid.
+ * @param option the name of the option or key that lists the databases, for the message
  */
 export function scopeReason(
   role: Role,
@@ -64,7 +64,7 @@ function declaration(name: string, given: unknown): AccountDeclaration {
 
 function declarationsIn(item: unknown): readonly AccountDeclaration[] {
   if (!isTree(item)) throw new Error(`expected ${FORM}`);
-  // The normalized form, which `holdfast config` prints.
+  // Also accept the normalized form, which `holdfast config` prints.
   const { name, ...options } = item;
   if (typeof name === 'string') return [declaration(name, options)];
   return Object.entries(item).map(([key, value]) => declaration(key, value));
@@ -80,7 +80,7 @@ function normalize(value: unknown): readonly AccountDeclaration[] {
   return all;
 }
 
-/** `accounts`: those for people and tools. */
+/** The `accounts` setting: MySQL accounts for people and tools. */
 export const accounts = Type.Unsafe<AccountDeclaration[]>({
   type: ['array', 'object'],
   additionalProperties: {

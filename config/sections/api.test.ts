@@ -25,7 +25,7 @@ test('api.auth and its tokens must be set together', () => {
   assert.throws(() => settingsFrom([{ 'api.tokensSecret': 'a' }]), /the API would stay open/);
 });
 
-test('a load balancer warns of an open API, and of tokens without HTTPS', () => {
+test('warns if a load balancer exposes the API without tokens or without HTTPS', () => {
   const warned = (...layers: object[]) => exposureWarnings(settingsFrom(layers)).join();
   const published = { 'edge.service': 'LoadBalancer' };
   const tokens = { api: { auth: 'writes', tokensSecret: 'a' } };

@@ -16,9 +16,9 @@ function originOf(written: string): string {
 }
 
 /**
- * Reads origins that are separated by commas or spaces.
- * @returns them as browsers send them
- * @throws Error with the reason
+ * Parses origins that are separated by commas or spaces.
+ * @returns the origins, normalized as browsers send them
+ * @throws Error if an origin is invalid
  */
 export const parseOrigins = (list: string): readonly string[] =>
   list
@@ -76,7 +76,7 @@ export function* apiViolations({ api: given }: Settings, platform: Platform): Ge
     yield [`api.${name}`, 'the API would stay open: set api.auth to writes or all, or unset this'];
 }
 
-/** What `holdfast synth` warns of. */
+/** Returns the warnings that `holdfast synth` prints for an insecurely exposed API. */
 export function exposureWarnings({ api: { auth }, edge }: Settings): readonly string[] {
   if (edge.service !== 'LoadBalancer') return [];
   if (auth === 'none')

@@ -14,7 +14,7 @@ const apiServerPorts = Type.Unsafe<number[]>({
     'Ports on which the NetworkPolicy lets the operator reach the API server: those of the Service `kubernetes` and of its endpoints.',
 });
 
-/** `cluster`: how the Kubernetes cluster differs from others. */
+/** The `cluster` section: properties of the target Kubernetes cluster. */
 export const cluster = section(
   {
     domain: text(CLUSTER_DOMAIN, {
@@ -33,7 +33,7 @@ export const cluster = section(
 
 const creates = (description: string): TUnsafe<boolean> => flag(true, { description });
 
-/** `create`: objects that an administrator of the cluster may have to provide instead. */
+/** The `create` section: toggles for objects that a cluster administrator may provide instead. */
 export const create = section(
   {
     namespace: creates('Whether the manifests contain the Namespace. Otherwise it must exist.'),

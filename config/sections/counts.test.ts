@@ -28,7 +28,7 @@ test('settings are checked against the limits of their platform', () => {
   assert.equal(countsWith({ 'web.replicas': 25 }, 'kubernetes').web, 25);
 });
 
-test('parses counts, with aliases and in any case', () => {
+test('parses counts with aliases and case-insensitive tier names', () => {
   assert.deepEqual(
     parseCounts(['web=5', 'Redis=4', 'sentinels=5', 'nginx=3', 'mysql=3', 'web=5']),
     {

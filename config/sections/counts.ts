@@ -15,7 +15,7 @@ export type Tier = (typeof TIERS)[number];
 /** The size of each tier. Redis topologies other than `sentinel` have 0 Sentinels. */
 export type Counts = Readonly<Record<Tier, number>>;
 
-/** What `holdfast scale` is asked for. */
+/** The counts requested with `holdfast scale`. */
 export type WantedCounts = Partial<Counts> & { readonly shards?: number };
 
 /** The setting for each count. */
@@ -29,7 +29,7 @@ export const COUNT_PATHS: Readonly<Record<Tier, string>> = {
 /** The smallest counts that survive the loss of one process. */
 export const MIN_COUNTS: Counts = { web: 2, edge: 2, redis: 2, sentinel: 3 };
 
-/** The local limits are what fits into the port range of a stack. */
+/** The maximum size of each tier. Locally, the stack's port range is the constraint. */
 export const MAX_COUNTS: Readonly<Record<Platform, Counts>> = {
   local: { web: 22, edge: 5, redis: 9, sentinel: 9 },
   kubernetes: { web: 100, edge: 100, redis: 9, sentinel: 9 },
@@ -77,7 +77,7 @@ interface Settings {
   };
 }
 
-/** The counts that the settings ask for. */
+/** Returns the configured size of each tier. */
 export const countsOf = ({ web, edge, redis }: Settings): Counts => ({
   web: web.replicas,
   edge: edge.replicas,
@@ -85,7 +85,9 @@ export const countsOf = ({ web, edge, redis }: Settings): Counts => ({
   sentinel: redis.layer === 'sentinel' ? redis.sentinels : 0,
 });
 
-/** Why a count is refused, to follow the count; undefined when it is valid. */
+/**
+ * Returns why a count is invalid, as a phrase such as "is too many", or undefined if it is valid.
+ */
 function whyRefused(tier: Tier, count: number, platform: Platform): string | undefined {
   if (count < MIN_COUNTS[tier]) return `is not highly available: ${WHY_NOT_FEWER[tier]}`;
   const max = MAX_COUNTS[platform][tier];
@@ -124,9 +126,9 @@ function unknownTier(name: string): UsageError {
 }
 
 /**
- * Reads the arguments of `holdfast scale`.
+ * Parses the arguments of `holdfast scale`.
  * @param words such as `web=5`
- * @throws UsageError with the reason, for the first one that is malformed or refused
+ * @throws UsageError for the first argument that is malformed or out of range
  */
 export function parseCounts(
   words: readonly string[],

@@ -6,11 +6,13 @@ import { isTree } from '../tree.ts';
 export interface Declaration {
   readonly name: string;
   readonly user: string;
-  /** Whether the account has `REQUIRE SSL`. Absent: it stays as it is. */
+  /** Whether the account has `REQUIRE SSL`. If omitted, the account is left unchanged. */
   readonly requireTls?: boolean;
-  /** More databases for the account, which creates them itself. Absent: they stay as they are. */
+  /**
+   * Additional databases that the account may create. If omitted, its grants are left unchanged.
+   */
   readonly also?: readonly string[];
-  /** Absent: 0. */
+  /** Default: shard 0. */
   readonly shard?: number;
 }
 
@@ -22,7 +24,7 @@ const KEYS = ['user', 'also', 'requireTls', 'shard'];
 
 const MAX_RANGE = 256;
 
-/** The YAML is read without types, so a value may be its own text. */
+/** Converts booleans and numbers to strings, which is how the YAML loader returns all scalars. */
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || typeof value === 'number' ? String(value) : value;
 
@@ -56,7 +58,10 @@ function expandRange(text: string): readonly string[] {
   );
 }
 
-/** Reads a list of database names, in which `test_1..3` stands for three. @throws Error */
+/**
+ * Parses a list of database names, and expands ranges such as `test_1..3`.
+ * @throws Error if a name or range is invalid
+ */
 export function databaseList(value: unknown): readonly string[] {
   const names = [value ?? []].flat().flatMap((item) => {
     const text = textOf(item);
@@ -106,7 +111,7 @@ function declaration(name: unknown, options: unknown): Declaration {
 
 function declarationsIn(item: unknown): readonly Declaration[] {
   if (!isTree(item)) return [declaration(item, null)];
-  // The normalized form, which `holdfast config` prints.
+  // Also accept the normalized form, which `holdfast config` prints.
   const { name, ...options } = item;
   if (typeof name === 'string') return [declaration(name, options)];
   return Object.entries(item).map(([key, value]) => declaration(key, value));
@@ -133,7 +138,7 @@ function normalize(value: unknown): readonly Declaration[] {
   return all;
 }
 
-/** Why declarations name shards that an installation with `count` shards lacks. */
+/** Returns an error message for each declaration whose shard number is not below `count`. */
 export const missingShards = (
   all: readonly Pick<Declaration, 'name' | 'shard'>[],
   count: number,
@@ -144,7 +149,7 @@ export const missingShards = (
       : `${name} is on shard ${shard}, but mysql.shards is ${count} and shards are numbered from 0: set mysql.shards to at least ${shard + 1}, or choose a lower shard`,
   );
 
-/** `databases`: those that holdfast creates for applications. */
+/** The `databases` setting: the databases that holdfast creates for applications. */
 export const databases = Type.Unsafe<Declaration[]>({
   type: ['array', 'object'],
   additionalProperties: {

@@ -11,9 +11,9 @@ import {
 } from '../kinds.ts';
 import { missingShards } from './databases.ts';
 
-/** The port range of a local stack has room for so many. */
+/** The maximum number of gateways that fit in a local stack's port range. */
 const MAX_LOCAL = 3;
-/** Of the default ports, from `local.basePort`. */
+/** The offsets of the default gateway ports from `local.basePort`. */
 const OFFSETS = { port: 6, readPort: 7 } as const;
 
 const port = (name: keyof typeof OFFSETS, use: string): ReturnType<typeof integer> =>
@@ -31,14 +31,14 @@ interface Settings extends Record<'databases' | 'accounts', Parameters<typeof mi
   readonly logLevel: string;
 }
 
-/** On one machine. */
+/** Returns the local stack's read-write or read-only gateway port. */
 export const gatewayPort = (settings: Settings, name: keyof typeof OFFSETS): number =>
   settings.gateway[name] || settings.local.basePort + OFFSETS[name];
 
 const DNS_LABEL = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
 const LABEL_PART = '[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?';
 
-/** Which pods the network policy lets connect. */
+/** Selects the pods that the NetworkPolicy allows to connect to the gateway. */
 const clients = section(
   {
     namespaces: Type.Unsafe<string[]>({
@@ -102,7 +102,7 @@ export const gateway = section({
   resources: resources('a gateway container', '100m', '384Mi'),
 });
 
-/** The variables that a running gateway takes from these settings, on both platforms. */
+/** The variables that a gateway applies without a restart, on both platforms. */
 export const liveVariables = (settings: Settings): Readonly<Record<string, string>> => ({
   LOG_LEVEL: settings.logLevel,
   GATEWAY_STALE_READ_SECONDS: String(settings.gateway.staleReadSeconds),

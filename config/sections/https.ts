@@ -40,7 +40,7 @@ interface Settings {
   readonly local: { readonly port: number; readonly basePort: number };
 }
 
-/** @param portSpan how many ports the local stack uses from `local.basePort` on */
+/** @param portSpan the number of ports that the local stack uses, starting at `local.basePort` */
 export function* httpsViolations(
   { edge, local }: Settings,
   platform: Platform,

@@ -3,7 +3,7 @@ import { choice, objectName, section } from '../kinds.ts';
 import { asString, fromJson, LABEL_VALUE, QUALIFIED_NAME, stringMap } from '../kubernetes-kinds.ts';
 import { isTree } from '../tree.ts';
 
-/** As in a pod's spec. */
+/** A Kubernetes toleration, as in a pod spec. */
 export interface Toleration {
   key?: string;
   operator?: 'Equal' | 'Exists';
@@ -12,7 +12,7 @@ export interface Toleration {
   tolerationSeconds?: number;
 }
 
-/** The API server would refuse these only when half of the manifests are applied. */
+/** Validates a toleration early. The API server would reject it only midway through an apply. */
 function toleration(given: unknown): unknown {
   if (!isTree(given)) return given;
   const { key, operator, value, effect, tolerationSeconds } = given;

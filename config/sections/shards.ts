@@ -1,8 +1,8 @@
 import { integer, type Platform, type Violation } from '../kinds.ts';
 
-/** Each shard is three more MySQL servers on the same machine. */
+/** The local limit. Each shard adds three MySQL servers to the same machine. */
 export const MAX_SHARDS = 8;
-/** Every web process and gateway is connected to every shard. */
+/** The limit on Kubernetes, where every web process and gateway connects to every shard. */
 export const MAX_ON_KUBERNETES = 32;
 
 const PORTS_PER_SHARD = 100;
@@ -12,12 +12,14 @@ const LAST_PORT = 65_535;
 export const shardBasePort = (basePort: number, shard: number): number =>
   shard === 0 ? basePort : basePort + PORTS_PER_SHARD * (shard + 1);
 
-/** `mysql.shards`. */
+/** The `mysql.shards` setting. */
 export const shards = integer(1, [1, MAX_ON_KUBERNETES], {
   description: `Number of MySQL clusters, which are called [shards](../guides/shards.md); locally at most ${MAX_SHARDS}. A shard cannot be removed.`,
 });
 
-/** Why a number of shards is refused, to follow the number; undefined when it is valid. */
+/**
+ * Returns why a shard count is invalid, as a phrase such as "is too few", or undefined if valid.
+ */
 export function whyNoShards(count: number, platform: Platform): string | undefined {
   if (count < 1) return 'is too few: there is always at least 1 shard';
   const most = platform === 'local' ? MAX_SHARDS : MAX_ON_KUBERNETES;
@@ -33,7 +35,10 @@ interface Settings {
   readonly restore: { readonly repository: string; readonly until: string };
 }
 
-/** Why the settings of a local stack do not allow so many shards, to follow the number. */
+/**
+ * Describes a port conflict that prevents a local stack from running `count` shards, if any. The
+ * caller prefixes the message with the count.
+ */
 export function shardConflict(settings: Settings, count: number): string | undefined {
   if (count === 1) return undefined;
   const { local, gateway, edge } = settings;
@@ -56,7 +61,7 @@ export function* shardViolations(settings: Settings, platform: Platform): Genera
   const why =
     whyNoShards(count, platform) ?? (isLocal ? shardConflict(settings, count) : undefined);
   if (why !== undefined) yield ['mysql.shards', `${count} ${why}`];
-  // The setting is normalized to a GTID, or to a time that ends in Z.
+  // `restore.until` is normalized: a GTID ends in a digit, and a time ends in Z.
   const { repository, until } = settings.restore;
   if (!isLocal && count > 1 && repository !== '' && /\d$/.test(until))
     yield [

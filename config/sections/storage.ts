@@ -19,7 +19,7 @@ const fixed = (size: string, content: string): Fixed => ({
 export const storage = (size: string, content: string): TObject<Fixed> =>
   section(fixed(size, content), 'kubernetes');
 
-/** The same, for volumes that the operator can expand. */
+/** Like {@link storage}, plus `growTo` for volumes that the operator can expand. */
 export const expandableStorage = (
   size: string,
   content: string,

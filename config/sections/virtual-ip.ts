@@ -6,10 +6,10 @@ import { flag, integer, section, text, type Platform } from '../kinds.ts';
 const MIN_PRIORITY = 2;
 const MAX_PRIORITY = 254;
 
-/** From a range for documentation. It exists only inside the stack's network namespaces. */
+/** An address reserved for documentation. It exists only in the stack's network namespaces. */
 const LOCAL_ADDRESS = '198.51.100.200';
 
-/** The first two octets of the addresses that the local namespaces use for themselves. */
+/** The first two octets of the internal addresses of the local stack's network namespaces. */
 export const LOCAL_NETWORK = '198.18';
 
 function toAddress(value: unknown): unknown {
@@ -28,7 +28,7 @@ function toPriorities(value: unknown): unknown {
   return list?.map((one) => (typeof one === 'string' && /^\d+$/.test(one) ? Number(one) : one));
 }
 
-/** `edge.virtualIp`. */
+/** The `edge.virtualIp` section. */
 export const virtualIp = section({
   enabled: flag(false, {
     description: 'Runs keepalived beside each nginx, so that clients need only one address.',
@@ -84,7 +84,7 @@ export const priorityOf = (priorities: readonly number[], index: number): number
   priorities[index] ??
   Math.max(MIN_PRIORITY, Math.min(...priorities) - (index - priorities.length + 1));
 
-/** Checks what depends on the platform. */
+/** Checks the platform-specific rules for the virtual IP's address. */
 export function* virtualIpViolations(
   { enabled, address }: VirtualIpSettings,
   platform: Platform,

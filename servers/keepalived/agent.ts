@@ -1,3 +1,13 @@
+/*
+ * The agent for one node of the virtual IP. It runs keepalived, reports nginx's health to it, and
+ * relays packets to peers so that open connections survive when the address moves.
+ *
+ * - keepalived.ts, conf.ts: the keepalived process and its configuration
+ * - probe.ts: health checks of the local nginx and of the peers
+ * - kernel.ts, rules.ts: the nftables rules, and removal of the address
+ * - state-log.ts, http.ts: events, status and metrics
+ */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../common/errors/problem.ts';
 import { serveStatus } from './http.ts';
@@ -8,13 +18,16 @@ import { Probes } from './probe.ts';
 import { StateLog } from './state-log.ts';
 
 const POLL_MS = 100;
-/** After so many silent polls, the node's own nginx counts as frozen. */
+/** The node's own nginx counts as frozen after this many polls without a response. */
 const FROZEN_POLLS = 5;
-/** Longer, so that the connections of an nginx that only stalled survive the takeover. */
+/**
+ * A peer counts as gone after this many polls without a response. It exceeds `FROZEN_POLLS` so that
+ * the connections of a briefly stalled nginx survive the takeover.
+ */
 const PEER_GONE_POLLS = 30;
-/** For a peer to take over: its preemption delay, and a margin. */
+/** The time allowed for a peer to take over: its preemption delay plus a margin. */
 const HANDOVER_MS = 3000;
-/** For clients to process the gratuitous ARP of the new master. */
+/** The time allowed for clients to process the new master's gratuitous ARP. */
 const SETTLE_MS = 300;
 
 export interface AgentOptions {
@@ -69,7 +82,7 @@ class Agent {
   #rulesError: unknown;
   /** Whether the rules have been updated since the peers were first polled. */
   #isRelaying = false;
-  /** The peers that responded last while this node was the master. */
+  /** The peers that most recently responded while this node was the master. */
   #backups: readonly string[] = [];
   #pollsAsMaster = 0;
 
@@ -135,9 +148,10 @@ class Agent {
   }
 
   /**
-   * A master whose peers all fall silent may itself be cut off. It keeps relaying to them, or on its
-   * return it would reset the connections that they have accepted meanwhile. So does a node that
-   * has only just become the master: after its link was down, VRRP recovers before the probes do.
+   * Chooses the peers to relay packets to. If no peer responds, the master itself may be
+   * partitioned, so it keeps relaying. Otherwise it would, on reconnecting, reset the connections
+   * that the peers accepted meanwhile. A new master also keeps relaying, because after a link
+   * outage VRRP recovers before the probes do.
    */
   #relayPeers(): readonly string[] {
     const recent = this.#respondingPeers(1);
@@ -162,7 +176,10 @@ class Agent {
       .map(({ address }) => address);
   }
 
-  /** Stopping keepalived would drop the address first. With priority 1, a peer preempts it. */
+  /**
+   * Lowers the priority to 1 so that a peer preempts this node. Simply stopping keepalived would
+   * drop the address before a peer holds it.
+   */
   async #handOver(): Promise<void> {
     const { priority, advertMs } = this.#node;
     this.#keepalived.setPenalty(priority - 1);

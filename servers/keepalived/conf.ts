@@ -3,13 +3,13 @@ import type { NodeSettings } from './node.ts';
 
 /** The files through which the agent controls keepalived. Each contains a number. */
 export const TRACK_FILES = {
-  /** Not 0: the node enters the fault state. */
+  /** A nonzero value puts the node in the fault state. */
   down: 'down',
-  /** Subtracted from the priority. */
+  /** This value is subtracted from the VRRP priority. */
   penalty: 'penalty',
 } as const;
 
-/** keepalived has no way to escape these. Other characters are safe in quotes. */
+/** Rejects characters that keepalived.conf cannot escape. All others are safe inside quotes. */
 export const isUsableDirectory = (directory: string): boolean => !/["\\$\p{Cc}]/u.test(directory);
 
 const unicast = ({ address, peers }: NodeSettings): string =>

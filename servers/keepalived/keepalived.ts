@@ -8,7 +8,7 @@ import type { NodeSettings } from './node.ts';
 
 const CONF = 'keepalived.conf';
 const STOP_MS = 3000;
-/** Until it has installed its signal handlers, SIGHUP would terminate keepalived. */
+/** Reloads wait this long, because SIGHUP kills keepalived before it has set up signal handlers. */
 const STARTUP_MS = 1000;
 
 /** A keepalived process, and the files that control it. It starts in the fault state. */
@@ -34,11 +34,11 @@ export class Keepalived {
     this.setPenalty(0);
     const pid = join(directory, 'keepalived.pid');
     const vrrpPid = join(directory, 'vrrp.pid');
-    // After a kill, these could name an unrelated process, and keepalived would refuse to start.
+    // Stale PID files could name an unrelated process, and keepalived would then refuse to start.
     for (const file of [pid, vrrpPid]) rmSync(file, { force: true });
     // Without --dont-respawn, the parent process would hide a crash of the VRRP process.
     const flags = ['--dont-fork', '--dont-respawn', '--vrrp', '--log-console', '--no-syslog'];
-    // A relative path, because keepalived expands wildcards in it.
+    // The configuration path is relative, because keepalived expands wildcards in it.
     const files = ['--use-file', CONF, '--pid', pid, '--vrrp_pid', vrrpPid];
     const [command = '', ...args] = argvOf(program, [...flags, ...files]);
     this.#child = spawn(command, args, {
@@ -52,7 +52,7 @@ export class Keepalived {
     }).then((failure) => void (this.#failure = failure));
   }
 
-  /** How it ended; undefined while it runs. */
+  /** Describes how keepalived exited. Undefined while it is running. */
   get failure(): string | undefined {
     return this.#failure;
   }
@@ -82,7 +82,10 @@ export class Keepalived {
     clearTimeout(late);
   }
 
-  /** Atomic, since keepalived reads an empty track file as 0. @returns whether the file changed */
+  /**
+   * Writes a file atomically, because keepalived reads an empty track file as 0.
+   * @returns whether the file changed
+   */
   #write(name: string, content: string): boolean {
     if (this.#written.get(name) === content) return false;
     const path = join(this.#directory, name);

@@ -17,7 +17,7 @@ export const interfaceWith = (wanted: string): string | undefined =>
     addresses?.some(({ address }) => address === wanted),
   )?.[0];
 
-/** What a node leaves in the kernel: its nftables rules, and the address. */
+/** Manages a node's kernel state: its nftables rules and the virtual IP. */
 export class KernelState {
   readonly #programs: VrrpPrograms;
   #applied = { base: '', relay: '' };
@@ -43,7 +43,7 @@ export class KernelState {
     return this.#nft(removal(node));
   }
 
-  /** A killed keepalived leaves the address behind. */
+  /** Removes the virtual IP from the interface, where a killed keepalived leaves it assigned. */
   async removeAddress({ virtualIp, interface: device }: NodeSettings): Promise<void> {
     if (interfaceWith(virtualIp) !== device) return;
     const { ip } = this.#programs;
@@ -52,7 +52,7 @@ export class KernelState {
 
   async #nft(input: string): Promise<void> {
     const { nft } = this.#programs;
-    // As an argument: nft refuses to read a script from a socket, which Node's pipes are.
+    // Pass the script as an argument: Node's stdio pipes are sockets, which nft refuses to read.
     await run(argvOf(nft, [input]), { env: nft.env }).catch((cause: Error & { output: string }) => {
       throw new Problem(
         'Loading the nftables rules of the virtual IP failed. They need CAP_NET_ADMIN, and Linux ' +

@@ -1,15 +1,15 @@
 import { Agent, get } from 'node:http';
 
-/** After this, a request is abandoned and the next one uses a new connection. */
+/** The request timeout. After a timeout, the next request uses a new connection. */
 const REQUEST_MS = 1000;
-/** After a refused connection, so many polls are skipped. */
+/** The number of polls to skip after a refused connection. */
 const SKIPPED_POLLS = 2;
-/** A stopping nginx refuses connections while it finishes its requests, for so many polls. */
+/** For this many polls, an nginx that refuses connections may still be draining its requests. */
 const CLOSING_POLLS = 60;
 
 /**
- * Polls one health URL. Silence is counted in polls rather than in time, so a stall of this process
- * is never attributed to the server.
+ * Polls one health URL. Unresponsiveness is measured in polls rather than in time, so a stall of
+ * this process is never attributed to the server.
  */
 class Probe {
   readonly #url: string;
@@ -28,12 +28,14 @@ class Probe {
     this.#onResult = onResult;
   }
 
-  /** The last HTTP status; undefined after a refused connection, or so many silent polls. */
+  /**
+   * The last HTTP status. Undefined if it is over `polls` polls old or the connection was refused.
+   */
   statusWithin(polls: number): number | undefined {
     return this.#silentPolls > polls ? undefined : this.#status;
   }
 
-  /** Whether the host has refused the latest connection, within so many polls. */
+  /** Whether the latest result is a refused connection that is at most `polls` polls old. */
   isRefusedWithin(polls: number): boolean {
     return this.#isRefused && this.#silentPolls <= polls;
   }
@@ -59,7 +61,7 @@ class Probe {
     });
     request.on('timeout', () => request.destroy());
     request.on('close', () => (this.#isWaiting = false));
-    // A reset proves nothing: nginx closes idle connections when it reloads.
+    // Ignore connection resets, because nginx closes idle connections when it reloads.
     request.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (code === 'ECONNREFUSED') this.#record(undefined);
     });
@@ -78,7 +80,7 @@ class Probe {
   }
 }
 
-/** The probes of a set of URLs that changes. */
+/** Manages one probe per URL, for a set of URLs that changes over time. */
 export class Probes {
   readonly #probes = new Map<string, Probe>();
   readonly #onResult: () => void;

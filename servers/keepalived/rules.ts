@@ -1,8 +1,10 @@
 import type { NodeSettings } from './node.ts';
 
-/** A relayed packet stops at this TTL, which leaves enough to route it on to a pod. */
+/** A packet is no longer relayed at this TTL, which leaves enough hops to route it to a pod. */
 export const LAST_TTL = 8;
-/** A node that has missed so many of its own advertisements has lost the address. */
+/**
+ * A node stops replying to ARP for the address after missing this many of its own advertisements.
+ */
 const SILENT_ADVERTS = 5;
 
 /** Several installations can share a machine if their router IDs differ. */
@@ -19,9 +21,9 @@ const toVirtualIp = ({ virtualIp, ports }: NodeSettings): string =>
   `ip daddr ${virtualIp} tcp dport { ${ports.join(', ')} }`;
 
 /**
- * An nftables script that sets where packets of unknown connections go. The responding nodes form
- * a ring, ordered by address. A packet travels until a node knows its connection. `dup` decrements
- * the TTL, which therefore counts the hops; the last node resets the connection.
+ * Builds the nftables script that relays packets of unknown connections. The responding nodes form
+ * a ring, ordered by address, and a packet is passed on until a node recognizes its connection.
+ * `dup` decrements the TTL, which therefore counts the hops. The last node resets the connection.
  * @param responding addresses of the peers that may have open connections
  */
 export function relayRules(node: NodeSettings, responding: readonly string[]): string {
@@ -38,7 +40,7 @@ add rule ${chain} ${unknown} ip ttl > ${LAST_TTL} dup to ${next} device "${node.
 `;
 }
 
-/** With this translation, a node keeps serving its connections after the address has moved. */
+/** This DNAT rule lets a node keep serving its connections after the virtual IP has moved. */
 const serveChain = (node: NodeSettings): string => `
   chain serve {
     type nat hook prerouting priority -100;
@@ -46,11 +48,12 @@ const serveChain = (node: NodeSettings): string => `
   }`;
 
 /**
- * An nftables script that atomically replaces all rules of a node, with an empty relay chain.
+ * Builds an nftables script that atomically replaces all rules of a node, with an empty relay
+ * chain.
  *
- * The kernel of a node whose keepalived is frozen or killed would still answer ARP requests for the
- * virtual IP, so `quiet` drops them once its advertisements stop. Those are observed as copies on
- * the loopback interface: an advertisement to a dead peer never reaches the real one.
+ * If keepalived is frozen or killed, the kernel still replies to ARP requests for the virtual IP,
+ * so the `quiet` chain drops those replies once VRRP advertisements stop. Advertisements are
+ * tracked through copies on loopback, because those to a dead peer never reach the real interface.
  */
 export const nodeRules = (node: NodeSettings): string => `${removal(node)}\
 table ip ${tableOf(node)} {

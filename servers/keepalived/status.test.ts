@@ -8,7 +8,7 @@ const node = (name: string, state: NodeState, since: string) => ({
   status: { name, address: '192.0.2.1', priority: 100, state, since, peers: [], events: [] },
 });
 
-test('of two masters, the holder is the one that announced the address last', () => {
+test('with two masters, reports the one that announced the address last as the holder', () => {
   const nodes = [
     node('cut-off', 'master', '2026-01-01T00:00:00Z'),
     node('successor', 'master', '2026-01-01T00:00:05Z'),
@@ -17,7 +17,7 @@ test('of two masters, the holder is the one that announced the address last', ()
   assert.equal(virtualIpView('192.0.2.1', nodes).holder, 'successor');
 });
 
-test('a node whose agent is silent is unknown, and not the holder', () => {
+test('reports a node with an unresponsive agent as unknown, and not as the holder', () => {
   assert.deepEqual(virtualIpView('192.0.2.1', [{ name: 'a', priority: 200, status: null }]), {
     address: '192.0.2.1',
     holder: null,

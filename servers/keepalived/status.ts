@@ -14,14 +14,14 @@ export interface VirtualIpEvent {
 
 export type NodeState = 'master' | 'backup' | 'fault';
 
-/** `GET /status` of an agent. */
+/** The response to an agent's `GET /status`. */
 export interface AgentStatus {
   readonly name: string;
   /** The virtual IP. */
   readonly address: string;
   readonly priority: number;
   readonly state: NodeState;
-  /** When it entered that state, ISO 8601. */
+  /** When the node entered `state`, in ISO 8601. */
   readonly since: string;
   /** Addresses of the peers that keepalived is configured with. */
   readonly peers: readonly string[];
@@ -40,7 +40,7 @@ export interface VirtualIpView {
   }[];
 }
 
-/** A node, and what its agent reports; null when that does not respond. */
+/** A node with its agent's status, which is null if the agent did not respond. */
 export interface ObservedNode {
   readonly name: string;
   readonly priority: number;

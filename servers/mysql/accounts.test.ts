@@ -11,7 +11,7 @@ const PASSWORDS = {
   supervisor: 'v',
 };
 
-test('every account is made with its password, quoted, one statement per line', () => {
+test('creates every account with its escaped password, one statement per line', () => {
   const lines = accountStatements(PASSWORDS).trim().split('\n');
   assert.ok(lines.every((line) => line.endsWith(';')));
   const make = 'CREATE USER IF NOT EXISTS';
@@ -19,7 +19,7 @@ test('every account is made with its password, quoted, one statement per line', 
   assert.ok(lines.includes(`${make} 'root'@'localhost' IDENTIFIED BY 'r';`));
 });
 
-test('nothing that the service may do passes offline_mode or read_only', () => {
+test("the service's accounts have no privilege that bypasses offline_mode or read_only", () => {
   const grants = accountStatements(PASSWORDS)
     .split('\n')
     .filter((line) => line.startsWith('GRANT') && /holdfast_(service|migration)/.test(line));

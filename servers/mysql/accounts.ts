@@ -10,7 +10,7 @@ export type Passwords = Readonly<Record<Account, string>>;
 const replicationTables = (names: readonly string[]): readonly string[] =>
   names.map((name) => `SELECT ON performance_schema.replication_${name}`);
 
-const OPERATOR_RIGHTS = [
+const OPERATOR_PRIVILEGES = [
   'SYSTEM_VARIABLES_ADMIN',
   'SESSION_VARIABLES_ADMIN',
   'PERSIST_RO_VARIABLES_ADMIN',
@@ -25,10 +25,10 @@ const OPERATOR_RIGHTS = [
   'SHUTDOWN',
   'RELOAD',
   'PROCESS',
-  // To remove what would fail a re-seed: see operator/mysql/before-clone.ts.
+  // To remove objects that would make a re-seed fail: see operator/mysql/before-clone.ts.
   'XA_RECOVER_ADMIN',
   'DROP',
-  // To end an administrator's session in a demotion.
+  // To kill an administrator's session when demoting a primary.
   'SYSTEM_USER',
   // To verify backups of all databases.
   'SELECT',
@@ -42,13 +42,14 @@ const OPERATOR_RIGHTS = [
   'EVENT',
   'SET_ANY_DEFINER',
   'ALLOW_NONEXISTENT_DEFINER',
-  // As the definer of the gateway's procedures.
+  // Needed because the operator is the definer of the gateway's stored procedures.
   'TRANSACTION_GTID_TAG',
 ].join(', ');
 
 /**
- * To create the accounts of databases/grants.ts and migrate/access/.
- * `GRANT OPTION` in the list, unlike this clause, would also apply to its other dynamic privileges.
+ * Lets the operator create the accounts of databases/grants.ts and migrate/access/. It uses the
+ * `WITH GRANT OPTION` clause, because `GRANT OPTION` in the privilege list would also apply to the
+ * operator's other dynamic privileges.
  */
 const PROVISIONING_GRANT =
   'GRANT CREATE USER, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES, ' +
@@ -58,17 +59,17 @@ const PROVISIONING_GRANT =
   'SYSTEM_USER ON *.* ' +
   `TO '${USERS.operator}'@'%' WITH GRANT OPTION;`;
 
-/** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */
+/** The operator may grant these privileges to other accounts: see operator/mysql/epoch-row.ts. */
 const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERATOR_DATABASE}.*`];
 
-/** What time-zones.ts and `mysql_tzinfo_to_sql` fill. */
+/** The tables that time-zones.ts and `mysql_tzinfo_to_sql` populate. */
 const TIME_ZONE_TABLES = ['', '_leap_second', '_name', '_transition', '_transition_type'].map(
   (suffix) => `mysql.time_zone${suffix}`,
 );
 
 const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
-    `${OPERATOR_RIGHTS} ON *.*`,
+    `${OPERATOR_PRIVILEGES} ON *.*`,
     `ALL ON ${DATABASE}.*`,
     'EXECUTE ON sys.*',
     ...OWN_DATABASE,
@@ -101,9 +102,9 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   supervisor: [
     'SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, PROCESS, ' +
       'SYSTEM_USER, REPLICATION CLIENT ON *.*',
-    // For the readiness of a pod.
+    // For the pod's readiness probe.
     ...replicationTables(['connection_status', 'applier_status', 'applier_status_by_worker']),
-    // For the operator's order in rewind.sh.
+    // To let rewind.sh read the operator's rewind command.
     'SELECT ON performance_schema.user_variables_by_thread',
   ],
 };
@@ -148,26 +149,32 @@ const ROOT_GRANTS = [
   ...TIME_ZONE_TABLES.map((table) => `GRANT INSERT, DELETE, DROP, ALTER ON ${table} TO ${ROOT};`),
 ];
 
-/** `SET PERSIST` overrides the settings file, and a member must never start open for writes. */
+/**
+ * Runs at each start, because `SET PERSIST` overrides my.cnf and a member must never start
+ * writable.
+ */
 const START_CLOSED =
   'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, ' +
   'GLOBAL rpl_semi_sync_source_enabled = OFF;';
 
-/** For mysqld's `--init-file` while it makes a data directory, so that nobody can log in there. */
+/** The `--init-file` for initializing a data directory. It leaves no account that can log in. */
 export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
-/** Whether holdfast's accounts need TLS. It leaves out root, whose socket would not satisfy it. */
+/**
+ * Builds the statement that sets the TLS requirement of holdfast's accounts. root is excluded,
+ * because its Unix socket connections would not satisfy `REQUIRE SSL`.
+ */
 export function requirementStatement(requirement: 'SSL' | 'NONE'): string {
   const accounts = Object.values(USERS).map((user) => `${quoted(user)}@'%'`);
   return `ALTER USER ${accounts.join(', ')} REQUIRE ${requirement}`;
 }
 
 /**
- * Statements for mysqld's `init_file`, at each start, one on each line. They make the accounts that
- * are missing, and give them all their rights: new data has no accounts, and that of an older
- * version may lack rights. They are for this member alone, and make no transaction.
- * @param requirement the line that sets the accounts' TLS requirement. By default it is lifted, so
- *   that a member without TLS can open a backup that was taken on Kubernetes
+ * Builds the `init_file` that mysqld runs at each start, with one statement per line. It creates
+ * missing accounts and grants all their privileges: a new data directory has no accounts, and one
+ * from an older release may lack privileges. The statements are not replicated and use no GTID.
+ * @param requirement the statement that sets the accounts' TLS requirement. The default removes it,
+ * so that a member without TLS can open a backup that was taken on Kubernetes
  */
 export function accountStatements(
   passwords: Passwords,
@@ -187,7 +194,7 @@ export function accountStatements(
     PROVISIONING_GRANT,
     requirement,
     LOAD_FOREIGN_KEYS,
-    // Last: with super_read_only set here, no account can be changed any more.
+    // This must come last: once it sets super_read_only, accounts can no longer be changed.
     START_CLOSED,
     '',
   ].join('\n');

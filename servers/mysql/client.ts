@@ -1,9 +1,9 @@
 import { LOOPBACK, USERS } from '../../common/names.ts';
 import { argvOf, type Program } from '../../common/system/run.ts';
 
-/* For the shell scripts that the local stack shares with the pods. */
+/* Builds command lines for the shell scripts that the local stack shares with the pods. */
 
-/** Words as a shell command line. */
+/** Quotes arguments and joins them into a shell command line. */
 export const quoted = (words: readonly string[]): string =>
   words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
 
@@ -13,7 +13,7 @@ export function shellCommand(program: Program, args: readonly string[]): string 
   return `env ${quoted([...env, ...argvOf(program, args)])}`;
 }
 
-/** The mysql client in batch mode, as the supervisor. It needs `--port` and MYSQL_PWD. */
+/** The mysql command in batch mode with the supervisor account. Add `--port` and MYSQL_PWD. */
 export const supervisorClient = (mysql: Program): string =>
   shellCommand(mysql, [
     '--no-defaults',

@@ -15,10 +15,10 @@ import { value } from '../../proof/harness/replication.ts';
 import { waitFor } from '../../proof/harness/wait.ts';
 import { Stock } from '../../proof/oracle/servers/stock.ts';
 
-/* What applications and tools that were written for a stock server find on a cluster. */
+/* Tests a cluster's compatibility with applications and tools written for a stock MySQL server. */
 
 const PAGE = 'docs/reference/mysql-defaults.md';
-/** The names in the first column of the page's tables. */
+/** The variable names in the first column of the tables in `PAGE`. */
 const LISTED: readonly string[] = readFileSync(join(ROOT, PAGE), 'utf8')
   .split('\n')
   .flatMap((line) => line.split('|')[1]?.match(/(?<=`)[\w*]+(?=`)/g) ?? []);
@@ -47,7 +47,7 @@ test(`${PAGE} lists each global variable that differs from a stock server's`, as
   }
 });
 
-test('it also lists the options of a pod, and those of other settings', () => {
+test('the defaults page also lists the options of pods and of non-default settings', () => {
   const other = { binlogCompatibility: true, burstMemoryMiB: 512, slowQueryMs: 100 };
   for (const mysql of [{}, other]) {
     const text = mysqlFiles(settingsFrom([{ mysql }]))['my.cnf'] ?? assert.fail('no my.cnf');
@@ -107,7 +107,7 @@ test('INSERT … VALUES gets consecutive IDs while an INSERT … SELECT runs', a
   assert.equal(batches, '1,1,1,2,2,2,2,1,1');
 });
 
-test('a temporary table can ask for the MEMORY engine, and a permanent one cannot', async () => {
+test('accepts ENGINE=MEMORY for temporary tables, but not for permanent ones', async () => {
   const app = await bed.connect();
   await app.query('CREATE TEMPORARY TABLE a (n INT, KEY USING HASH (n)) ENGINE=MEMORY SELECT 1 n');
   await app.execute('CREATE TEMPORARY TABLE b ENGINE=HEAP SELECT 20 n');
@@ -149,7 +149,7 @@ test('a temporary MEMORY table cannot be used once a rollback has undone its cha
   await assert.rejects(app.query('CALL undoes()'), { errno: 3161 });
 });
 
-test('the same holds in stored programs, and after a failed write', async () => {
+test('a rollback in a procedure or a failed write invalidates a temporary MEMORY table', async () => {
   const app = await bed.connect();
   await app.query(`CREATE PROCEDURE report() BEGIN DROP TEMPORARY TABLE IF EXISTS r;
     CREATE TEMPORARY TABLE r (n INT PRIMARY KEY) ENGINE=MEMORY; INSERT r VALUES (1); END`);
@@ -188,7 +188,7 @@ test('the victim of a deadlock cannot use its temporary MEMORY table', async () 
   await assert.rejects(victim.query('TABLE tried'), { errno: 1235 });
 });
 
-test('the locks of a dump cause no failover, and no query of holdfast lasts', async (t) => {
+test('dump locks cause no failover and leave no long-running holdfast query', async (t) => {
   const primary = await bed.primary();
   const app = await bed.connect();
   const epoch = epochOf(bed.operator);
@@ -199,7 +199,7 @@ test('the locks of a dump cause no failover, and no query of holdfast lasts', as
   await app.query('INSERT INTO note VALUES (1)');
   await dump.query('LOCK INSTANCE FOR BACKUP; FLUSH TABLES WITH READ LOCK');
   const blocked = [app.commit(), (await bed.connect()).query('INSERT INTO note VALUES (2)')];
-  // Hung commits would have caused a failover by then.
+  // Wait longer than it takes for hung commits to trigger a failover.
   await sleep(5000);
   await dump.query('UNLOCK TABLES; UNLOCK INSTANCE');
   await Promise.all(blocked);

@@ -58,7 +58,7 @@ for (const shell of SHELLS) {
   const keep = (): string => run(`keep_binlogs ${UUID}`);
 
   suite(`with ${shell}`, LIMIT, () => {
-    test('accepts data of another series only for the upgrade that was asked for', () => {
+    test('accepts data of another release series only for the requested upgrade', () => {
       mkdirSync(inData(''), { recursive: true });
       writeFileSync(join(volume, 'series'), '8.4\n');
       writeFileSync(join(volume, 'upgrade'), '8.4 9.7\n');
@@ -68,7 +68,7 @@ for (const shell of SHELLS) {
       assert.equal(run('incompatible_version 8.4.2').trim(), '9.7');
     });
 
-    test('reports data of another release series, from either record of its version', () => {
+    test('detects another release series from the series file or mysql_upgrade_history', () => {
       const found = (): string => run('incompatible_version 9.7.4');
       const history = (...versions: readonly string[]): void =>
         writeFileSync(
@@ -88,7 +88,7 @@ for (const shell of SHELLS) {
       assert.equal(found(), '');
     });
 
-    test('each binlog is linked once, and costs nothing while mysqld has it, too', () => {
+    test('hard-links each binlog once, and reports no extra space while mysqld has it', () => {
       assert.equal(keep(), '');
       assert.equal(keep(), '');
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept', UUID)), ['binlog.000001']);
@@ -108,7 +108,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);
     });
 
-    test('a purge frees the links, and a reset afterwards is still detected', () => {
+    test('removes the links of purged binlogs, and still detects a later reset', () => {
       binlog('000002', 'two');
       keep();
       binlog('000003', 'three');
@@ -125,7 +125,7 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('links stay during a CLONE, and when its new history is purged', () => {
+    test('keeps the old binlog links during a CLONE and after new binlogs are purged', () => {
       binlog('000002', 'two');
       keep();
       drop('000001');
@@ -139,7 +139,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(kept(), ['one', 'two']);
     });
 
-    test('a member keeps its identity when its oldest binlogs are purged', () => {
+    test('a member keeps its server_uuid when its oldest binlogs are purged', () => {
       run(`renew_identity; keep_binlogs ${UUID}`);
       binlog('000002', 'two');
       run(`renew_identity; keep_binlogs ${UUID}`);
@@ -149,18 +149,18 @@ for (const shell of SHELLS) {
       assert.equal(uuid(), UUID);
     });
 
-    test('reissued-gtid: new data means a new server_uuid, and the old binlogs stay', () => {
+    test('reissued-gtid: cloned data gets a new server_uuid, and old binlogs are kept', () => {
       keep();
       drop('000001');
       mark('#status_fix');
-      const said = run('renew_identity; keep_binlogs "$(server_uuid)"');
-      assert.match(said, /^has a new data directory, so it gets a new server_uuid$/m);
+      const output = run('renew_identity; keep_binlogs "$(server_uuid)"');
+      assert.match(output, /^has a new data directory, so it gets a new server_uuid$/m);
       assert.notEqual(uuid(), UUID);
       assert.match(uuid(), /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
       assert.deepEqual(kept(), ['one']);
     });
 
-    test('a CLONE that failed without a mark shows by its binlogs, once', () => {
+    test('detects a failed CLONE without a status file from its binlogs, only once', () => {
       keep();
       drop('000001');
       binlog('000001', 'another');
@@ -172,7 +172,7 @@ for (const shell of SHELLS) {
       assert.equal(uuid(), renewed);
     });
 
-    test('binlogs that start again with lower numbers show a CLONE as well', () => {
+    test('detects a CLONE from binlog numbers that restart at a lower value', () => {
       renameSync(inData('binlog.000001'), inData('binlog.000009'));
       keep();
       drop('000009');
@@ -181,13 +181,13 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('a new data directory gets an identity, which is no event', () => {
+    test('assigns a server_uuid to a new data directory without logging an event', () => {
       rmSync(inData('auto.cnf'));
       assert.equal(run('renew_identity'), '');
       assert.match(uuid(), /^[0-9a-f-]{36}$/);
     });
 
-    test('the data of an interrupted CLONE is put aside, that of a complete one is not', () => {
+    test('moves the data of an interrupted CLONE aside, but not that of a complete one', () => {
       run('put_broken_data_aside');
       mark('#status_fix');
       run('put_broken_data_aside');
@@ -204,7 +204,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(kept(), ['one']);
     });
 
-    test('half-cloned: the first start after a CLONE ends by itself', () => {
+    test('half-cloned: mysqld shuts itself down after its first start following a CLONE', () => {
       const start = 'prepare_start "$volume/statement" && printf "%s" "$more"';
       assert.equal(run(start), '');
       mark('#status_fix');
@@ -224,7 +224,7 @@ for (const shell of SHELLS) {
       assert.ok(existsSync(join(volume, 'partial', 'first-start.pid')));
     });
 
-    test('a pod waits until no other process uses its volume, however those end', async (t) => {
+    test('a pod waits until all earlier users of its volume exit or are killed', async (t) => {
       // As mysqld does, the child inherits the pipe and outlives the script.
       const first = begin(
         t,
@@ -254,7 +254,7 @@ for (const shell of SHELLS) {
   }
 }
 
-/** The next line of a script. */
+/** Waits for the next non-empty output of a script. */
 async function lineOf(child: ChildProcess): Promise<string> {
   for (;;) {
     const [chunk] = (await once(child.stdout ?? child, 'data')) as [Buffer];

@@ -2,16 +2,16 @@ import { join } from 'node:path';
 import { Problem } from '../../common/errors/problem.ts';
 import { run, RunError, type RunOptions } from '../../common/system/run.ts';
 
-/** The directory of a member. */
+/** The paths in a MySQL member's directory. */
 export interface MemberDirectory {
-  /** Such as `.data/mysql-0`. */
+  /** The member's top-level directory, such as `.data/mysql-0`. */
   readonly root: string;
-  /** mysqld's own files. */
+  /** mysqld's data directory. */
   readonly data: string;
-  /** Hard links of the binlogs: a CLONE deletes the binlogs themselves. */
+  /** Holds hard links to the binlogs, which preserve them when a CLONE deletes the originals. */
   readonly binlogsKept: string;
   readonly settings: string;
-  /** Statements for each start, which make accounts that are missing. */
+  /** The `init_file`, which creates missing accounts at each start. */
   readonly accounts: string;
   readonly socket: string;
 }
@@ -32,9 +32,9 @@ const linesOf = (text: string): readonly string[] => text.split('\n').filter((li
 
 /**
  * Runs functions of files.sh on a member's directory, as its pod does on Kubernetes.
- * @param commands with `$1` for the directory
- * @returns the lines that they print, and the events
- * @throws Problem when they fail, as on a full disk
+ * @param commands shell commands, in which `$1` is the directory
+ * @returns the lines of stdout, and the events that the commands logged to stderr
+ * @throws Problem if the commands fail, for example on a full disk
  */
 export async function runOnFiles(
   { root }: MemberDirectory,

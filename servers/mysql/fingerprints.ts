@@ -3,17 +3,17 @@ import { escapeId } from 'mysql2';
 import { UNSAFE_ROLE, USERS } from '../../common/names.ts';
 import type { Row } from '../../mysql-client/connections.ts';
 
-/* What a backup is compared by: a fingerprint of each database, table, object and account. */
+/* Computes a fingerprint of each database, table, stored object and account, to verify backups. */
 
 /** Runs one statement. */
 export type Query = (sql: string) => Promise<readonly Row[]>;
 
-/** By a description for people, such as ``view `shop`.`totals` ``. */
+/** Maps a readable object description, such as ``view `shop`.`totals` ``, to its fingerprint. */
 export type Fingerprints = ReadonlyMap<string, string>;
 
 /** A base table. */
 export interface Table {
-  /** Quoted and qualified, for statements and messages. */
+  /** The quoted and schema-qualified name, for statements and messages. */
   readonly name: string;
   readonly engine: string;
 }
@@ -66,7 +66,7 @@ export const tablesOf = async (query: Query): Promise<readonly Table[]> =>
 
 const SESSION = 'SQL_MODE, DEFINER, CHARACTER_SET_CLIENT, COLLATION_CONNECTION';
 
-/** For each kind of object: its view in information_schema, its name, and what is compared. */
+/** For each kind of object: its information_schema view, name columns and columns to compare. */
 export const OBJECTS = [
   {
     kind: 'database',
@@ -119,7 +119,7 @@ export const OBJECTS = [
 /** Hashed by the server, so that the result does not depend on the client's settings. */
 const digestOf = (columns: string): string => `SHA2(JSON_ARRAY(${columns}), 256)`;
 
-/** One of several rows that describe something. */
+/** The digest of one catalog row. An object's fingerprint can combine several rows. */
 type Part = readonly [what: string, digest: string];
 
 async function objects(query: Query): Promise<readonly Part[]> {
@@ -134,13 +134,16 @@ async function objects(query: Query): Promise<readonly Part[]> {
   return parts;
 }
 
-/** Each member creates these itself, outside of replication. A restore sets their passwords. */
+/**
+ * Accounts that are not compared: each member creates them outside replication, and a restore
+ * changes their passwords.
+ */
 const OWN_ACCOUNTS = new Set([
   '`root`@`localhost`',
   ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `\`${user}\`@\`%\``),
 ]);
 
-/** When and by whom a statement was executed differs between a primary and its replicas. */
+/** Selects the columns to compare. Timestamps and grantors differ between primary and replicas. */
 const grantColumns = (table: string): string => `SELECT COLUMN_NAME AS name
   FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = '${table}'
     AND DATA_TYPE <> 'timestamp' AND COLUMN_NAME <> 'Grantor' ORDER BY ORDINAL_POSITION`;
@@ -163,13 +166,13 @@ async function accounts(query: Query): Promise<readonly Part[]> {
 const CHANGED = new Set([1049, 1146, 1412]);
 
 /**
- * Its definition and its rows. CHECKSUM TABLE includes invisible columns.
- * @returns undefined if it was dropped or altered meanwhile, or its tablespace is missing
+ * Fingerprints a table's definition and rows. CHECKSUM TABLE includes invisible columns.
+ * @returns undefined if the table was dropped or altered concurrently, or has no tablespace
  */
 export async function tableFingerprint(query: Query, { name }: Table): Promise<string | undefined> {
   try {
     const [created] = await query(`SHOW CREATE TABLE ${name}`);
-    // A rolled-back insert advances the counter on the primary only.
+    // Ignore AUTO_INCREMENT, which a rolled-back insert advances only on the primary.
     const definition = String(created?.['Create Table']).replace(
       /^(\).*?) AUTO_INCREMENT=\d+/m,
       '$1',
@@ -202,7 +205,7 @@ export async function catalogFingerprints(query: Query): Promise<Fingerprints> {
   );
 }
 
-/** What is missing on one side, or is not equal. */
+/** Returns the objects whose fingerprints differ or are missing on one side. */
 export const differences = (one: Fingerprints, other: Fingerprints): readonly string[] =>
   [...new Set([...one.keys(), ...other.keys()])]
     .filter((what) => one.get(what) !== other.get(what))
@@ -210,7 +213,7 @@ export const differences = (one: Fingerprints, other: Fingerprints): readonly st
 
 const LISTED = 10;
 
-/** Names for a message: the first few, without terminal control characters. */
+/** Formats the first few names for a message, with control characters replaced. */
 export function listed(names: readonly string[]): string {
   const more = names.length > LISTED ? ` and ${names.length - LISTED} more` : '';
   return `${names

@@ -20,8 +20,8 @@ import { NO_ACCOUNTS } from './accounts.ts';
 import { runOnFiles, type MemberDirectory } from './files.ts';
 import { LOWER_CASE_ARGUMENT, markLowerCaseNames } from './name-case.ts';
 
-/** Nobody works on a directory any more that has not changed for so long, ms. */
-const LEFT_MS = 600_000;
+/** A partial data directory that has not changed for this long is considered abandoned. */
+const ABANDONED_MS = 600_000;
 
 export interface DataMaking {
   readonly mysqld: Program;
@@ -33,17 +33,17 @@ export interface DataMaking {
 export interface Initialization extends DataMaking {
   readonly directory: MemberDirectory;
   /**
-   * A directory that keeps an empty data directory for each version of MySQL. New members get a copy,
-   * which is faster than `mysqld --initialize`.
+   * The directory that caches an empty template data directory for each MySQL version. Copying the
+   * template is faster than `mysqld --initialize`.
    */
   readonly cacheDir: string;
 }
 
 /**
- * Gives a member a data directory without accounts and transactions, unless it has one. Data that an
- * interrupted CLONE left is put aside first.
- * @returns what was done, for people
- * @throws Problem when the data is of another MySQL series, or cannot be written
+ * Creates a member's data directory, without accounts or transactions, unless it exists. Incomplete
+ * data from an interrupted CLONE is moved aside first.
+ * @returns log messages that describe the actions taken
+ * @throws Problem if the data belongs to another MySQL series, or cannot be written
  */
 export async function initializeMember(member: Initialization): Promise<readonly string[]> {
   const { mysqld, directory } = member;
@@ -52,8 +52,8 @@ export async function initializeMember(member: Initialization): Promise<readonly
     await checkVersion(directory, mysqld.version);
     return events;
   }
-  const original = await firstData(member);
-  // Made beside its place and renamed, so that half of it is never started.
+  const original = await ensureTemplate(member);
+  // Copy to a temporary directory and rename it, so that mysqld never starts on a partial copy.
   const partial = join(directory.root, 'partial');
   try {
     mkdirSync(directory.root, { recursive: true, mode: 0o700 });
@@ -69,26 +69,28 @@ export async function initializeMember(member: Initialization): Promise<readonly
   return [...events, 'had no data; initialized an empty data directory'];
 }
 
-/** Path of the empty data directory that new members get a copy of. */
+/** The path of the empty template data directory that is copied for new members. */
 export const emptyDataIn = (cacheDir: string, { mysqld, lowerCaseNames }: DataMaking): string =>
   join(cacheDir, `first-data-${lowerCaseNames === true ? 'lower-case-' : ''}${mysqld.version}`);
 
 /**
- * Makes the empty data directory that new members get a copy of, unless it is there. That takes a
- * second or two.
+ * Creates the template data directory unless it exists, which takes a second or two.
  * @returns its path
  */
-async function firstData({ cacheDir, ...making }: Omit<Initialization, 'directory'>): Promise<string> {
+async function ensureTemplate({
+  cacheDir,
+  ...making
+}: Omit<Initialization, 'directory'>): Promise<string> {
   const place = emptyDataIn(cacheDir, making);
   if (existsSync(place)) return place;
-  // Others may make the same now, also in this process.
+  // Use a unique name: other callers, even in this process, may be creating the template too.
   const partial = `${place}-${randomUUID()}`;
   try {
     await makeData(partial, making);
     renameSync(partial, place);
-    removeLeft(place);
+    removeAbandoned(place);
   } catch (error) {
-    // Another process may have been faster.
+    // Ignore the error if another process created the template first.
     if (!existsSync(place)) throw error;
   } finally {
     rmSync(partial, { recursive: true, force: true });
@@ -96,19 +98,19 @@ async function firstData({ cacheDir, ...making }: Omit<Initialization, 'director
   return place;
 }
 
-/** Removes what processes left that were killed while they made the first data. */
-function removeLeft(place: string): void {
+/** Removes partial templates left by processes that were killed while creating them. */
+function removeAbandoned(place: string): void {
   const cacheDir = dirname(place);
   const partials = readdirSync(cacheDir).filter((name) => name.startsWith(`${basename(place)}-`));
   for (const path of partials.map((name) => join(cacheDir, name))) {
-    const isLeft = Date.now() - statSync(path).mtimeMs > LEFT_MS;
+    const isLeft = Date.now() - statSync(path).mtimeMs > ABANDONED_MS;
     if (isLeft) rmSync(path, { recursive: true, force: true });
   }
 }
 
 /**
- * Makes a data directory in which nobody can log in yet: see {@link accountStatements}.
- * @throws Problem when it cannot be written
+ * Initializes a data directory without login accounts. {@link accountStatements} adds them later.
+ * @throws Problem if the directory cannot be written
  */
 export async function makeData(
   directory: string,
@@ -132,16 +134,16 @@ export async function makeData(
       '--secure-file-priv=NULL',
       '--innodb-redo-log-capacity=8M',
       '--innodb-use-native-aio=OFF',
-      // Written to the disk once, at the end: that takes half the time.
+      // Syncing only once at the end halves the initialization time.
       '--innodb-flush-method=nosync',
     ];
     const options = { env: mysqld.env, ...(signal === undefined ? {} : { signal }) };
     const { stderr } = await run(argvOf(mysqld, args), options);
     if (/\[ERROR\]/.test(stderr)) throw new RunError(`${doing} failed: ${stderr}`, stderr);
-    // It has the server_uuid. Each copy gets one of its own.
+    // auto.cnf holds the server_uuid, and each copy of this directory needs its own.
     rmSync(join(directory, 'auto.cnf'), { force: true });
     if (lowerCaseNames) markLowerCaseNames(directory);
-    // It holds no secret, and another user may need a copy.
+    // The directory holds no secrets, and another OS user may need to copy it.
     await run(['chmod', '-R', 'a+rX', directory]);
     await syncAll(directory);
   } catch (cause) {
@@ -158,7 +160,7 @@ export async function makeData(
   }
 }
 
-/** Writes everything below a directory to the disk. */
+/** Calls fsync on a directory and everything in it. */
 async function syncAll(directory: string): Promise<void> {
   for (const name of ['.', ...(await readdir(directory, { recursive: true }))]) {
     await using file = await open(join(directory, name));
@@ -167,8 +169,8 @@ async function syncAll(directory: string): Promise<void> {
 }
 
 /**
- * Refuses data of another release series, such as 8.4 instead of 9.7: MySQL would upgrade it with
- * no way back, or not start.
+ * Rejects data from another release series, such as 8.4 instead of 9.7. MySQL would either upgrade
+ * it irreversibly or fail to start.
  * @throws Problem
  */
 export async function checkVersion(directory: MemberDirectory, version: string): Promise<void> {
@@ -196,8 +198,8 @@ export async function initializeMembers(
   const names = missing.map(({ directory }) => basename(directory.root)).join(', ');
   if (missing.length > 0) progress.busy('data', `initializing ${names}`);
   for (const member of members) {
-    // Also needed to tell whether a member fails because of its data.
-    await firstData(member);
+    // The template is also needed to diagnose whether a member fails because of its data.
+    await ensureTemplate(member);
     if (existsSync(member.directory.data))
       await checkVersion(member.directory, member.mysqld.version);
   }

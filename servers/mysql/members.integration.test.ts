@@ -18,7 +18,7 @@ const cluster = await startMembers({ count: 2, settings: { members: 3 } });
 const [primary, replica] = cluster.members as readonly [TestMember, TestMember];
 after(() => cluster.stop());
 
-/** Whatever the test before did to the members, they are a primary with its replica again. */
+/** Resets the members to a primary and its replica, whatever state the previous test left. */
 beforeEach(async () => {
   for (const member of cluster.members) {
     if (member.pid === 0) await member.start();
@@ -29,7 +29,7 @@ beforeEach(async () => {
     'DROP TABLE IF EXISTS holdfast.note',
     'CREATE TABLE holdfast.note (id INT PRIMARY KEY, text VARCHAR(100))',
   );
-  // A test may stop the applier at once, and then read the table on the replica.
+  // Wait for the table to replicate, because a test may stop the applier before reading it.
   await replica.run(`DO WAIT_FOR_EXECUTED_GTID_SET('${await executed(primary)}', 10)`);
 }, LIMIT);
 
@@ -41,7 +41,7 @@ async function ask<T>(member: TestMember, query: string): Promise<T> {
 const notes = (member: TestMember): Promise<string | null> =>
   ask(member, 'SELECT GROUP_CONCAT(text ORDER BY id) FROM holdfast.note');
 
-/** Makes a client's commit wait for an acknowledgment that does not come. */
+/** Starts a commit that hangs waiting for a semi-sync acknowledgment. */
 async function hangCommit(account: 'migration' | 'operator' = 'migration') {
   await replica.run('STOP REPLICA IO_THREAD');
   const port = account === 'operator' ? 'admin' : 'normal';
@@ -55,10 +55,10 @@ async function hangCommit(account: 'migration' | 'operator' = 'migration') {
   return { outcome };
 }
 
-/** The last session in which CLONE ran. */
+/** The connection ID of the session that ran the latest CLONE. */
 let cloner = 0;
 
-/** Replaces the replica's data by the primary's; resolves when CLONE has answered. */
+/** Clones the primary onto the replica. Resolves when the CLONE statement returns. */
 async function clone(): Promise<void> {
   using connection = await replica.connect('operator');
   await connection.query('STOP REPLICA');
@@ -80,7 +80,7 @@ const executed = (member: TestMember): Promise<string> =>
 const relayLogs = (member: TestMember): readonly string[] =>
   readdirSync(member.dataDir).filter((name) => name.startsWith('relay'));
 
-test('sigterm-ok: SIGTERM alone answers a hung commit with OK', LIMIT, async () => {
+test('sigterm-ok: a plain SIGTERM makes a hung commit return OK', LIMIT, async () => {
   const { outcome } = await hangCommit();
   const ended = primary.kill('SIGTERM');
   assert.equal(await outcome, 'OK');
@@ -88,7 +88,7 @@ test('sigterm-ok: SIGTERM alone answers a hung commit with OK', LIMIT, async () 
   await ended;
 });
 
-test('sigterm-ok: a normal stop gives a hung commit no answer', LIMIT, async () => {
+test('sigterm-ok: a graceful stop does not acknowledge a hung commit', LIMIT, async () => {
   const { outcome } = await hangCommit();
   assert.equal(await primary.stop(), 'ended');
   assert.equal(await outcome, 'closed without an answer');
@@ -96,19 +96,19 @@ test('sigterm-ok: a normal stop gives a hung commit no answer', LIMIT, async () 
   assert.equal(await notes(primary), 'unacknowledged');
 });
 
-test('sigterm-ok: an administrator whose commit hangs gets no answer either', LIMIT, async () => {
+test('sigterm-ok: a graceful stop does not acknowledge a hung admin commit', LIMIT, async () => {
   const { outcome } = await hangCommit('operator');
   assert.equal(await primary.stop(), 'ended');
   assert.equal(await outcome, 'closed without an answer');
 });
 
-test('a client that disconnects before its KILL does not spare the others', async () => {
+test('close_clients kills the remaining sessions when one has already disconnected', async () => {
   const client = `${supervisorClient((await testPrograms()).mysql)} --port=${primary.adminPort}`;
   const env = {
     MYSQL_PWD: cluster.passwords.supervisor,
     MYSQL_REPLICATION_USER: USERS.replication,
   };
-  /** The list of sessions begins with one that is gone. */
+  /** Runs close_clients with an extra KILL of a nonexistent session before the real ones. */
   const closeWith = (call: string) =>
     run(
       [
@@ -122,7 +122,7 @@ test('a client that disconnects before its KILL does not spare the others', asyn
     );
   using session = await primary.connect('operator');
 
-  // The client ignores a --force before -e, and stops at the first error. That must not count.
+  // mysql ignores --force before -e and stops at the first error, so close_clients must fail.
   await assert.rejects(closeWith('"$@" -e "$s"'));
   await session.query('DO 1');
 
@@ -130,7 +130,7 @@ test('a client that disconnects before its KILL does not spare the others', asyn
   await assert.rejects(session.query('DO 1'));
 });
 
-test('a frozen member is killed, and starts although its pid is taken', LIMIT, async () => {
+test('a frozen member is killed, and restarts even if its PID was reused', LIMIT, async () => {
   await primary.freeze();
   assert.equal(await primary.stop(), 'killed');
   const lock = `${primary.directory.socket}.lock`;
@@ -139,7 +139,7 @@ test('a frozen member is killed, and starts although its pid is taken', LIMIT, a
   assert.equal(await ask<number>(primary, 'SELECT @@offline_mode'), 1);
 });
 
-test('recovered-away: acknowledged writes survive kill -9 unapplied', LIMIT, async () => {
+test('recovered-away: acknowledged but unapplied writes survive kill -9', LIMIT, async () => {
   await replica.run('STOP REPLICA SQL_THREAD');
   await primary.run("INSERT INTO holdfast.note VALUES (1, 'acknowledged')");
   await Promise.all([replica.kill('SIGKILL'), primary.kill('SIGKILL')]);
@@ -247,9 +247,9 @@ test('half-cloned: a kill in the first start after a CLONE leaves no data', LIMI
   assert.deepEqual(copiesOfData(), ['data']);
 });
 
-test('half-cloned: nobody can reach the first start after a CLONE', LIMIT, async () => {
+test('half-cloned: the first start after a CLONE accepts no connections', LIMIT, async () => {
   await primary.run("INSERT INTO holdfast.note VALUES (1, 'copied')");
-  // The source of a member that was once fenced is copied, too, and must not disturb the start.
+  // CLONE also copies a once-fenced donor's replication source, which must not break the start.
   const source = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'fenced.invalid'";
   await primary.run(source, `${source} FOR CHANNEL 'epoch'`);
   await clone();
@@ -268,7 +268,7 @@ test('half-cloned: nobody can reach the first start after a CLONE', LIMIT, async
     await sleep(5);
   }
   await serving;
-  // The last one may have been sent when the next start listened already.
+  // Ignore the last attempt, which may have reached the restarted server.
   assert.deepEqual([...new Set(responses.slice(0, -1))], ['ECONNREFUSED']);
   assert.ok(responses.length > 10, `${responses.length} answers`);
   assert.equal(await notes(replica), 'copied');
@@ -293,9 +293,9 @@ test('a member killed during a CLONE starts empty, with a new server_uuid', LIMI
 });
 
 /**
- * Begins a CLONE, and freezes its donor once the old data is removed. A copy that was faster than
- * this process is followed by another one.
- * @returns its end, and the server_uuid that the replica had
+ * Starts a CLONE, and freezes the donor once the replica's old data is removed. Retries if the
+ * CLONE finishes before the freeze.
+ * @returns a promise for the end of the CLONE, and the replica's previous server_uuid
  */
 async function halfClone(): Promise<{ cloned: Promise<unknown>; before: string }> {
   const isGone = (): boolean => !existsSync(join(replica.dataDir, 'holdfast', 'note.ibd'));
@@ -314,12 +314,12 @@ async function halfClone(): Promise<{ cloned: Promise<unknown>; before: string }
 }
 
 test('reissued-gtid: a CLONE that fails gives a new server_uuid', LIMIT, async () => {
-  // At a start its binlogs are linked to their second place.
+  // Restart the replica, because a start hard-links its binlogs into binlogs-kept.
   await replica.stop();
   await replica.start();
   const { cloned, before } = await halfClone();
   await primary.kill('SIGKILL');
-  // CLONE looks for its donor for up to five minutes.
+  // CLONE would otherwise try to reconnect to its donor for up to five minutes.
   await replica.run(`KILL ${cloner}`);
   await cloned;
   await waitFor('its failure', () => !cloneMark('#status_error'));

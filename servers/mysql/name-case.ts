@@ -4,8 +4,8 @@ import type { UserOptions } from './options.ts';
 
 /*
  * `lower_case_table_names` is fixed when a data directory is initialized, and mysqld must be given
- * the same value at each start. A file in the data directory, and so in its backups, records the
- * value 1. Pods read it in files.sh.
+ * the same value at each start. A marker file records the value 1. It is inside the data directory,
+ * so backups include it. Pods read it in files.sh.
  */
 const MARK = 'lower-case-table-names';
 
@@ -15,7 +15,7 @@ export const hasLowerCaseNames = (data: string): boolean => existsSync(join(data
 
 export const markLowerCaseNames = (data: string): void => writeFileSync(join(data, MARK), '');
 
-/** @returns undefined if the options leave it to the data */
+/** @returns undefined if the options do not set `lower_case_table_names` */
 export function wantsLowerCaseNames(options: UserOptions = {}): boolean | undefined {
   const value = options['lower_case_table_names'];
   return value === undefined ? undefined : String(value) === '1';

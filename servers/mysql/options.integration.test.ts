@@ -49,7 +49,11 @@ function newVolume(name: string): MemberDirectory {
   return volume;
 }
 
-/** The `lower_case_table_names` of a pod, which then has data. @param peer an admin port */
+/**
+ * Simulates a pod's start, which creates its data directory if needed.
+ * @param peer the admin port of another member
+ * @returns the `lower_case_table_names` that the pod chose
+ */
 async function startPod(volume: MemberDirectory, wanted?: number, peer?: number): Promise<string> {
   const client = supervisorClient((await testPrograms()).mysql);
   const commands = `ask() { printf '%s\\n' "$2" | ${client} "--port=$1"; }
@@ -72,7 +76,7 @@ test('a pod refuses to change the lower_case_table_names of its data', async () 
   assert.deepEqual([await startPod(plain), await startPod(lower, 1)], ['0', '1']);
 });
 
-test('a pod takes it from restored data, or from another member', async () => {
+test('a pod inherits lower_case_table_names from restored data or another member', async () => {
   assert.equal(await startPod(member.directory), '1');
   const empty = newVolume('empty');
   await assert.rejects(startPod(empty, 0, member.adminPort), /cannot change/);

@@ -15,18 +15,18 @@ export const renderOptions = (options: UserOptions): string =>
     .map((name) => `${name} = "${String(options[name]).replaceAll(/["\\]/g, '\\$&')}"\n`)
     .join('');
 
-/** How mysqld checks options: the beginning of its settings file, and its arguments. */
+/** The option file's header and the arguments for validating options with mysqld. */
 export const VALIDATION = {
   base: '[mysqld]\nsecure_file_priv = NULL\nplugin_load_add = mysql_clone.so\n',
   args: ['--validate-config', '--log-error-verbosity=2'],
 } as const;
 
-/** Warnings with which mysqld replaces a value, for example because it is out of range. */
+/** Matches the warnings that mysqld prints when it replaces a value, such as one out of range. */
 const REPLACED = /\[MY-0000\d\d\].*(?:adjusted to|Set to)/;
 
 /**
- * Lets mysqld check the options, without starting it.
- * @throws ConfigError with its messages, also when it would use other values than the given ones
+ * Validates the options with `mysqld --validate-config`, without starting a server.
+ * @throws ConfigError with mysqld's messages if it rejects or adjusts a value
  */
 export async function validateOptions(mysqld: Program, options: UserOptions): Promise<void> {
   if (Object.keys(options).length === 0) return;
@@ -46,7 +46,7 @@ export async function validateOptions(mysqld: Program, options: UserOptions): Pr
   }
 }
 
-/** The complaints in the output of such a check. */
+/** Extracts the errors and adjusted values from the output of `mysqld --validate-config`. */
 export const optionProblems = (output: string, version: string): string[] =>
   output
     .split('\n')

@@ -22,7 +22,7 @@ const UNUSED = [
   ].map((name) => `max_${name}`),
 ];
 
-/** These tell a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
+/** Used to distinguish a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
 const FILE_INSTRUMENTS = [
   'wait/io/file/%=OFF',
   'wait/io/file/sql/binlog=ON',

@@ -9,7 +9,7 @@ import { type MemberDirectory, runOnFiles } from './files.ts';
 
 /* Runs rewind.sh for a member on this machine, as its pod does on Kubernetes. */
 
-/** How the supervisor's account reaches the other members. */
+/** The connection details for querying the other members with the supervisor account. */
 export interface Peers {
   /** The mysql client. */
   readonly mysql: Program;
@@ -28,9 +28,9 @@ export const rewindDefinitions = ({ mysql, adminPorts }: Peers): string =>
   ask() { printf '%s\\n' "$2" | ${supervisorClient(mysql)} "--port=$1"; }`;
 
 /**
- * Rewinds a crashed primary if the operator orders it. mysqld must not run, and can start afterward
- * whatever the result.
- * @returns events
+ * Rewinds a crashed primary if the operator requests it. mysqld must be stopped, and can be started
+ * afterward whether or not the rewind succeeded.
+ * @returns messages for the event log
  */
 export async function rewindMember(
   directory: MemberDirectory,
@@ -51,7 +51,10 @@ export async function rewindMember(
   }
 }
 
-/** Kills mysqld when the operator requests it. @param signal aborted when that mysqld has ended */
+/**
+ * Kills mysqld when the operator requests it.
+ * @param signal must be aborted when this mysqld exits
+ */
 export async function killOnRequest(
   { data }: MemberDirectory,
   pid: number,

@@ -17,22 +17,22 @@ test('max_connections grows in steps with the number of Koa processes', () => {
   assert.deepEqual([2, 160, 161, 201].map(limit), ['1400', '1400', '1500', '1800']);
 });
 
-test('max_connections of a local member follows its buffer pool', () => {
+test('max_connections of a local member scales with its buffer pool', () => {
   assert.equal(options({ bufferPoolMiB: 4096 })['max_connections'], '2600');
 });
 
-test('the buffer pool divides into its instances without growing', () => {
+test('chooses an instance count that does not round the buffer pool size up', () => {
   const instances = (bufferPoolMiB) => options({ bufferPoolMiB })['innodb_buffer_pool_instances'];
   assert.deepEqual([96, 2304, 4224, 32_768].map(instances), ['1', '2', '3', '16']);
 });
 
-test('a member starts closed, read-only and following nobody', () => {
+test('a member starts offline and read-only, with replication stopped', () => {
   for (const name of ['offline_mode', 'super_read_only', 'skip_replica_start'])
     assert.equal(options()[name], 'ON', name);
   for (const name of ['bind_address', 'admin_address']) assert.equal(options()[name], '127.0.0.1');
 });
 
-test('a commit is durable, also on replicas, and never goes unacknowledged', () => {
+test('commits are synced on primary and replicas, without an asynchronous fallback', () => {
   assert.partialDeepStrictEqual(options(), {
     relay_log_recovery: 'OFF',
     sync_binlog: '1',
@@ -44,18 +44,18 @@ test('a commit is durable, also on replicas, and never goes unacknowledged', () 
   });
 });
 
-test('the acknowledgments follow from the number of members', () => {
+test('derives the required semi-sync acknowledgments from the number of members', () => {
   const count = (members: number) =>
     options({ members })['rpl_semi_sync_source_wait_for_replica_count'];
   assert.deepEqual([3, 4, 5].map(count), ['1', '1', '2']);
 });
 
-test('only root is told to mysqld as its user', () => {
+test('sets the user option only when mysqld is started by root', () => {
   assert.equal(options({}, 0)['user'], 'root');
   assert.equal(options()['user'], undefined);
 });
 
-test('a member has TLS where it has a certificate, and nowhere else', () => {
+test('enables TLS only if the member has a certificate', () => {
   const tls = { ca: '/tls/ca.crt', certificate: '/tls/tls.crt', key: '/tls/tls.key' };
   const read = (more: object) =>
     ['tls_version', 'ssl_cert', 'ssl_key', 'clone_ssl_ca'].map((name) => options(more)[name]);
@@ -63,7 +63,7 @@ test('a member has TLS where it has a certificate, and nowhere else', () => {
   assert.deepEqual(read({ tls }), [undefined, '/tls/tls.crt', '/tls/tls.key', '/tls/ca.crt']);
 });
 
-test('mysql.config may override only these of the options that holdfast sets', () => {
+test("mysql.config can override only a known list of holdfast's own options", () => {
   const names = Object.keys(options({}, 0)).toSorted();
   assert.deepEqual(
     names.filter(
@@ -85,7 +85,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
   );
 });
 
-test('the slow query log always has its file, and a threshold enables it', () => {
+test("always sets the slow query log's file, and enables the log only with a threshold", () => {
   const read = (thresholdMs: number): readonly (string | undefined)[] => {
     const set = options({ slowLog: { file: '/a #b/slow.log', thresholdMs } });
     return [set['slow_query_log_file'], set['slow_query_log'], set['long_query_time']];
@@ -101,7 +101,7 @@ test('full instrumentation must fit into the memory of a pod', () => {
   assert.equal(mysql.performanceSchema, 'full');
 });
 
-test('a member must be able to start without time zone tables', () => {
+test('rejects a named default_time_zone, which would need the time zone tables', () => {
   assert.match(whyRefused('default_time_zone', 'Europe/Paris') ?? '', /use an offset/);
   assert.equal(whyRefused('default_time_zone', '-05:00'), undefined);
 });
@@ -124,7 +124,7 @@ test("mysql.config cannot turn off InnoDB's foreign keys", () => {
   settingsFrom([{ mysql: { config: { innodb_native_foreign_keys: true } } }]);
 });
 
-test('lower_case_table_names has one spelling and two values', () => {
+test('accepts lower_case_table_names only without a prefix, and only as 0 or 1', () => {
   assert.equal(whyRefused('lower_case_table_names', '1'), undefined);
   assert.match(whyRefused('lower_case_table_names', '2') ?? '', /to 0 or 1/);
   assert.match(whyRefused('loose_lower_case_table_names', '1') ?? '', /without a prefix/);

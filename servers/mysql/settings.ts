@@ -5,7 +5,7 @@ import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
 import { sizeOptions, type Resources } from './sizes.ts';
 
-/** The slow query log. Whatever starts mysqld limits the size of the file. */
+/** The slow query log. The process that supervises mysqld limits the file's size. */
 export interface SlowLog {
   /** Absolute path. */
   readonly file: string;
@@ -24,7 +24,7 @@ export interface SharedSettings extends Resources {
   /** `mysql.durability`. Default: synced. */
   readonly durability?: Durability;
   readonly slowLog?: SlowLog;
-  /** Connections are encrypted where clients ask for it; without it they cannot be. */
+  /** Enables TLS for clients that request it. If omitted, TLS is disabled. */
   readonly tls?: CertificateFiles;
 }
 
@@ -36,13 +36,13 @@ export interface MemberSettings extends SharedSettings {
   readonly adminPort: number;
   /** Unique among the members; 1 to 4294967295. */
   readonly serverId: number;
-  /** The address for replicas and the operator. */
+  /** The host at which replicas and the operator reach this member. */
   readonly host: string;
 }
 
 /**
- * Ten years: a commit without an acknowledgment waits, and mysqld never goes on without one. The
- * largest value would overflow the clock.
+ * Ten years, so that semi-sync replication never falls back to asynchronous. The variable's maximum
+ * value would overflow the clock.
  */
 export const SEMI_SYNC_TIMEOUT_MS = 315_360_000_000;
 
@@ -106,7 +106,7 @@ const PLAIN = `
 tls_version =
 admin_tls_version =`;
 
-/** The admin port has the same. */
+/** The TLS options, which also apply to the admin port. */
 const encrypted = ({ ca, certificate, key }: CertificateFiles): string => `
 ssl_ca = ${ca}
 ssl_cert = ${certificate}
@@ -154,7 +154,7 @@ key_buffer_size = 1M
 # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
 replica_parallel_workers = 16`;
 
-/** The `[mysqld]` settings of every member, here and on Kubernetes. */
+/** Renders the `[mysqld]` options that all members share, both locally and on Kubernetes. */
 export const sharedSettings = ({
   members,
   performanceSchema = 'minimal',
@@ -180,8 +180,8 @@ ${performanceSchemaOptions(performanceSchema)}
 ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
 
 /**
- * The settings file of a member on this machine.
- * @param uid of the user who starts it: mysqld must be told to run as root (0)
+ * Renders the my.cnf of a local member.
+ * @param uid the user that starts mysqld; root (0) requires the option `user = root`
  */
 export function renderSettings(settings: MemberSettings, uid: number | undefined): string {
   const { port, adminPort, serverId, host } = settings;

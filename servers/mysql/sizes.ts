@@ -1,12 +1,12 @@
 import { BURST_MIB, CHUNK_MIB, MYSQLD_MIB } from '../../config/memory.ts';
 
-/** What a member may use. */
+/** The resources available to a member, from which its MySQL options are sized. */
 export interface Resources {
   /** Default: 96. */
   readonly bufferPoolMiB?: number;
   /** Default: twice the buffer pool. */
   readonly memoryMiB?: number;
-  /** What it may use beyond `memoryMiB`. A local member has no limit, and takes the default. */
+  /** The memory allowed beyond `memoryMiB`. Local members have no limit and use the default. */
   readonly burstMemoryMiB?: number;
   /** The configured number of Koa processes. Default: 2. */
   readonly webProcesses?: number;
@@ -18,7 +18,10 @@ export interface Resources {
 const step = (value: number, least: number, most: number): number =>
   value <= least ? least : Math.min(most, Math.max(least, 2 ** Math.floor(Math.log2(value))));
 
-/** InnoDB rounds the pool up to equal instances. This many add at most 2%, whatever the CPUs. */
+/**
+ * Chooses `innodb_buffer_pool_instances` independently of the CPU count. InnoDB rounds the pool up
+ * to equally sized instances, and this count keeps that increase within 2%.
+ */
 function instancesFor(bufferPoolMiB: number): number {
   const chunks = Math.ceil(bufferPoolMiB / CHUNK_MIB);
   let instances = step(bufferPoolMiB / 1024, 1, 16);
@@ -31,14 +34,17 @@ function instancesFor(bufferPoolMiB: number): number {
  * gateway's routines, and 25 KiB for each small prepared statement (9.7.4).
  */
 const SESSION = { mebibytes: 1.5, statements: 20 };
-/** `MYSQLD_MIB` includes the least. MySQL needs a thread for each, so more belong in a pool. */
+/**
+ * The range of `max_connections`. `MYSQLD_MIB` already covers the minimum. Each connection needs a
+ * thread, so applications that need more than the maximum should use a connection pool.
+ */
 const CONNECTIONS = { least: 300, most: 10_000 };
 const STOCK_PREPARED_STATEMENTS = 16_382;
 
 /** Sessions get half of the available memory. Statements, caches and transactions need the rest. */
 function connectionOptions(availableMiB: number, webProcesses: number): string {
   const further = 100 * Math.floor(availableMiB / 2 / SESSION.mebibytes / 100);
-  // The steps are large, since a change restarts the members.
+  // Grow in large steps, because changing max_connections restarts the members.
   const forKoa = CONNECTIONS.least * Math.ceil(webProcesses / 40);
   const connections = Math.max(forKoa, Math.min(CONNECTIONS.most, CONNECTIONS.least + further));
   return `max_connections = ${connections}
@@ -58,10 +64,10 @@ export function sizeOptions({
   const threads = (least: number, most: number): number => step(memoryMiB / 1024, least, most);
   // The redo log always takes its whole capacity on disk, and a larger one slows crash recovery.
   const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
-  // Transactions use the rollback segments in turn. MySQL's 128 keep so much of a small buffer pool
-  // dirty that InnoDB writes the same undo pages again and again.
+  // Transactions use the rollback segments round-robin. The default of 128 keeps so much of a small
+  // buffer pool dirty that InnoDB repeatedly flushes the same undo pages.
   const rollbackSegments = step(bufferPoolMiB / 8, 8, 128);
-  // Only a commit group's leader syncs the redo log, so handing that to other threads adds latency.
+  // Only a commit group's leader syncs the redo log, so dedicated log writer threads add latency.
   // MySQL 9.7 disables them below 32 CPUs, but 8.4 does not.
   const logWriters = memoryMiB < 65_536 ? '\ninnodb_log_writer_threads = OFF' : '';
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M

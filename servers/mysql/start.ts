@@ -16,23 +16,23 @@ export interface MemberStart extends Omit<Initialization, 'lowerCaseNames'> {
   readonly settings: MemberSettings;
   /** The process that restarts mysqld after {@link RESTART_CODE}. */
   readonly supervisorPid: number;
-  /** Without them, the member is never rewound. */
+  /** The other members. If omitted, this member is never rewound. */
   readonly peers?: Peers | undefined;
 }
 
-/** How to start mysqld this time. */
+/** The command line and environment for one start of mysqld. */
 export interface PreparedMember {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** What was done, for people. */
+  /** Log messages that describe the actions taken to prepare the start. */
   readonly events: readonly string[];
-  /** The first start after a CLONE: nobody can reach the member, and it asks for a restart. */
+  /** True for the first start after a CLONE, which accepts no connections and exits to restart. */
   readonly endsByItself: boolean;
 }
 
 /**
- * Prepares a start of mysqld, which must not run. May be interrupted and called again.
- * @throws Problem when the data is of another MySQL series, or cannot be written
+ * Prepares a member's files for a start. mysqld must be stopped. Safe to interrupt and repeat.
+ * @throws Problem if the data belongs to another MySQL series, or cannot be written
  */
 export async function prepareMember(member: MemberStart): Promise<PreparedMember> {
   const { mysqld, directory, passwords, settings, supervisorPid, peers, signal } = member;
@@ -42,8 +42,7 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
     const text = renderSettings(settings, process.getuid?.());
     writeFileSync(directory.settings, text, { mode: 0o600 });
     writeFileSync(directory.accounts, accountStatements(passwords), { mode: 0o600 });
-    // A killed mysqld leaves the lock. The next one would respect it if another process has the
-    // pid.
+    // A killed mysqld leaves its socket lock file, which blocks a start if the PID was reused.
     for (const left of [directory.socket, `${directory.socket}.lock`])
       rmSync(left, { force: true });
   } catch (error) {

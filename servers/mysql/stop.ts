@@ -4,7 +4,7 @@ import { signalProcess } from '../../common/system/processes.ts';
 import { run, type Program } from '../../common/system/run.ts';
 import { supervisorClient } from './client.ts';
 
-/** How the supervisor's account reaches a member on this machine. */
+/** The connection details for querying a local member with the supervisor account. */
 export interface SupervisorAccess {
   /** The mysql client. */
   readonly mysql: Program;
@@ -25,7 +25,10 @@ export async function askMysqldToEnd(access: SupervisorAccess, pid: number): Pro
   signalProcess(pid, 'SIGTERM');
 }
 
-/** Lets the gateways' readers leave a replica. Never rejects: they also recover without it. */
+/**
+ * Drains the gateways' read sessions from a replica. Never rejects, because those sessions also
+ * recover without draining.
+ */
 export async function drainReaders(access: SupervisorAccess): Promise<void> {
   await runFunction(access, 'drain_readers', DRAIN_READERS_MS).catch(() => undefined);
 }

@@ -12,7 +12,7 @@ function offsetAt(name: string, time: string): unknown {
   return types.find(([zone, one]) => zone === id && one === type)?.[2];
 }
 
-test('offsets change at the second of a transition, and start with that of 1970', () => {
+test('UTC offsets start at their 1970 value and change exactly at each transition', () => {
   assert.deepEqual(
     [
       offsetAt('Europe/Paris', '2024-03-31T00:59:59Z'),
@@ -25,7 +25,7 @@ test('offsets change at the second of a transition, and start with that of 1970'
   );
 });
 
-test('aliases share a zone, and every zone has a type', () => {
+test('aliases share a zone ID, and every zone has a transition type', () => {
   assert.equal(idOf('US/Eastern'), idOf('America/New_York'));
   assert.equal(idOf('UTC'), idOf('Etc/UTC'));
   assert.equal(types.filter(([, type]) => type === 0).length, zones.length);

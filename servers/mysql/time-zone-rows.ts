@@ -1,6 +1,9 @@
 import moment from 'moment-timezone';
 
-/** MySQL converts no earlier time. Zoneinfo files end at the same moment. Seconds since 1970. */
+/**
+ * The range of transitions, in Unix seconds. MySQL converts no time before `FIRST`, and zoneinfo
+ * files also end at `LAST`.
+ */
 const FIRST = 0;
 const LAST = 2 ** 31;
 
@@ -8,13 +11,13 @@ type Row = readonly (string | number)[];
 
 /** The rows of MySQL's time zone tables. */
 export interface TimeZoneRows {
-  /** ID, leap seconds. */
+  /** `time_zone`: zone ID, whether it uses leap seconds. */
   readonly zones: Row[];
-  /** Name, ID. */
+  /** `time_zone_name`: name, zone ID. */
   readonly names: Row[];
-  /** ID, seconds since 1970, type. */
+  /** `time_zone_transition`: zone ID, Unix time in seconds, type ID. */
   readonly transitions: Row[];
-  /** ID, type, seconds east of UTC, abbreviation. */
+  /** `time_zone_transition_type`: zone ID, type ID, UTC offset in seconds, abbreviation. */
   readonly types: Row[];
 }
 
@@ -31,7 +34,7 @@ export function timeZoneRows(): TimeZoneRows {
   return rows;
 }
 
-/** MySQL uses type 0 before the first transition. */
+/** Adds a zone's transitions and their types. MySQL uses type 0 before the first transition. */
 function addPeriods(rows: TimeZoneRows, id: number, zone: moment.MomentZone): void {
   const types: string[] = [];
   for (const [index, untilMs] of zone.untils.entries()) {

@@ -1,3 +1,8 @@
+/*
+ * A one-shot program that waits for a primary, loads its time zone tables (time-zones.ts, with rows
+ * from time-zone-rows.ts) and exits. The parent process retries it after a failure.
+ */
+
 import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import { readConfig, MYSQL_CA_SETTING, passwordSetting } from '../../config/environment.ts';
@@ -5,8 +10,6 @@ import { encryptionBy } from '../../mysql-client/encryption.ts';
 import { SILENT } from '../../mysql-client/log.ts';
 import { WatchedTopology } from '../../mysql-client/topology.ts';
 import { loadTimeZones } from './time-zones.ts';
-
-/* A program: fills the time zone tables, and ends. Whoever starts it retries after a failure. */
 
 const { members, ca, service, migration } = readConfig(
   {
@@ -31,7 +34,7 @@ const topology = new WatchedTopology({
 });
 const { pool } = await topology.waitForPrimary(new AbortController().signal);
 try {
-  // Unlike the operator's account, this one cannot write on a member that is being demoted.
+  // Unlike the operator's account, the migration account cannot write during a demotion.
   const account = { user: USERS.migration, password: migration, encryption };
   const count = await loadTimeZones({ member: pool.member, ...account });
   if (count > 0) process.stdout.write(`Loaded ${count} time zones on ${pool.member.name}.\n`);

@@ -29,13 +29,13 @@ export async function loadTimeZones(primary: Target): Promise<number> {
   try {
     const { sets } = await unlessAborted(session.send(IS_LOADED), signal);
     if (sets[0]?.[0]?.['loaded'] === 1) return 0;
-    // Most starts need not load this module, which is large.
+    // Imported lazily, because the module is large and the tables are usually already loaded.
     const { timeZoneRows } = await import('./time-zone-rows.ts');
     const { zones, names, transitions, types } = timeZoneRows();
     await unlessAborted(session.send(LOAD, [zones, names, transitions, types]), signal);
     return names.length;
   } catch (error) {
-    // The other operator pod was faster.
+    // Another operator pod loaded the tables first.
     if ((error as DriverError).errno === ER_DUP_ENTRY) return 0;
     throw error;
   } finally {

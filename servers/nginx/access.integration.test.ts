@@ -12,7 +12,7 @@ async function start(given: Partial<AccessSettings>) {
     ...given,
   } as const;
   const { port } = await startNginx([upstream], { access, cacheSeconds: 60 });
-  return { upstream, send: (asked?: Asked) => ask(port, asked) };
+  return { upstream, send: (request?: Asked) => ask(port, request) };
 }
 
 const rateLimit = { perSecond: 1, burst: 2 };
@@ -31,26 +31,26 @@ test('when reads need a token, nginx serves neither cached nor stale responses',
   isProblem(await send(), 502);
 });
 
-test('each token has its own rate limit, however the header is spelled', async () => {
+test("rate-limits each token separately, ignoring the header's case and spacing", async () => {
   const { upstream, send } = await start({ auth: 'writes', rateLimit });
   const refused = await flood((index) => send(write(`bEaReR ${' '.repeat(index)}first`)));
   assert.ok(refused.length > 0);
   assert.equal(upstream.seen.length, 30 - refused.length);
-  for (const answer of refused) {
-    isProblem(answer, 429);
-    assert.equal(answer.headers['retry-after'], '1');
+  for (const refusal of refused) {
+    isProblem(refusal, 429);
+    assert.equal(refusal.headers['retry-after'], '1');
   }
   assert.deepEqual(await flood((index) => send(write(`Bearer other-${index}`))), []);
 });
 
-test('a token that the service does not verify does not evade the limit, even on cache hits', async () => {
+test('varying an unverified token does not evade the rate limit, even on cache hits', async () => {
   const { send } = await start({ auth: 'writes', rateLimit });
   await send();
   const refused = await flood((index) => send({ headers: { authorization: `Bearer ${index}` } }));
   assert.equal(refused[0]?.status, 429);
 });
 
-test('retries within nginx do not count against the limit', async () => {
+test("nginx's own retries do not count against the rate limit", async () => {
   const { upstream, send } = await start({ rateLimit });
   upstream.answer = (_seen, response) => {
     if (upstream.seen.length === 1) response.destroy();
@@ -62,7 +62,7 @@ test('retries within nginx do not count against the limit', async () => {
   assert.equal(upstream.seen.length, 7);
 });
 
-test('CORS headers follow the origin of each request, on cache hits and on errors of nginx', async () => {
+test("CORS headers match each request's origin, also on cache hits and nginx errors", async () => {
   const origin = `https://${'long-name.'.repeat(12)}test`;
   const { upstream, send } = await start({ corsOrigins: `${origin},http://[::1]:3000` });
   const allowed = await send({ headers: { origin } });

@@ -3,14 +3,18 @@ import type { Settings } from '../../config/settings.ts';
 import { quoted } from './syntax.ts';
 
 /*
- * The rate limit and CORS. Both must also cover responses from nginx's cache. And only nginx sees a
- * request exactly once, so only it can guarantee that a write with a 429 was not applied.
+ * Rate limiting and CORS. Both are implemented in nginx because they must also cover cached
+ * responses. In addition, only nginx sees each request exactly once, so only nginx can guarantee
+ * that a write rejected with 429 was not applied.
  */
 
 /** The settings of `api` that nginx uses. */
 export type AccessSettings = Pick<Settings['api'], 'auth' | 'rateLimit' | 'corsOrigins'>;
 
-/** A token identifies a client only where the service verifies it. Else anyone could vary it. */
+/**
+ * The HTTP methods for which the service verifies tokens, by auth mode. Only these are rate-limited
+ * by token, because a client could vary an unverified token to evade the limit.
+ */
 const VERIFIED_METHODS = { writes: String.raw`(?!GET |HEAD )\S+`, all: String.raw`\S+` } as const;
 
 function rateLimitZone({ auth, rateLimit: { perSecond } }: AccessSettings): string {
@@ -46,7 +50,7 @@ const map = (source: string, variable: string, entries: readonly string[]): stri
 function corsMaps({ corsOrigins }: AccessSettings): string {
   const origins = parseOrigins(corsOrigins);
   if (origins.length === 0) return '';
-  // Regular expressions, since a long name would not fit into a bucket of the map's hash table.
+  // Use regular expressions, because a long origin would not fit in the map's hash bucket.
   const allowed = origins.map((origin) =>
     origin === '*'
       ? 'default "*"'
@@ -54,7 +58,7 @@ function corsMaps({ corsOrigins }: AccessSettings): string {
   );
   return [
     map('$http_origin', variableOf('Allow-Origin'), [...new Set(allowed)]),
-    // The cookie for read-your-writes. Browsers accept no credentials with `*`.
+    // Credentials are needed for the read-your-writes cookie. Browsers reject them with `*`.
     map(variableOf('Allow-Origin'), variableOf('Allow-Credentials'), ['~^http true']),
     map(variableOf('Allow-Origin'), variableOf('Expose-Headers'), [`~. "${EXPOSED}"`]),
     ...Object.entries(PREFLIGHT).map(([header, value]) =>
@@ -69,7 +73,7 @@ function corsMaps({ corsOrigins }: AccessSettings): string {
 export const accessMaps = (access: AccessSettings | undefined): string =>
   access === undefined ? '' : rateLimitZone(access) + corsMaps(access);
 
-/** For the `server` block. nginx counts a request once, however often it is redirected or retried. */
+/** Rate limit directives for the `server` block. Internal redirects and retries are not counted. */
 export const rateLimitLines = (access: AccessSettings | undefined): string =>
   access === undefined || access.rateLimit.perSecond === 0
     ? ''
@@ -78,7 +82,7 @@ export const rateLimitLines = (access: AccessSettings | undefined): string =>
     limit_req_status 429;
     limit_req_log_level info;`;
 
-/** For each block that has `add_header` directives. nginx omits a header whose value is empty. */
+/** CORS directives, to repeat in each block that uses `add_header`. nginx omits empty headers. */
 export function corsHeaders(access: AccessSettings | undefined, indent: string): string {
   if (access === undefined || access.corsOrigins === '') return '';
   const names = ['Allow-Origin', 'Allow-Credentials', 'Expose-Headers', ...Object.keys(PREFLIGHT)];

@@ -7,27 +7,27 @@ import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.
 
 const LIMIT = { timeout: 30_000 };
 
-/** An answer that may be kept as long as nginx itself says, as the service gives it. */
+/** Marks a response as cacheable until the time that nginx proposed, as the service does. */
 const kept = ({ headers }: Seen, response: ServerResponse): ServerResponse =>
   response.setHeader('x-accel-expires', String(headers['x-edge-until']));
 
-/** Waits for the start of a second of the clock: pages are kept to its end. */
+/** Waits for the next wall-clock second, when cached responses expire. */
 const nextSecond = (): Promise<unknown> => sleep(1020 - (Date.now() % 1000));
 
 async function expiry(cacheSeconds: number): Promise<void> {
   for (let second = 0; second < cacheSeconds; second += 1) await nextSecond();
 }
 
-/** The body of a successful read, then its X-Cache and X-Freshness. */
+/** Sends a GET that must succeed, and returns its body, X-Cache and X-Freshness as one string. */
 async function shown(port: number, sent = {}): Promise<string> {
   const { status, body, headers } = await ask(port, { headers: sent });
   assert.equal(status, 200);
   return [body, headers['x-cache'], headers['x-freshness'] ?? 'fresh'].join(', ');
 }
 
-// They mostly wait for pages to run out, so they run at once.
+// These tests mostly wait for cache entries to expire, so they run concurrently.
 suite('the cache of nginx', { concurrency: true }, () => {
-  test('a page is cached to the end of its second, and never for longer', LIMIT, async () => {
+  test('caches a response only until the end of the current second', LIMIT, async () => {
     const upstream = await startUpstream();
     upstream.answer = (seen, response) =>
       kept(seen, response).setHeader('cache-control', 'no-cache').end(String(Date.now()));
@@ -35,12 +35,12 @@ suite('the cache of nginx', { concurrency: true }, () => {
     const seen = new Map<string, number>();
     const end = Date.now() + 3000;
     while (Date.now() < end) {
-      const asked = Date.now();
+      const sentAt = Date.now();
       const { body, headers } = await ask(port);
       const kind = String(headers['x-cache']);
       seen.set(kind, (seen.get(kind) ?? 0) + 1);
       assert.equal(headers['x-freshness'], undefined);
-      assert.ok(asked - Number(body) <= 1000, `${kind} of ${asked - Number(body)} ms`);
+      assert.ok(sentAt - Number(body) <= 1000, `${kind} of ${sentAt - Number(body)} ms`);
       await sleep(10);
     }
     assert.deepEqual([...seen.keys()].sort(), ['EXPIRED', 'HIT', 'MISS']);
@@ -51,7 +51,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     );
   });
 
-  test('with a longer time, a page is never older than that', LIMIT, async () => {
+  test('never serves a response older than a TTL of several seconds', LIMIT, async () => {
     const upstream = await startUpstream();
     upstream.answer = (seen, response) => {
       assert.equal(seen.headers['x-edge-until'], undefined);
@@ -61,15 +61,15 @@ suite('the cache of nginx', { concurrency: true }, () => {
     let oldest = 0;
     const end = Date.now() + 5000;
     while (Date.now() < end) {
-      const asked = Date.now();
-      oldest = Math.max(oldest, asked - Number((await ask(port)).body));
+      const sentAt = Date.now();
+      oldest = Math.max(oldest, sentAt - Number((await ask(port)).body));
       await sleep(10);
     }
     assert.ok(oldest > 1000 && oldest <= 2000, `${oldest} ms`);
   });
 
   for (const cacheSeconds of [1, 2]) {
-    test(`caches a revalidated page like a new one (${cacheSeconds} s)`, LIMIT, async () => {
+    test(`caches a revalidated response again (${cacheSeconds} s)`, LIMIT, async () => {
       const upstream = await startUpstream();
       let version = 1;
       upstream.answer = (seen, response) => {
@@ -92,14 +92,14 @@ suite('the cache of nginx', { concurrency: true }, () => {
       assert.equal(upstream.seen.length, 3);
     });
 
-    test(`caches an expired page again after a burst (${cacheSeconds} s)`, LIMIT, async () => {
+    test(`refills an expired entry after a burst (${cacheSeconds} s)`, LIMIT, async () => {
       const upstream = await startUpstream();
       const edgeTtl = new NginxTtl();
       upstream.answer = (seen, response) => {
         const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
         const until = edgeTtl.until(seen, status, performance.now());
         if (until !== undefined) response.setHeader('x-accel-expires', until);
-        // All of the crowd are under way before the first is answered.
+        // Delay the response, so that all requests of the burst are in flight at the same time.
         const body = status === 200 ? 'ok' : undefined;
         setTimeout(() => response.writeHead(status, { etag: '"1"' }).end(body), 100);
       };
@@ -117,7 +117,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     });
   }
 
-  test('the cache is bypassed after a write, and does not store old answers', LIMIT, async () => {
+  test('bypasses the cache after a write, and stores no stale response', LIMIT, async () => {
     const upstream = await startUpstream();
     let version = 0;
     upstream.answer = (seen, response) =>
@@ -138,7 +138,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     assert.doesNotMatch(await shown(port, { cookie: 'not_holdfast_seen=1' }), /BYPASS/);
   });
 
-  test('when no Koa answers, a read gets an old page and a write a 502', LIMIT, async () => {
+  test('with Koa down, serves stale cached reads and fails writes with 502', LIMIT, async () => {
     const upstream = await startUpstream();
     upstream.answer = (seen, response) => kept(seen, response).end('ok');
     const { port } = await startNginx([upstream]);
@@ -151,7 +151,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     isProblem(await ask(port, { method: 'POST', body: '{}' }), 502);
   });
 
-  test('only pages of the API are cached, and none when the cache is off', LIMIT, async () => {
+  test('caches only API responses, and none when the cache is disabled', LIMIT, async () => {
     const upstream = await startUpstream();
     const cached = await startNginx([upstream]);
     const uncached = await startNginx([upstream], { cacheSeconds: 0 });

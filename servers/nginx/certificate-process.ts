@@ -1,12 +1,12 @@
+/*
+ * A program that copies the certificate from a mounted Secret into an edge pod's certificate store
+ * (certificate-store.ts). Arguments: CERTIFICATE KEY STORE. It first runs as an init container,
+ * which fails if the certificate is unusable, and then as a sidecar with --follow for renewals.
+ */
+
 import { parseArgs } from 'node:util';
 import { readCertificate } from '../certificate.ts';
 import { CertificateStore } from './certificate-store.ts';
-
-/*
- * Copies the certificate of a mounted Secret into the store of an edge pod: CERTIFICATE KEY STORE.
- * It runs once as an init container, which fails for an unusable certificate, and then with
- * --follow beside nginx.
- */
 
 const {
   positionals: [certificate = '', key = '', directory = ''],

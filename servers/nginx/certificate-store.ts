@@ -25,15 +25,15 @@ const POLL_MS = 500;
 /** A renewal writes two files, which briefly do not match. Only a lasting problem is reported. */
 const POLLS_BEFORE_WARNING = 4;
 
-/** What {@link CertificateStore.follow} works with. */
+/** Options for {@link CertificateStore.follow}. */
 export interface Following {
-  /** Called at each poll. Undefined: HTTPS is off. */
+  /** Returns the files to read at each poll, or undefined if HTTPS is disabled. */
   readonly files: () => PemFiles | undefined;
   readonly report: (code: 'CERTIFICATE_RENEWED' | 'CERTIFICATE_REJECTED', text: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** The validated copy that nginx serves. nginx never reads the user's files. */
+/** Holds the validated copy of the certificate. nginx serves this copy, never the user's files. */
 export class CertificateStore {
   readonly #directory: string;
 
@@ -46,16 +46,16 @@ export class CertificateStore {
   }
 
   /**
-   * Atomically makes a certificate the served one.
-   * @returns false when it already is
-   * @throws Problem when the directory cannot be written
+   * Atomically replaces the certificate that nginx serves.
+   * @returns false if this certificate is already installed
+   * @throws Problem if the directory cannot be written
    */
   install({ pem }: Certificate): boolean {
     const at = (name: string): string => join(this.#directory, name);
     try {
       if (!this.isEmpty && readFileSync(at(LINK), 'utf8') === pem) return false;
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-      // A handshake may have just resolved the link to the previous file.
+      // Keep the previous file, because a TLS handshake may have just resolved the link to it.
       const kept = this.isEmpty ? [] : [LINK, readlinkSync(at(LINK))];
       for (const name of readdirSync(this.#directory)) if (!kept.includes(name)) rmSync(at(name));
       const name = `${hash('sha256', pem).slice(0, 16)}.pem`;
@@ -81,7 +81,7 @@ export class CertificateStore {
       const source = files();
       if (source === undefined) continue;
       const read = attempt(() => readCertificate(source));
-      // Two equal reads in a row: a chain that is still being written looks valid, too.
+      // Require two identical reads in a row, because a partly written chain can also look valid.
       if (countRepeats(read instanceof Error ? read.message : read.pem) === 0) continue;
       const outcome = read instanceof Error ? read : attempt(() => this.install(read) && read);
       if (outcome === false) continue;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nginxConf } from './conf.ts';
 
-test('browsers that open / are sent to the live page', () => {
+test('redirects browsers from / to the dashboard', () => {
   const settings = {
     directory: '/data/nginx-0',
     httpPort: 8000,

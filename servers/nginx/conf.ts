@@ -20,7 +20,7 @@ export const temporaryPaths = ({
   directory,
   cluster,
 }: Pick<NginxSettings, 'directory' | 'cluster'>) => {
-  // On Kubernetes edge.sh adds the settings of the modules that there are.
+  // On Kubernetes, edge.sh adds these directives for the modules that the image's nginx has.
   const modules = cluster === undefined ? ['fastcgi', 'uwsgi', 'scgi'] : [];
   return ['client_body', 'proxy', ...modules]
     .map((name) => `  ${name}_temp_path ${quoted(`${directory}/${name}`)};`)
@@ -28,9 +28,9 @@ export const temporaryPaths = ({
 };
 
 /**
- * nginx counts whole seconds: a page that is valid for one is served for up to two. So a page of
- * one second is valid to the end of the second of its request, which Koa returns in
- * X-Accel-Expires. For longer times a second is subtracted.
+ * Renders the cache directives. nginx counts in whole seconds, so a 1 s TTL could serve a response
+ * for up to 2 s. With a 1 s TTL, Koa therefore sets X-Accel-Expires to end with the second of the
+ * request. Longer TTLs are reduced by one second.
  */
 function cacheLines({ cacheSeconds }: NginxSettings): string {
   if (cacheSeconds === 0) return '';
@@ -92,19 +92,22 @@ const responding = `
 const addressOf = ({ address, cluster }: NginxSettings): string =>
   address ?? (cluster === undefined ? '127.0.0.1' : '0.0.0.0');
 
-/** Turns nginx's own errors into documents. 494: headers too large; 497: HTTP on the HTTPS port. */
+/**
+ * Turns nginx's own errors into RFC 9457 problem documents. Its internal status 494 means that the
+ * headers are too large, and 497 means plain HTTP on the HTTPS port.
+ */
 const problemPages = (codes: readonly number[] = PROBLEM_STATUSES): string => `
     error_page ${codes.join(' ')} ${PROBLEM_PATH};
     error_page 494 =431 ${PROBLEM_PATH};
     error_page 497 =400 ${PROBLEM_PATH};`;
 
-/** Locations for further attempts at a request, one after the other. */
+/** The named locations through which a failed request is retried, in order. */
 const RETRIES = ['@second', '@third', '@fourth'];
 
 /**
- * Sends a request that no Koa has answered to the next location: all may be busy for two seconds,
- * as when thousands of clients connect at once. And when the addresses of the Koa processes change
- * between two attempts, nginx (since 1.27.3) gives up, although others would answer.
+ * Retries a request in the next named location if no Koa instance responded. All instances may be
+ * busy for two seconds, as when thousands of clients connect at once. Also, nginx 1.27.3 and later
+ * stops retrying if the upstream addresses change between attempts, even if others are healthy.
  */
 function retryIn(location: string | undefined): string {
   if (location === undefined) return problemPages();
@@ -112,7 +115,7 @@ function retryIn(location: string | undefined): string {
     error_page 502 504 = ${location};`;
 }
 
-// Two seconds for each, so that a client has an answer after the ten that it waits.
+// Each retry gets two seconds, so that a response arrives within the ten that a client waits.
 const retries = `
     recursive_error_pages on;${RETRIES.map(
       (location, index) => `
@@ -122,7 +125,10 @@ const retries = `
     }`,
     ).join('')}`;
 
-/** `keepalive_timeout` cannot be conditional, so a spare status leads to a location without it. */
+/**
+ * While draining, routes requests through the unused status 418 to a location without keep-alive,
+ * because `keepalive_timeout` cannot be set conditionally.
+ */
 const ifDraining = ({ drainFile }: NginxSettings): string =>
   drainFile === undefined
     ? ''
@@ -141,7 +147,7 @@ const draining = ({ drainFile }: NginxSettings): string =>
       proxy_pass http://web;
     }`;
 
-/** Other clients than browsers get the response of the service at `/`. */
+/** Redirects browsers from `/` to the dashboard. Other clients get the service's response. */
 const toPage = ({ pagePort }: NginxSettings): string =>
   pagePort === undefined
     ? ''
@@ -191,10 +197,10 @@ ${retryIn(RETRIES[0])}
     }
   }`;
 
-/** A file in the directory that says that this nginx is about to stop. */
+/** The marker file in nginx's directory that signals an imminent shutdown. */
 export const LEAVING = 'leaving';
 
-/** Before it closes its socket it calls itself unhealthy, so that it gets no new connections. */
+/** Fails the health check before nginx closes its socket, so that no new connections arrive. */
 const leaving = ({ cluster, directory }: NginxSettings): string =>
   cluster === undefined
     ? ''
@@ -213,12 +219,13 @@ ${leaving(settings)}      return 200 "ok\\n";
   }`;
 
 /**
- * Connections of one nginx, which may be the only one: each client has one, and another one to
- * Koa. With fewer, nginx would close those of idle clients, and cut what they send at that moment.
+ * `worker_connections`, sized so that one nginx can serve all clients. Each client needs two
+ * connections: its own and one to Koa. At the limit, nginx closes idle client connections, which
+ * drops any request being sent at that moment.
  */
 export const CONNECTIONS = 16_384;
 
-/** Connections, and files of the cache. Where the system allows less, nginx warns at its start. */
+/** The open file limit, for connections and cache files. nginx warns if the system allows fewer. */
 export const OPEN_FILES = 20_000;
 
 const LOG_FORMAT =

@@ -8,34 +8,34 @@ import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.
 
 const LIMIT = { timeout: 30_000 };
 
-/** All attempts have the same request ID, and this method, URL and body. */
+/** Asserts that all attempts share one request ID and have the expected method, URL and body. */
 function assertOneRequest(attempts: readonly Seen[], expected: string): void {
   for (const { method, url, body } of attempts) assert.equal(`${method} ${url} ${body}`, expected);
   assert.equal(new Set(attempts.map(({ headers }) => headers['x-request-id'])).size, 1);
 }
 
-// They mostly wait for nginx's time limits, so they run at once.
+// These tests mostly wait for nginx timeouts, so they run concurrently.
 suite('nginx', { concurrency: true }, () => {
-  test('after two seconds with a frozen Koa, a request goes to the other one', LIMIT, async () => {
+  test('retries on another Koa after two seconds without a response', LIMIT, async () => {
     const frozen = await startUpstream();
-    const well = await startUpstream();
+    const healthy = await startUpstream();
     frozen.answer = () => {};
-    well.answer = (_seen, response) => response.writeHead(201).end();
-    const { port } = await startNginx([frozen, well]);
+    healthy.answer = (_seen, response) => response.writeHead(201).end();
+    const { port } = await startNginx([frozen, healthy]);
     const responded = await Promise.all(
       [1, 2].map((n) => ask(port, { method: 'POST', body: `{"n":${n}}` })),
     );
     assert.deepEqual(statusesOf(responded), [201, 201]);
-    assert.equal(well.seen.length, 2);
+    assert.equal(healthy.seen.length, 2);
     assert.equal(frozen.seen.length, 1);
-    const again = well.seen.find(
+    const again = healthy.seen.find(
       ({ headers }) => headers['x-request-id'] === frozen.seen[0]?.headers['x-request-id'],
     );
     assert.ok(again);
     assert.deepEqual([again.method, again.body], ['POST', frozen.seen[0]?.body]);
   });
 
-  test('a write that is handed back goes to other Koas until one does it', LIMIT, async () => {
+  test('retries a write on X-Accel-Redirect until a Koa executes it', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     let attempts = 0;
     for (const upstream of upstreams) {
@@ -66,7 +66,7 @@ suite('nginx', { concurrency: true }, () => {
     );
   });
 
-  test('clients cannot set the id of a request or its waiting time', LIMIT, async () => {
+  test('clients cannot set the X-Request-Id and X-Waited headers', LIMIT, async () => {
     const upstream = await startUpstream();
     const { port } = await startNginx([upstream]);
     const { headers } = await ask(port, {
@@ -87,7 +87,7 @@ suite('nginx', { concurrency: true }, () => {
     assert.equal(seen?.headers['x-forwarded-for'], '127.0.0.1');
   });
 
-  test('errors of nginx itself are problem documents', LIMIT, async () => {
+  test("returns nginx's own errors as problem documents", LIMIT, async () => {
     const upstream = await startUpstream();
     const { port } = await startNginx([upstream]);
     isProblem(await ask(port, { method: 'POST', body: 'x'.repeat(102_401) }), 413);
@@ -103,7 +103,7 @@ suite('nginx', { concurrency: true }, () => {
     assert.match(String(unreachable.headers['x-request-id']), /^[0-9a-f]{32}$/);
   });
 
-  test('what is not HTTP gets a problem document, and HTTP/1.0 an answer', LIMIT, async () => {
+  test('rejects malformed HTTP with a problem document, and serves HTTP/1.0', LIMIT, async () => {
     const { port } = await startNginx([await startUpstream()]);
     const responseTo = async (request: string): Promise<string> => {
       const socket = connect(port, '127.0.0.1');
@@ -116,7 +116,7 @@ suite('nginx', { concurrency: true }, () => {
     assert.match(await responseTo('GET / HTTP/1.0'), /^HTTP\/1.1 200 /);
   });
 
-  test('when all are frozen, the answer is a 504 after five attempts', LIMIT, async () => {
+  test('returns 504 after five attempts when every Koa is frozen', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     for (const upstream of upstreams) upstream.answer = () => {};
     const { port } = await startNginx(upstreams);
@@ -125,7 +125,7 @@ suite('nginx', { concurrency: true }, () => {
     assert.equal(upstreams.flatMap(({ seen }) => seen).length, 5);
   });
 
-  test('while all are busy for more than two seconds, a request waits', LIMIT, async () => {
+  test('keeps retrying when every Koa is busy for more than two seconds', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     for (const upstream of upstreams) {
       upstream.answer = (_seen, response) => {
@@ -141,17 +141,16 @@ suite('nginx', { concurrency: true }, () => {
 
   test('a write whose connection to Koa is closed is sent again', LIMIT, async () => {
     const dying = await startUpstream();
-    const well = await startUpstream();
-    const { port } = await startNginx([dying, well]);
+    const healthy = await startUpstream();
+    const { port } = await startNginx([dying, healthy]);
     await Promise.all(Array.from({ length: 8 }, () => ask(port, { path: '/warm' })));
-    // It takes the request and breaks the connection without an answer, as a process does that is
-    // killed.
+    // Simulate a killed process: accept the request, then close the connection without responding.
     dying.answer = (_seen, response) => response.destroy();
     const responded = await Promise.all(
       Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
     );
     assert.deepEqual([...new Set(statusesOf(responded))], [200]);
-    const writes = well.seen
+    const writes = healthy.seen
       .filter(({ method }) => method === 'POST')
       .map(({ body }) => Number(body));
     assert.deepEqual(
@@ -160,7 +159,7 @@ suite('nginx', { concurrency: true }, () => {
     );
   });
 
-  test('two nginx serve one port, and one does when the other is killed', LIMIT, async () => {
+  test('two nginx share a port, which keeps serving when one is killed', LIMIT, async () => {
     const upstream = await startUpstream();
     const first = await startNginx([upstream]);
     await startNginx([upstream], { httpPort: first.port });
@@ -170,14 +169,14 @@ suite('nginx', { concurrency: true }, () => {
     };
     assert.deepEqual(await statuses(), [200]);
     await first.server.kill('SIGKILL');
-    // The workers were killed with it, but may still be about to go: until then the kernel gives
-    // them connections, and resets those.
+    // The killed workers may not have exited yet. Until they have, the kernel still assigns
+    // connections to them and then resets those connections.
     await waitFor('the workers to be gone', async () => (await statuses()).join() === '200');
     assert.deepEqual(await statuses(), [200]);
   });
 });
 
-test('one nginx carries three thousand requests at once', { timeout: 60_000 }, async () => {
+test('one nginx handles 3,000 concurrent requests', { timeout: 60_000 }, async () => {
   const upstreams = [await startUpstream(), await startUpstream()];
   const clients = 3000;
   const ids = new Set<unknown>();
@@ -186,7 +185,7 @@ test('one nginx carries three thousand requests at once', { timeout: 60_000 }, a
     upstream.answer = ({ headers }, response) => {
       ids.add(headers['x-request-id']);
       held.push(response);
-      // None is answered before all are there.
+      // Respond only after all requests have arrived.
       if (ids.size === clients) for (const one of held.splice(0)) one.end('ok');
     };
   }

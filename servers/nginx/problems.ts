@@ -86,7 +86,7 @@ export const HTTP_PROBLEMS = {
 /** The statuses that nginx itself responds with. */
 export const PROBLEM_STATUSES: readonly number[] = Object.keys(HTTP_PROBLEMS).map(Number);
 
-/** The internal location that makes these documents. */
+/** The internal nginx location that renders problem documents. */
 export const PROBLEM_PATH = '/.problem';
 
 function map(name: string, value: (problem: ProblemText) => string): string {
@@ -96,7 +96,9 @@ function map(name: string, value: (problem: ProblemText) => string): string {
   return `  map $status $${name} {\n    default "";\n${lines.join('')}  }`;
 }
 
-/** nginx's maps from a status to its document, and to whether the request is logged. */
+/**
+ * nginx `map` blocks that derive the problem document's fields and the log flag from the status.
+ */
 export const MAPS: string = [
   map('problem_title', ({ title }) => title),
   map('problem_detail', ({ detail }) => detail),

@@ -3,13 +3,13 @@ import type { TlsSettings } from './tls.ts';
 
 /** The settings of one nginx. */
 export interface NginxSettings {
-  /** Absolute path of its own directory, for pid, temporary files and cache. */
+  /** Absolute path of this instance's directory, for its PID file, temporary files and cache. */
   readonly directory: string;
-  /** For clients; every nginx of the stack listens on it. */
+  /** The port for clients, which all nginx instances of the stack share. */
   readonly httpPort: number;
-  /** For the probes of this nginx alone. */
+  /** The port for health checks of this instance. */
   readonly healthPort: number;
-  /** The IPv4 address of all its ports. Default: loopback, or every address on Kubernetes. */
+  /** The IPv4 address to listen on. Default: loopback, or all addresses on Kubernetes. */
   readonly address?: string;
   /** The Koa processes: each a port on loopback, or `ADDRESS:PORT`. */
   readonly webPorts: readonly (number | string)[];
@@ -17,7 +17,7 @@ export interface NginxSettings {
   readonly drainFile?: string;
   /** The port of the dashboard on this machine: browsers that open `/` are sent there. */
   readonly pagePort?: number;
-  /** Longest time that a page is answered from nginx's cache, in seconds; 0: there is no cache. */
+  /** The maximum age of a cached response. 0 disables the cache. */
   readonly cacheSeconds: number;
   readonly tls?: TlsSettings | undefined;
   /** Default: the API is open, without a rate limit or CORS. */
@@ -28,11 +28,13 @@ export interface NginxSettings {
   readonly cluster?: ClusterEdge;
 }
 
-/** What an nginx on Kubernetes needs beside {@link NginxSettings}. */
+/** The additional nginx settings for Kubernetes. */
 export interface ClusterEdge {
-  /** The name of a ClusterIP, which leads each new connection to one of the Koa processes. */
+  /** The DNS name of the ClusterIP Service that balances new connections across the Koa pods. */
   readonly webHost: string;
-  /** A name with one address for each Koa process. DNS may cache it, so it is only a fallback. */
+  /**
+   * A DNS name with one address per Koa pod. Its records may be stale, so it is only a fallback.
+   */
   readonly webPodsHost: string;
   readonly webPort: number;
   /** A file with settings that are known only in the pod, such as the `resolver`. */

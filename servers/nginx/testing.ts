@@ -25,7 +25,7 @@ export interface Seen {
   readonly body: string;
 }
 
-/** An HTTP server in the place of Koa. The test sets its answers. */
+/** A mock Koa upstream. A test controls its responses by replacing `answer`. */
 export interface Upstream {
   readonly port: number;
   readonly seen: Seen[];
@@ -33,7 +33,7 @@ export interface Upstream {
   close(): Promise<void>;
 }
 
-/** Starts an upstream, which responds with 200 at first. It ends with the test process. */
+/** Starts a mock upstream that responds with 200 by default. It stops with the test process. */
 export async function startUpstream(): Promise<Upstream> {
   const server = createServer((message, response) => {
     const { method = '', url = '', headers } = message;
@@ -47,7 +47,7 @@ export async function startUpstream(): Promise<Upstream> {
     );
   });
   server.unref().on('connection', (socket) => socket.unref());
-  // As Koa has. With Node's default of 511, a thousand connections at once would be refused.
+  // Use Koa's backlog. Node's default of 511 cannot accept a thousand simultaneous connections.
   await once(server.listen({ port: 0, host: '127.0.0.1', backlog: 4096 }), 'listening');
   const upstream: Upstream = {
     port: (server.address() as AddressInfo).port,
@@ -86,13 +86,13 @@ export async function startNginx(
 
 export type Asked = Ask & { readonly path?: string };
 
-/** Sends a request; by default for the list, on a connection of its own. */
+/** Sends a request. By default, it gets the property list over a new connection. */
 export const ask = (
   port: number,
   { path = API_PATH, ...request }: Asked = {},
 ): Promise<ApiResponse> => send(`http://127.0.0.1:${port}`, path, { agent: false, ...request });
 
-/** Checks that an answer is a problem document with this status. */
+/** Asserts that a response is a problem document with the expected status. */
 export const isProblem = ({ status, headers, body }: ApiResponse, expected: number): void => {
   assert.equal(status, expected);
   assert.equal(headers['content-type'], 'application/problem+json');

@@ -11,16 +11,17 @@ export interface TlsSettings {
 }
 
 /**
- * With a variable as its path, nginx loads the certificate at each handshake, so a renewal needs no
- * reload. It opens that path twice, for the certificate and for the key. `$realpath_root` resolves
- * the store's symbolic link, and the map evaluates it only once, so both come from the same file.
+ * When the certificate path is a variable, nginx loads it at each handshake, so a renewal needs no
+ * reload. nginx opens the path twice, for the certificate and for the key. `$realpath_root`
+ * resolves the store's symbolic link, and the map evaluates it only once, so both come from the
+ * same file.
  */
 export const TLS_MAP = `
   map "" $certificate_file {
     default $realpath_root;
   }`;
 
-/** The directives for the `server` block of clients. */
+/** Renders the TLS directives of the client-facing `server` block. */
 export function tlsLines({ port, store, nginxVersion }: TlsSettings, address: string): string {
   const isAtLeast = (version: string): boolean =>
     nginxVersion.localeCompare(version, 'en', { numeric: true }) >= 0;

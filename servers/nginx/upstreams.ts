@@ -1,7 +1,10 @@
 import type { ClusterEdge, NginxSettings } from './settings.ts';
 import { quoted } from './syntax.ts';
 
-/** nginx tries each server once. Every attempt at the ClusterIP may reach another pod. */
+/**
+ * How often the ClusterIP is listed as an upstream server. nginx tries each entry once, and each
+ * attempt may reach a different pod.
+ */
 const CLUSTER_IP_ATTEMPTS = 3;
 
 const clusterServers = (zone: string, { webHost, webPodsHost, webPort }: ClusterEdge): string => `\
@@ -20,7 +23,8 @@ const servers = ({ webPorts, cluster }: NginxSettings): string =>
     keepalive_time 5s;`;
 
 /**
- * Open connections to Koa without a request. Each takes some kilobytes there, for four seconds.
+ * The maximum number of idle keep-alive connections to Koa. Each costs Koa a few kilobytes for up
+ * to four seconds.
  */
 export const KEPT_UPSTREAM = 4096;
 
@@ -34,7 +38,10 @@ ${servers(settings)}
     keepalive_requests 100000;
   }`;
 
-/** On a kept connection to the ClusterIP, a request would return to the Koa that handed it back. */
+/**
+ * An upstream without connection reuse, for requests that Koa redirects back to nginx. A pooled
+ * connection to the ClusterIP would send the retry to the same pod.
+ */
 const unpooledUpstream = ({ cluster }: NginxSettings): string =>
   cluster === undefined
     ? ''

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import type { Program } from '../../common/system/run.ts';
 import { isNewEnough, type Product } from './version.ts';
 
-/** Programs of a product, such as `mysqld`. */
+/** A product's programs by name, such as `mysqld`. */
 export type ProgramsByName = Readonly<Record<string, Program>>;
 
-/** In the directory of a fetched product: says what it is, and that it is complete. */
+/** The file that describes a downloaded product, and marks its directory as complete. */
 export const DESCRIPTION = 'unpacked.json';
 
 /**
- * The programs of a product that was fetched earlier.
- * @param names all that must be there
- * @returns undefined when one is missing or too old
+ * Finds the programs of a previously downloaded product.
+ * @param names the required programs
+ * @returns undefined if a program is missing or too old
  */
 export function fetchedProduct(
   cacheDir: string,
@@ -36,13 +36,13 @@ export function fetchedProduct(
 }
 
 /**
- * How to start a program from unpacked packages: with the loader and the libraries among them, so
- * that the machine's own release does not matter.
- * @param root directory with `usr` in it
+ * Builds the command for a program from unpacked packages. It uses the dynamic loader and the
+ * libraries from those packages, so the host's distribution does not matter.
+ * @param root the directory that contains `usr`
  * @returns undefined when the program or its loader is missing
  */
 export function unpackedProgram(root: string, name: string, version: string): Program | undefined {
-  // `sbin/ip` is an absolute link, which would leave the directory.
+  // `sbin` is not searched: `sbin/ip` is an absolute symbolic link that points outside `root`.
   const files = ['usr/bin', 'bin', 'usr/sbin'].map((directory) => join(root, directory, name));
   const file = files.find((path) => existsSync(path));
   const libraries = ['lib', 'usr/lib'].flatMap((directory) =>
@@ -57,7 +57,7 @@ export function unpackedProgram(root: string, name: string, version: string): Pr
   return { version, command, extraArgs: isRouter ? [] : pathArgs(root, name), env };
 }
 
-/** Where sysbench finds its workload scripts, and its MySQL driver the authentication plugins. */
+/** The search paths for sysbench's workload scripts and its driver's authentication plugins. */
 const sysbenchPaths = (root: string, libraries: readonly string[]): Program['env'] => ({
   LUA_PATH: join(root, 'usr/share/sysbench/?.lua'),
   MARIADB_PLUGIN_DIR:
@@ -66,7 +66,7 @@ const sysbenchPaths = (root: string, libraries: readonly string[]): Program['env
       .find((directory) => existsSync(directory)) ?? '',
 });
 
-/** Such as `lib/x86_64-linux-gnu`. Where `lib` is a link to `usr/lib` it is skipped. */
+/** Finds directories such as `lib/x86_64-linux-gnu`. Skips `lib` if it is a link to `usr/lib`. */
 const libraryDirectories = (directory: string): readonly string[] =>
   lstatSync(directory, { throwIfNoEntry: false })?.isDirectory() === true
     ? filesIn(directory, /-linux-gnu/)
@@ -80,7 +80,7 @@ const filesIn = (directory: string, name: RegExp): readonly string[] =>
     .filter((one) => name.test(one))
     .map((one) => join(directory, one));
 
-/** Options for the paths that are compiled into MySQL's programs. */
+/** Returns the options that override the paths compiled into MySQL's programs. */
 function pathArgs(root: string, name: string): readonly string[] {
   const share = join(root, 'usr/share/mysql');
   const charsets = `--character-sets-dir=${share}/charsets`;

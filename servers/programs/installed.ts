@@ -6,14 +6,13 @@ import type { Program } from '../../common/system/run.ts';
 import { fetchedProduct, type ProgramsByName } from './fetched.ts';
 import { askVersion, isNewEnough, MINIMUM, type Product, TITLE } from './version.ts';
 
-/** MySQL's server, client, and reader of binlogs. */
 export interface MysqlPrograms {
   readonly mysqld: Program;
   readonly mysql: Program;
   readonly mysqlbinlog: Program;
 }
 
-/** The programs that are needed of each product. */
+/** The required executables of each product. */
 export const NAMES = {
   mysql: ['mysqld', 'mysql', 'mysqlbinlog'],
   redis: ['redis-server'],
@@ -37,7 +36,10 @@ export const findInstalled = async (
   (await programsOnPath(product, NAMES[product], signal)) ??
   fetchedProduct(cacheDir, product, NAMES[product]);
 
-/** The variable in which the supervisor names the MySQL of an upgrade, which may not be on PATH. */
+/**
+ * The environment variable through which the supervisor passes the MySQL programs of an upgrade,
+ * which may not be on PATH.
+ */
 export const MYSQL_PROGRAMS = 'MYSQL_PROGRAMS';
 
 /**
@@ -64,12 +66,12 @@ export async function backupPrograms(): Promise<MysqlPrograms & { readonly resti
 /** Directories with servers that are often missing on the PATH of an ordinary user. */
 const SERVER_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 
-/** AppArmor's rules for a packaged mysqld: with them it can only open /var/lib/mysql. */
+/** The AppArmor profile of a packaged mysqld, which confines its data to /var/lib/mysql. */
 const MYSQLD_PROFILE = '/etc/apparmor.d/usr.sbin.mysqld';
 
 /**
- * The programs of a product on PATH.
- * @returns undefined when one of them is missing, too old, confined or another product's
+ * Finds a product's programs on PATH.
+ * @returns undefined if any is missing, too old, confined by AppArmor, or from another product
  */
 export const programsOnPath = (
   product: Product,
@@ -83,7 +85,7 @@ export const programsOnPath = (
     signal,
   );
 
-/** The same in other directories. */
+/** Like {@link programsOnPath}, but searches the given directories. */
 export async function programsIn(
   directories: readonly string[],
   product: Product,
@@ -118,7 +120,7 @@ function findIn(directories: readonly string[], name: string): string | undefine
   });
 }
 
-/** The profile applies to that path only. */
+/** Whether AppArmor confines this executable. The profile applies only to /usr/sbin/mysqld. */
 const isConfined = (file: string): boolean =>
   realpathSync(file) === '/usr/sbin/mysqld' &&
   existsSync(MYSQLD_PROFILE) &&

@@ -14,7 +14,7 @@ const OUTPUTS = [
   ['wrk', '4.2.0', 'wrk 4.2.0 [kqueue] Copyright (C) 2012 Will Glozer\n'],
 ] as const;
 
-test('reads the versions of the real programs, and none of MariaDB, Valkey or OpenResty', () => {
+test('parses version output, and rejects MariaDB, Valkey and OpenResty', () => {
   for (const [product, version, output] of OUTPUTS)
     assert.equal(versionOf(product, output), version, output);
 });
@@ -29,7 +29,7 @@ test('versions are compared as numbers, not as text', () => {
   assert.equal(isNewEnough('nginx', '1.22.1'), true);
 });
 
-test('a Debian version loses its epoch, its revision and its suffixes', () => {
+test('strips the epoch, revision and suffixes from a Debian version', () => {
   assert.equal(upstreamVersion('5:7.0.15-1~deb12u10'), '7.0.15');
   assert.equal(upstreamVersion('9.7.4-2'), '9.7.4');
   assert.equal(upstreamVersion('1.30.6-2+b1'), '1.30.6');

@@ -19,17 +19,17 @@ export type Product =
   | 'haproxy'
   | 'mysql-router';
 
-/** The oldest usable version of each: major and minor. */
+/** The minimum version of each product, as [major, minor]. */
 export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   mysql: [8, 4],
   redis: [7, 0],
   nginx: [1, 22],
   wrk: [4, 0],
   sysbench: [1, 0],
-  // The first one that compresses.
+  // The first version with compression.
   restic: [0, 14],
   keepalived: [2, 2],
-  // The first one with the egress hook.
+  // The first version with the egress hook.
   nftables: [1, 0],
   iproute2: [5, 0],
   prometheus: [2, 42],
@@ -53,7 +53,7 @@ export const TITLE: Readonly<Record<Product, string>> = {
   'mysql-router': 'MySQL Router',
 };
 
-const RESPONSES: Readonly<Record<Product, RegExp>> = {
+const VERSION_PATTERNS: Readonly<Record<Product, RegExp>> = {
   mysql: /\bVer (\d+\.\d+\.\d+)/,
   redis: /^Redis server v=(\d+\.\d+\.\d+)/,
   nginx: /^nginx version: nginx\/(\d+\.\d+\.\d+)/,
@@ -69,12 +69,12 @@ const RESPONSES: Readonly<Record<Product, RegExp>> = {
 };
 
 /**
- * Reads the answer to {@link askVersion}.
- * @returns undefined when it is another product: MariaDB's programs have the names of MySQL's
+ * Parses a program's version output.
+ * @returns undefined for another product, such as MariaDB, whose programs have MySQL's names
  */
 export function versionOf(product: Product, response: string): string | undefined {
   if (/mariadb/i.test(response)) return undefined;
-  return RESPONSES[product].exec(response.trim())?.[1];
+  return VERSION_PATTERNS[product].exec(response.trim())?.[1];
 }
 
 /** The argument with which a program prints its version. */
@@ -94,8 +94,8 @@ const VERSION: Readonly<Record<Product, string>> = {
 };
 
 /**
- * Asks a program for its version.
- * @returns undefined when it does not run, or is another product
+ * Runs a program to get its version.
+ * @returns undefined if it fails to run or is another product
  */
 export async function askVersion(
   product: Product,

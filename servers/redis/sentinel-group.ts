@@ -3,25 +3,25 @@ import { Problem } from '../../common/errors/problem.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../common/names.ts';
 
-/* Brings running Sentinels in line with the number of servers and Sentinels, on either platform. */
+/* Reconciles the running Sentinels after Redis or Sentinel was scaled, on either platform. */
 
 /** The Sentinels and servers that remain after scaling. */
 export interface SentinelGroup {
   /** Names of the Sentinels. */
   readonly sentinels: readonly string[];
-  /** The servers, with the addresses that the Sentinels have for them. */
+  /** The Redis servers, at the addresses by which the Sentinels know them. */
   readonly servers: readonly Endpoint[];
   /**
-   * Sends a command, as typed, to a Sentinel.
+   * Sends a command in `redis-cli` syntax to a Sentinel.
    * @returns the reply as a flat list, like the lines of `redis-cli --raw`
-   * @throws Error for an error reply, or none
+   * @throws Error on an error reply, or if there is no reply
    */
   readonly ask: (sentinel: string, command: string) => Promise<readonly string[]>;
   readonly report: (step: string) => void;
   readonly signal?: AbortSignal;
 }
 
-/** What one Sentinel knows. */
+/** One Sentinel's view of the topology, from `SENTINEL MASTER`. */
 interface View {
   readonly master: Endpoint;
   /** The master responds, and no failover is in progress. */
@@ -32,7 +32,7 @@ interface View {
   readonly parallelSyncs: number;
 }
 
-/** A Sentinel asks the master for its replicas every 10 s. */
+/** The timeout for each step. A Sentinel polls the master for its replicas only every 10 s. */
 const STEP_MS = 60_000;
 const POLL_MS = 250;
 
@@ -56,7 +56,7 @@ async function viewOf({ ask }: SentinelGroup, sentinel: string): Promise<View> {
   };
 }
 
-/** Repeats a step until it succeeds. It throws what is still missing. */
+/** Retries a step until it succeeds. On timeout, the error includes the step's last failure. */
 async function repeat(
   what: string,
   { signal }: SentinelGroup,
@@ -74,9 +74,9 @@ async function repeat(
 }
 
 /**
- * Moves the master to one of the remaining servers, unless it is one already. Replicas that leave
- * must be stopped, or have a `replica-priority` of 0.
- * @throws Problem when the Sentinels do not agree on such a master in time
+ * Fails the Redis master over to a server that remains after scaling, unless it is already on one.
+ * Replicas that are being removed must be stopped or have a `replica-priority` of 0.
+ * @throws Problem if the Sentinels do not agree on such a master in time
  */
 export async function handOver(group: SentinelGroup): Promise<void> {
   const { sentinels, servers, ask, report } = group;
@@ -96,9 +96,9 @@ export async function handOver(group: SentinelGroup): Promise<void> {
 }
 
 /**
- * Gives each Sentinel a majority quorum, and waits until it knows exactly the remaining servers and
- * Sentinels. Removed ones must be stopped. Changes nothing that is already correct.
- * @throws Problem when a Sentinel does not get there in time
+ * Sets each Sentinel's quorum to a majority, and waits until it lists exactly the remaining servers
+ * and Sentinels. Removed instances must already be stopped. This is idempotent.
+ * @throws Problem if a Sentinel does not converge in time
  */
 export async function reconcileSentinels(group: SentinelGroup): Promise<void> {
   const { sentinels, servers, ask, report } = group;
@@ -114,7 +114,7 @@ export async function reconcileSentinels(group: SentinelGroup): Promise<void> {
         if (view.quorum !== quorum) report(`${name}: quorum ${quorum} of ${sentinels.length}`);
       }
       if (view.replicas === replicas && view.otherSentinels === others) return;
-      // It learns the replicas from the master. Without one, it would forget them for good.
+      // Reset only with a healthy master, because the Sentinel rediscovers the replicas from it.
       if (view.isStable && (view.replicas > replicas || view.otherSentinels > others)) {
         report(`${name}: forgetting removed peers`);
         await ask(name, `SENTINEL RESET ${REDIS_MASTER}`);

@@ -5,16 +5,16 @@ import type { CertificateFiles } from '../../common/security/certificate.ts';
 
 /** The passwords of Redis. */
 export interface RedisPasswords {
-  /** For servers, Sentinels and whoever looks after them: it opens everything. */
+  /** The password with full access, for servers, Sentinels and administration. */
   readonly password: string;
-  /** For the service. */
+  /** The password of the service's restricted ACL user. */
   readonly servicePassword: string;
 }
 
 /** Where a server or a Sentinel listens. */
 export interface Listening {
   readonly port: number;
-  /** With TLS only. It then connects to others with TLS, too. */
+  /** If set, TLS is used for all incoming and outgoing connections. */
   readonly tls?: CertificateFiles;
 }
 
@@ -22,13 +22,13 @@ export interface Listening {
 export interface RedisSettings extends RedisPasswords, Listening {
   /** The master that this server replicates; without one it is a master itself. */
   readonly replicaOf?: Endpoint;
-  /** Largest size of its data, MiB. */
+  /** Redis's `maxmemory`. */
   readonly maxMemoryMiB?: number;
 }
 
 const quoted = (text: string): string => JSON.stringify(text);
 
-/** The settings for that. Clients have passwords, and need no certificate. */
+/** Renders the port and TLS directives. Clients authenticate by password, not by certificate. */
 export const listening = ({ port, tls }: Listening): string =>
   tls === undefined
     ? `port ${port}\n`
@@ -41,12 +41,12 @@ tls-cert-file ${quoted(tls.certificate)}
 tls-key-file ${quoted(tls.key)}
 `;
 
-/** What a client needs to see whom it has reached. */
+/** The base ACL rules: only PING and INFO, with which a client identifies the server. */
 const LOGIN = 'on resetchannels -@all +ping +info';
 
 /**
- * Who may do what on a server. A thief in the service can spoil pages, and nothing else: it may
- * not configure, stop or empty a server.
+ * Renders a Redis server's passwords and ACL. An attacker who compromises the service can corrupt
+ * cached responses, but cannot reconfigure, stop or flush a server.
  */
 export const redisAccess = ({ password, servicePassword }: RedisPasswords): string =>
   `requirepass ${quoted(password)}
@@ -54,7 +54,7 @@ masterauth ${quoted(password)}
 user ${USERS.service} ${LOGIN} +get +set ~${REDIS_KEYS}* >${servicePassword}
 `;
 
-/** The same for a Sentinel. The service asks it who is the master. */
+/** Renders a Sentinel's passwords and ACL. The service may look up the master's address. */
 export const sentinelAccess = ({ password, servicePassword }: RedisPasswords): string =>
   `requirepass ${quoted(password)}
 user ${USERS.service} ${LOGIN} +sentinel|get-master-addr-by-name >${servicePassword}
@@ -63,8 +63,8 @@ sentinel auth-pass ${REDIS_MASTER} ${quoted(password)}
 `;
 
 /**
- * Settings of every Redis server, here and on Kubernetes. It is a cache: nothing is written to
- * disk, not even by replication. Only keys with a time to live are evicted.
+ * The settings shared by all Redis servers, locally and on Kubernetes. Redis is only a cache, so
+ * nothing is written to disk, not even for replication. Only keys with a TTL are evicted.
  */
 export const sharedRedis = ({ maxMemoryMiB = 64 }: Pick<RedisSettings, 'maxMemoryMiB'>): string =>
   `daemonize no
@@ -102,7 +102,7 @@ ${listening(settings)}${redisAccess(settings)}${sharedRedis(settings)}${role}`;
 
 /** The settings that differ between Sentinels. */
 export interface SentinelSettings extends RedisPasswords, Listening {
-  /** Such as `sentinel-0`; its id is made of it. */
+  /** The Sentinel's name, such as `sentinel-0`, from which its ID is derived. */
   readonly name: string;
   readonly master: Endpoint;
   readonly replicas: readonly Endpoint[];
@@ -115,19 +115,19 @@ export const sentinelId = (name: string): string =>
   createHash('sha1').update(`holdfast ${name}`).digest('hex');
 
 /**
- * A Sentinel's timeouts on both platforms. Each follows the word `sentinel` in its settings.
+ * A Sentinel's timeout directives for both platforms, without their `sentinel` prefix.
  * @param downAfterMs must be well above a second. Sentinel can take that long to connect to a new
- *   master, and would then start another failover.
+ * master, and would then start another failover.
  */
 export const sentinelTimeouts = (downAfterMs = 2000): readonly string[] => [
   `down-after-milliseconds ${REDIS_MASTER} ${downAfterMs}`,
-  // A failover that failed is tried again after twice this.
+  // Sentinel retries a failed failover after twice this timeout.
   `failover-timeout ${REDIS_MASTER} 3000`,
 ];
 
 /**
- * Settings of a Sentinel on this machine. They name all servers and Sentinels: to find
- * each other would take some seconds, and there is no quorum until then.
+ * Renders the directives of a local Sentinel. They list all servers and Sentinels up front, because
+ * discovery takes several seconds, during which there would be no quorum.
  */
 export function sharedSentinel(
   settings: Omit<SentinelSettings, keyof (Listening & RedisPasswords)>,
@@ -148,7 +148,7 @@ export function sharedSentinel(
   return lines.map((line) => `sentinel ${line}\n`).join('');
 }
 
-/** The first settings file of a Sentinel on this machine; the Sentinel changes it itself. */
+/** Renders a local Sentinel's initial configuration file, which Sentinel rewrites at runtime. */
 export const renderSentinel = (settings: SentinelSettings): string => `bind 127.0.0.1
 protected-mode yes
 daemonize no
