@@ -6,7 +6,7 @@ import { errorText, EXIT, UsageError } from '../common/terminal/command.ts';
 import { reasonOf } from '../common/terminal/reports.ts';
 import { ConfigError } from '../config/environment.ts';
 
-/** What a failed command writes to standard error, and its exit code. */
+/** The standard error output and the exit code of a failed command. */
 interface Failure {
   readonly text: string;
   readonly exitCode: number;

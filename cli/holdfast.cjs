@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The commands `holdfast` and `kubectl holdfast`. A Node older than 24 hands over to Node 24.
+// Launcher for `holdfast` and `kubectl holdfast`. On an older Node, it reruns itself with Node 24.
 'use strict';
 
 const { spawn } = require('node:child_process');

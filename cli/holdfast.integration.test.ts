@@ -12,7 +12,7 @@ import { TestStack } from '../testing/stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const COMMAND = join(import.meta.dirname, 'holdfast.cjs');
-/** Makes a Node say that it is another one. */
+/** A Node option that makes the process report version 20. */
 const AS_NODE_20 =
   '--import=data:text/javascript,Object.defineProperty(process.versions,"node",{value:"20.1.0"})';
 
@@ -22,18 +22,22 @@ async function run(...args: readonly string[]): Promise<readonly [code: unknown,
   return [child.exitCode ?? (await once(child, 'close'))[0], error];
 }
 
-test('an old Node hands over to the one of node_modules', LIMIT, async () => {
-  const directory = temporaryDirectory('holdfast-command-');
-  const response = [
-    3,
-    `holdfast is not running with the data directory ${directory}. ` +
-      'Start it with npx holdfast start.\nError code: NOT_RUNNING\n',
-  ];
-  assert.deepEqual(await run(COMMAND, 'status', '--data', directory), response);
-  assert.deepEqual(await run(AS_NODE_20, COMMAND, 'status', '--data', directory), response);
-});
+test(
+  'on an old Node, the launcher reruns itself with the Node from node_modules',
+  LIMIT,
+  async () => {
+    const directory = temporaryDirectory('holdfast-command-');
+    const expected = [
+      3,
+      `holdfast is not running with the data directory ${directory}. ` +
+        'Start it with npx holdfast start.\nError code: NOT_RUNNING\n',
+    ];
+    assert.deepEqual(await run(COMMAND, 'status', '--data', directory), expected);
+    assert.deepEqual(await run(AS_NODE_20, COMMAND, 'status', '--data', directory), expected);
+  },
+);
 
-test('a stack does not outlive the old Node that has handed over', LIMIT, async () => {
+test('the stack stops when the launcher process on the old Node is killed', LIMIT, async () => {
   const directory = temporaryDirectory('holdfast-command-');
   const env = { ...process.env, ...asEnvironment(await freeConfig()) };
   const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', directory], {
@@ -42,11 +46,11 @@ test('a stack does not outlive the old Node that has handed over', LIMIT, async 
   });
   await once(child.stdout, 'data');
   child.kill('SIGKILL');
-  // Its successor has the other end of the same pipe.
+  // The relaunched process inherits the stdout pipe, so 'close' fires only after it has exited too.
   await once(child, 'close');
 });
 
-test("as kubectl's plugin it means the stack on Kubernetes", LIMIT, async () => {
+test('targets Kubernetes when run as a kubectl plugin', LIMIT, async () => {
   const plugin = join(temporaryDirectory('holdfast-command-'), 'kubectl-holdfast');
   symlinkSync(COMMAND, plugin);
   const [code, error] = await run(plugin, 'reset');
@@ -54,7 +58,7 @@ test("as kubectl's plugin it means the stack on Kubernetes", LIMIT, async () => 
   assert.match(error, /^holdfast reset does not support Kubernetes\. Omit --target/);
 });
 
-test('a taken port is named, and nothing is left running', LIMIT, async () => {
+test('start reports a port that is in use, and leaves no process running', LIMIT, async () => {
   const stack = await TestStack.create();
   const { config, dataDir } = stack;
   for (const [port, whose, setting] of [

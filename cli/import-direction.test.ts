@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 const ROOT = join(import.meta.dirname, '..');
 
-/** From the bottom up. A file may depend on its own directory and on earlier ones. */
+/** The layers, lowest first. A file may import from its own directory and from earlier ones. */
 const LAYERS = [
   'common',
   'config',
@@ -26,13 +26,13 @@ const LAYERS = [
 ];
 
 const isTestCode = (file: string) => /\.test\.ts$|\/testing[/.]/.test(file);
-/** Aliases of programs that the manifests of 0.3.0 start. */
+/** Matches the alias entry points that exist only because the manifests of 0.3.0 start them. */
 const isReleasedPath = (file: string) =>
   /^operator\/.*\/(?:databases|shards)-process\.ts$/.test(file);
 const layerOf = (file: string) => LAYERS.indexOf(file.split('/')[0] ?? '');
 
 const adapterOf = (file: string) => /^platform\/(local|kubernetes)\//.exec(file)?.[1];
-/** In platform/, only an adapter's own files may import it. */
+/** Within platform/, an adapter (local/ or kubernetes/) may be imported only by its own files. */
 const entersAdapter = (file: string, target: string) =>
   file.startsWith('platform/') && ![undefined, adapterOf(file)].includes(adapterOf(target));
 
@@ -51,12 +51,12 @@ for (const statement of [
   "await import(\n  '../proof/a.ts'\n);",
   "new Worker(new URL('../proof/a.ts', import.meta.url));",
 ]) {
-  test(`detects ${JSON.stringify(statement)}`, () => {
+  test(`detects the upward import in ${JSON.stringify(statement)}`, () => {
     assert.deepEqual(upwardImports('dashboard/b.ts', statement), ['proof/a.ts']);
   });
 }
 
-test('detects an import of the other platform', () => {
+test('detects an import from one platform adapter into the other', () => {
   const source = "import '../local/a.ts'; import './b.ts'; import '../status/c.ts';";
   assert.deepEqual(upwardImports('platform/kubernetes/d.ts', source), ['platform/local/a.ts']);
 });

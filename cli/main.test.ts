@@ -17,16 +17,16 @@ let directory: string;
 before(() => (directory = temporaryDirectory('holdfast-cli-')));
 process.stdout.setMaxListeners(0);
 
-type Answer = readonly [code: number, out: string, error: string];
+type CliResult = readonly [code: number, out: string, error: string];
 
-/** Runs a command in this process: another one would take half a second. */
-async function cli(args: readonly string[], env: Record<string, string> = {}): Promise<Answer> {
+/** Runs a command in-process, because spawning the CLI would take half a second. */
+async function cli(args: readonly string[], env: Record<string, string> = {}): Promise<CliResult> {
   const texts = { stdout: '', stderr: '' };
   const before = { ...process.env };
   Object.assign(process.env, env);
   const mocks = (['stdout', 'stderr'] as const).map((name) => {
     const write = process[name].write.bind(process[name]);
-    // The test runner sends its reports as bytes, on the same way.
+    // The test runner writes its reports to the same stream as buffers. Pass those through.
     return mock.method(process[name], 'write', (chunk: string | Uint8Array) => {
       if (typeof chunk !== 'string') return write(chunk);
       texts[name] += chunk;
@@ -42,9 +42,10 @@ async function cli(args: readonly string[], env: Record<string, string> = {}): P
   return [code, texts.stdout, texts.stderr];
 }
 
-const here = (...args: readonly string[]): Promise<Answer> => cli([...args, '--data', directory]);
+const here = (...args: readonly string[]): Promise<CliResult> =>
+  cli([...args, '--data', directory]);
 
-test('without a command, and with --help, all commands are shown on one screen', async () => {
+test('lists all commands on one screen with --help or without a command', async () => {
   const [code, help] = await cli(['--help']);
   assert.equal(code, 0);
   const lines = help.split('\n');
@@ -63,8 +64,8 @@ test('without a command, and with --help, all commands are shown on one screen',
   assert.equal((await cli([]))[0], EXIT.usage);
 });
 
-/** The first words of the answer to commands that are wrong. */
-const WRONG: readonly (readonly [command: string, error: string])[] = [
+/** Invalid command lines, each with the start of its expected error message. */
+const INVALID_COMMANDS: readonly (readonly [command: string, error: string])[] = [
   ['stauts', "error: unknown command 'stauts'\n(Did you mean status?)\n(add --help for help)\n"],
   ['status --jsom', "error: unknown option '--jsom'\n(Did you mean --json?)\n"],
   ['status --data', "error: option '--data <dir>' argument missing"],
@@ -86,14 +87,14 @@ const WRONG: readonly (readonly [command: string, error: string])[] = [
   ['mysql mysql-1', 'Unexpected argument "mysql-1". holdfast mysql always connects to the primary'],
 ];
 
-test('wrong words are refused with what would be right', async () => {
-  for (const [command, error] of WRONG) {
-    const [code, out, said] = await cli(command.split(' '));
-    assert.deepEqual([code, out, said.slice(0, error.length)], [EXIT.usage, '', error]);
+test('rejects invalid commands and options with a usage hint', async () => {
+  for (const [command, error] of INVALID_COMMANDS) {
+    const [code, out, errorOutput] = await cli(command.split(' '));
+    assert.deepEqual([code, out, errorOutput.slice(0, error.length)], [EXIT.usage, '', error]);
   }
 });
 
-test('wrong settings are all reported, and nothing is made', async () => {
+test('reports all invalid settings, and does not create the data directory', async () => {
   const data = join(directory, 'never');
   const env = { PORT: '0', EDGE_CACHE_SECONDS: 'long' };
   const [code, , error] = await cli(['start', '--data', data], env);
@@ -107,14 +108,14 @@ test('wrong settings are all reported, and nothing is made', async () => {
   assert.equal(existsSync(data), false);
 });
 
-test('a data directory that npm took for itself is not replaced by another', async () => {
+test('fails instead of using the default data directory when npm consumes --data', async () => {
   const env = { npm_lifecycle_event: 'stop', npm_config_data: 'true' };
   const error =
     'npm did not pass --data on to holdfast. Run: npx holdfast stop --data DIR\nError code: INVALID_ARGUMENT\n';
   assert.deepEqual(await cli(['stop'], env), [EXIT.usage, '', error]);
 });
 
-test('commands for a running stack say when none runs', async () => {
+test('commands that need a running stack report that it is not running', async () => {
   const sentence = `holdfast is not running with the data directory ${directory}. Start it with npx holdfast start.\n`;
   for (const command of [
     'status',
@@ -139,7 +140,7 @@ test('commands for a running stack say when none runs', async () => {
   rmSync(join(directory, 'logs'));
 });
 
-test('a missing file and a cluster that cannot be reached are one line each', async () => {
+test('reports a missing file or an unreachable cluster in a one-line error', async () => {
   const [code, , error] = await cli(['page', join(directory, 'missing.jsonl')]);
   assert.match(
     error,
@@ -148,16 +149,16 @@ test('a missing file and a cluster that cannot be reached are one line each', as
   assert.equal(code, EXIT.failed);
   const env = { KUBECONFIG: join(directory, 'missing') };
   for (const command of [['page'], ['status'], ['passwords', 'change']]) {
-    const response = await cli(['--target', 'kubernetes', ...command], env);
+    const result = await cli(['--target', 'kubernetes', ...command], env);
     assert.match(
-      response[2],
+      result[2],
       /^No Kubernetes cluster is configured in .+\nError code: KUBECTL_FAILED\n$/,
     );
-    assert.equal(response[0], EXIT.failed);
+    assert.equal(result[0], EXIT.failed);
   }
 });
 
-test('a silent operator is one sentence, and so is something else in its place', async (t) => {
+test('prints a short error when the operator does not respond or another server is on its port', async (t) => {
   const data = join(directory, 'alone');
   openDataDirectory(data);
   const { basePort } = await freeConfig();
@@ -184,15 +185,15 @@ test('a silent operator is one sentence, and so is something else in its place',
   ]);
 });
 
-test('reset deletes a data directory when told so, and nothing else', async () => {
+test('reset requires confirmation, and deletes only data directories', async () => {
   const data = join(directory, 'data');
-  const reset = (...args: readonly string[]): Promise<Answer> =>
+  const reset = (...args: readonly string[]): Promise<CliResult> =>
     cli(['reset', '--data', data, ...args]);
   openDataDirectory(data);
-  const request =
+  const confirmationError =
     `This deletes all data in ${data}. Standard input is not a terminal, ` +
     'so add --yes to confirm.\nError code: CONFIRMATION_REQUIRED\n';
-  assert.deepEqual(await reset(), [EXIT.failed, '', request]);
+  assert.deepEqual(await reset(), [EXIT.failed, '', confirmationError]);
   assert.equal(existsSync(data), true);
   assert.equal((await reset('--yes'))[0], EXIT.ok);
   assert.equal(existsSync(data), false);
@@ -212,7 +213,7 @@ test('reset deletes a data directory when told so, and nothing else', async () =
   assert.equal(existsSync(directory), true);
 });
 
-test('restore accepts a time as people type it, and refuses a file as its target', async () => {
+test('restore accepts an informal time format, and rejects a file as its target directory', async () => {
   const file = join(directory, 'a-file');
   writeFileSync(file, 'kept');
   const [code, , error] = await cli(['restore', '--data', file, '--at', '2026-12-25 8:42 UTC']);

@@ -17,8 +17,8 @@ import { addConfigCommands, withSettings } from './settings/commands.ts';
 import { addTestingCommands } from './testing-commands.ts';
 
 /*
- * Every command with its arguments and options. What a command does is imported when it is called,
- * so that quick commands stay quick.
+ * Declares every command with its arguments and options. Handlers are imported on demand, to keep
+ * startup fast.
  */
 
 function addStack(program: Command): void {
@@ -234,13 +234,13 @@ function addCompletion(program: Command): void {
     );
 }
 
-/** `NAME`, `NAME…` for several, `[NAME]` where it may be left out. */
+/** Formats an argument for the help: `NAME`, `NAME…` if variadic, `[NAME]` if optional. */
 const argumentTerm = (argument: Argument): string => {
   const name = `${argument.name().toUpperCase()}${argument.variadic ? '…' : ''}`;
   return argument.required ? name : `[${name}]`;
 };
 
-/** A command in the list of all: with its arguments and commands, without its options. */
+/** Formats a command for the help's command list, with arguments and subcommands but no options. */
 const subcommandTerm = (command: Command): string => {
   const names = command.commands.map((one) => one.name());
   const commands = names.length > 4 ? 'COMMAND' : names.join('|');
@@ -248,12 +248,16 @@ const subcommandTerm = (command: Command): string => {
   return [...words, ...(commands === '' ? [] : [`[${commands}]`])].join(' ');
 };
 
-/** Commander quotes the arguments that it rejects. */
+/**
+ * Matches a password in a URL, which must be masked because commander echoes rejected arguments.
+ */
 const URL_PASSWORD = /(?<!jdbc):(?!\/\/| ).*@/g;
 
 const helpWidth = (): number => Math.min(process.stdout.columns || 100, 100);
 
-/** What no single option can check. */
+/**
+ * Runs before every action: validates combinations of command and options, and applies `--shard`.
+ */
 async function prepare(program: Command, command: Command): Promise<void> {
   const where = command.optsWithGlobals<Where>();
   const { parent } = command;
@@ -283,13 +287,13 @@ async function prepare(program: Command, command: Command): Promise<void> {
   const { data, namespace } = await selectShard(name, where);
   if (where.shard !== undefined)
     program.setOptionValue('data', data).setOptionValue('namespace', namespace);
-  // A stack and an import continue when nobody reads their output.
+  // Exit when standard output is closed, except for start and import, which must keep running.
   if (name !== 'start' && name !== 'import') endWithReader();
 }
 
 /**
- * The command line of holdfast. It throws a CommanderError after it has said what is wrong, or has
- * helped.
+ * Creates the commander program. After printing a usage error or the help, the program throws a
+ * CommanderError instead of exiting.
  */
 export function createProgram(): Command {
   const program = new Command('holdfast')

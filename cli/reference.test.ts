@@ -14,7 +14,7 @@ const prose = (text: string): string => text.replaceAll('<', '&lt;');
 
 const code = (text: string): string => `\`${text}\``;
 
-/** A list item for each argument and option, by its name. */
+/** Returns the name and a Markdown list item for each argument and option of the command. */
 function parameters(command: Command): (readonly [name: string, item: string])[] {
   const help = command.createHelp();
   return [

@@ -9,7 +9,7 @@ const PRODUCTION = [
   'emulate production: 1,000 connections, 2,000 tables, disk and network latency',
 ] as const;
 
-/** Adds what drills and chaos have in common. */
+/** Adds the options shared by the commands that run drills. */
 const asDrill = (command: Command): Command =>
   command
     .option(

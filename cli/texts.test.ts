@@ -11,7 +11,7 @@ const TEXTS = globSync(
   { cwd: ROOT },
 );
 
-/** What a pattern finds in all texts, with the file that it stands in. */
+/** Returns every match of the pattern's first group in the docs and sources, with its file. */
 const found = (pattern: RegExp): readonly (readonly [file: string, word: string])[] =>
   TEXTS.flatMap((file) =>
     [...readFileSync(join(ROOT, file), 'utf8').matchAll(pattern)].map(
@@ -19,7 +19,7 @@ const found = (pattern: RegExp): readonly (readonly [file: string, word: string]
     ),
   );
 
-test('every command and script that a text names is there', () => {
+test('every command and npm script mentioned in the docs or sources exists', () => {
   const commands = new Set(
     createProgram().commands.flatMap((one) => [one.name(), ...one.aliases()]),
   );
@@ -37,9 +37,9 @@ test('every command and script that a text names is there', () => {
   );
 });
 
-test('every file that a document names is there', () => {
+test('every file mentioned in the docs exists', () => {
   const all = globSync('!(node_modules|lib|dist|drill-reports|site)/**/*', { cwd: ROOT });
-  // The document has the reader make these.
+  // These files do not exist: a guide tells the reader to create them.
   const toBeMade = /^service\/booking\//;
   const names = new Set(all.flatMap((file) => [file, basename(file)]));
   const isThere = (name: string): boolean =>

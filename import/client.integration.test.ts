@@ -12,7 +12,10 @@ import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { mysqldump, startSource } from './testing/source.ts';
 
-/* Compares what an application sees after an import with what the mysql client loads into a stock server. */
+/*
+ * Checks that importing a file gives the same result as loading it into a stock MySQL server with
+ * the mysql client.
+ */
 
 const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-client-');
@@ -56,7 +59,10 @@ const OBJECTS = [
   "SELECT 'DATABASE' AS type, schema_name AS name FROM information_schema.schemata WHERE schema_name",
 ];
 
-/** All definitions and rows of the current database. Only the session's own account is masked as a definer. */
+/**
+ * Returns all definitions and rows of the current database. A definer is masked only if it is the
+ * session's own account.
+ */
 async function contents(login: ConnectionOptions, user: string): Promise<readonly string[]> {
   using connection = await connectSql({ ...login, dateStrings: true });
   const select = async (sql: string) => (await connection.query<RowDataPacket[]>(sql))[0];
@@ -79,27 +85,31 @@ async function assertEqual(database: string, uri: string): Promise<void> {
   assert.deepEqual(await contents({ uri }, `${database}_app`), expected);
 }
 
-test('a seed script, whose account is created afterward', LIMIT, async () => {
-  await loadBoth(style('seed'));
-  const uri = await accountFor('seed');
-  await assertEqual('seed', uri);
-  const changes =
-    "SET NAMES utf8mb4; ALTER VIEW teams AS SELECT 1; INSERT INTO player VALUES (99, 2, 'new'); DROP TRIGGER a; DROP FUNCTION path; DROP EVENT tidy";
-  const connection = await createConnection(uri);
-  for (const sql of changes.split(';')) await connection.query(sql);
-  await connection.end();
-  await stock.client(changes, 'seed');
-  await assertEqual('seed', uri);
-});
+test(
+  'imports a seed script like the mysql client when the account is created afterward',
+  LIMIT,
+  async () => {
+    await loadBoth(style('seed'));
+    const uri = await accountFor('seed');
+    await assertEqual('seed', uri);
+    const changes =
+      "SET NAMES utf8mb4; ALTER VIEW teams AS SELECT 1; INSERT INTO player VALUES (99, 2, 'new'); DROP TRIGGER a; DROP FUNCTION path; DROP EVENT tidy";
+    const connection = await createConnection(uri);
+    for (const sql of changes.split(';')) await connection.query(sql);
+    await connection.end();
+    await stock.client(changes, 'seed');
+    await assertEqual('seed', uri);
+  },
+);
 
-test('HeidiSQL, into a database that has its account', LIMIT, async () => {
+test('imports a HeidiSQL export into a database that already has an account', LIMIT, async () => {
   const uri = await accountFor('heidisql');
   await stock.client('CREATE DATABASE heidisql');
   await loadBoth(style('heidisql').replaceAll('\n', '\r\n'));
   await assertEqual('heidisql', uri);
 });
 
-test('Workbench, and then rows that fire its trigger', LIMIT, async () => {
+test('imports a Workbench export, then rows that fire its trigger', LIMIT, async () => {
   await loadBoth(style('workbench'));
   await loadBoth(style('workbench-rows'));
   await assertEqual('workbench', await accountFor('workbench'));
@@ -107,76 +117,84 @@ test('Workbench, and then rows that fire its trigger', LIMIT, async () => {
 });
 
 for (const name of ['adminer', 'dbeaver', 'navicat']) {
-  slowTest(`${name}, and then its mysqldump over it`, LIMIT, async () => {
-    await loadBoth(style(name));
-    const uri = await accountFor(name);
-    await assertEqual(name, uri);
-    const options = [
-      `--socket=${stock.socketPath}`,
-      '-RE',
-      '--hex-blob',
-      '--set-gtid-purged=OFF',
-      '-B',
-      name,
-    ];
-    await loadBoth(
-      readFileSync(await mysqldump(join(directory, 'dump'), options), 'utf8'),
-      '--replace',
-    );
-    await assertEqual(name, uri);
-  });
+  slowTest(
+    `imports an export from ${name}, then replaces it with a mysqldump of the same database`,
+    LIMIT,
+    async () => {
+      await loadBoth(style(name));
+      const uri = await accountFor(name);
+      await assertEqual(name, uri);
+      const options = [
+        `--socket=${stock.socketPath}`,
+        '-RE',
+        '--hex-blob',
+        '--set-gtid-purged=OFF',
+        '-B',
+        name,
+      ];
+      await loadBoth(
+        readFileSync(await mysqldump(join(directory, 'dump'), options), 'utf8'),
+        '--replace',
+      );
+      await assertEqual(name, uri);
+    },
+  );
 }
 
-slowTest('phpMyAdmin', LIMIT, async () => {
+slowTest('imports a phpMyAdmin export like the mysql client', LIMIT, async () => {
   const dump = style('../phpmyadmin').replaceAll('cpanel', 'root').replace('MyISAM', 'InnoDB');
   await loadBoth(`CREATE DATABASE blog; USE blog;\n${dump}`);
   await assertEqual('blog', await accountFor('blog'));
 });
 
-slowTest('refuses what it would load differently, and changes nothing', LIMIT, async () => {
-  await loadBoth(`CREATE DATABASE live; USE live; CREATE TABLE t (id INT PRIMARY KEY);
+slowTest(
+  "rejects scripts whose result would differ from the mysql client's, and changes nothing",
+  LIMIT,
+  async () => {
+    await loadBoth(`CREATE DATABASE live; USE live; CREATE TABLE t (id INT PRIMARY KEY);
     INSERT INTO t VALUES (1); CREATE VIEW v AS SELECT * FROM t;`);
-  const table = 'CREATE TABLE u (id INT PRIMARY KEY);';
-  for (const [script, message, ...options] of [
-    ['INSERT INTO t VALUES (2);', /--replace would erase those rows/],
-    ['ALTER TABLE t ADD n INT;', /builds on the existing rows/, '--replace'],
-    ['CREATE TABLE IF NOT EXISTS t (id INT);', /builds on the existing rows/, '--replace'],
-    [
-      'DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (2);',
-      /builds on the existing rows/,
-      '--replace',
-    ],
-    [
-      `${table} INSERT INTO u SELECT * FROM t; TRUNCATE t;`,
-      /builds on the existing rows/,
-      '--replace',
-    ],
-    [`${table} UPDATE live.t SET id = 5;`, /changes only the tables/],
-    [
-      `${table} CREATE TRIGGER g AFTER INSERT ON u FOR EACH ROW DELETE FROM t; INSERT INTO u VALUES (1);`,
-      /changes only the tables/,
-    ],
-    [`${table} DROP VIEW v;`, /drops the view live.v/],
-    ['CREATE PROCEDURE p() CREATE TABLE w (id INT); CALL p();', /no DDL/],
-    [`${table} CREATE VIEW w AS SELECT * FROM u; ALTER TABLE u ADD n INT;`, /selects \*/],
-    [`${table} INSERT INTO u VALUES (ROW_COUNT());`, /scratch MySQL server/],
-    [
-      'CREATE TABLE u (id INT, FOREIGN KEY (id) REFERENCES t (id)); INSERT INTO u VALUES (9);',
-      /violates the foreign key/,
-    ],
-    [
-      `${table} INSERT INTO u VALUES (9); ALTER TABLE u ADD FOREIGN KEY (id) REFERENCES t (id);`,
-      /violates the foreign key/,
-    ],
-  ] as const) {
-    const { stderr } = await stack.run('import', fileWith(`USE live; ${script}`), ...options);
-    assert.match(stderr, message, script);
-  }
-  await assertEqual('live', await accountFor('live'));
-});
+    const table = 'CREATE TABLE u (id INT PRIMARY KEY);';
+    for (const [script, message, ...options] of [
+      ['INSERT INTO t VALUES (2);', /--replace would erase those rows/],
+      ['ALTER TABLE t ADD n INT;', /builds on the existing rows/, '--replace'],
+      ['CREATE TABLE IF NOT EXISTS t (id INT);', /builds on the existing rows/, '--replace'],
+      [
+        'DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (2);',
+        /builds on the existing rows/,
+        '--replace',
+      ],
+      [
+        `${table} INSERT INTO u SELECT * FROM t; TRUNCATE t;`,
+        /builds on the existing rows/,
+        '--replace',
+      ],
+      [`${table} UPDATE live.t SET id = 5;`, /changes only the tables/],
+      [
+        `${table} CREATE TRIGGER g AFTER INSERT ON u FOR EACH ROW DELETE FROM t; INSERT INTO u VALUES (1);`,
+        /changes only the tables/,
+      ],
+      [`${table} DROP VIEW v;`, /drops the view live.v/],
+      ['CREATE PROCEDURE p() CREATE TABLE w (id INT); CALL p();', /no DDL/],
+      [`${table} CREATE VIEW w AS SELECT * FROM u; ALTER TABLE u ADD n INT;`, /selects \*/],
+      [`${table} INSERT INTO u VALUES (ROW_COUNT());`, /scratch MySQL server/],
+      [
+        'CREATE TABLE u (id INT, FOREIGN KEY (id) REFERENCES t (id)); INSERT INTO u VALUES (9);',
+        /violates the foreign key/,
+      ],
+      [
+        `${table} INSERT INTO u VALUES (9); ALTER TABLE u ADD FOREIGN KEY (id) REFERENCES t (id);`,
+        /violates the foreign key/,
+      ],
+    ] as const) {
+      const { stderr } = await stack.run('import', fileWith(`USE live; ${script}`), ...options);
+      assert.match(stderr, message, script);
+    }
+    await assertEqual('live', await accountFor('live'));
+  },
+);
 
 slowTest(
-  'an object that uses another database changes hands once the account has both',
+  'transfers an object that uses another database only once the account has privileges on both',
   LIMIT,
   async () => {
     await loadBoth(`CREATE DATABASE one; CREATE DATABASE two; USE one;
@@ -211,7 +229,7 @@ slowTest('a trigger survives a failover between its DROP and its CREATE', LIMIT,
   await assertEqual('torn', await accountFor('torn'));
 });
 
-test('lists a trigger that is dropped with its table', LIMIT, async () => {
+test('reports a trigger that is lost when its table is replaced', LIMIT, async () => {
   const table =
     'CREATE DATABASE IF NOT EXISTS lost; USE lost; DROP TABLE IF EXISTS t; CREATE TABLE t (id INT);';
   await holdfast(

@@ -4,21 +4,24 @@ import type { TlsPeer } from '../mysql-client/encryption.ts';
 import { failure, Refusal } from './errors.ts';
 import { literal } from './names.ts';
 
-/** What an import needs from a platform. */
+/** The platform adapter through which an import reaches the cluster. */
 export interface Cluster {
-  /** @returns undefined while there is none @throws NotRunningError */
+  /**
+   * @returns the current primary, or undefined while there is none
+   * @throws NotRunningError if holdfast is not running
+   */
   readonly primary: () => Promise<ImportMember | undefined>;
   readonly close: () => void;
 }
 
 export interface MemberEndpoint extends Endpoint {
-  /** With it, TLS is required. */
+  /** If set, the connection requires TLS. */
   readonly tls?: TlsPeer | undefined;
 }
 
 export interface ImportMember {
   readonly name: string;
-  /** Where this machine reaches the member's port for clients. */
+  /** Returns the address at which this machine can reach the member's client port. */
   readonly endpoint: () => Promise<MemberEndpoint>;
   /**
    * Runs a script with the `mysql` client and {@link CLIENT_OPTIONS}, as root over the socket.
@@ -43,7 +46,10 @@ const CLIENT_ERROR = /ERROR (\d+) \(\w+\)(?: at line \d+)?: (.*?)(?: command ter
  */
 export type Root = <Row>(...statements: readonly string[]) => Promise<readonly Row[]>;
 
-/** Statements are sent in hexadecimal, so the client interprets nothing in a name from the dump. */
+/**
+ * Runs statements as root on a member. They are sent hex-encoded, so that the mysql client cannot
+ * interpret any part of a name from the dump as a command.
+ */
 export const rootOn =
   (member: ImportMember, signal: AbortSignal): Root =>
   async <Row>(...statements: readonly string[]) => {

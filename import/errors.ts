@@ -3,19 +3,25 @@ import { printable } from '../common/terminal/printable.ts';
 
 const EXCERPT_LENGTH = 70;
 
-/** The remedy for a statement that an import cannot run. Running it separately could change the result. */
+/**
+ * The remedy for a statement that an import cannot run. It involves the whole file, because running
+ * that statement separately could change the result.
+ */
 export const SCRATCH_SERVER =
   'Load the whole file into a scratch MySQL server with the mysql client, and import a mysqldump of the result';
 
 /** The remedy for a client command, which can run a shell command. */
 export const CLIENT_COMMAND = 'Replace it with SQL, or remove it if it has no effect on the data';
 
-/** The remedy for a file that builds on existing rows. */
+/** The remedy for a file that depends on existing rows. */
 export const IN_PLACE =
   'To change existing data in place, check which databases the file names, and run all of it with the mysql client ' +
   '(npx holdfast database url NAME --for mysql); that is not atomic';
 
-/** The beginning of a statement, on one line. @param bytes one character for each byte */
+/**
+ * Returns the beginning of a statement on one line, for error messages.
+ * @param bytes the statement as latin1, one character per byte
+ */
 export function excerpt(bytes: string): string {
   const text = Buffer.from(bytes.slice(0, 400), 'latin1').toString().replaceAll(/\s+/g, ' ').trim();
   return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text;
@@ -56,7 +62,10 @@ const DEMOTED = new Set([
   3169, // ER_SESSION_WAS_KILLED
 ]);
 
-/** @param errno undefined when the server did not respond */
+/**
+ * Classifies a failure as PrimaryLost or SqlError.
+ * @param errno undefined when the server did not respond
+ */
 export function failure(errno: number | undefined, message: string, cause: unknown): Problem {
   const isOfClient = errno === undefined || errno < 1000 || (errno >= 2000 && errno < 3000);
   return isOfClient || DEMOTED.has(errno)

@@ -6,11 +6,15 @@ import { literal, literals, qualified } from './names.ts';
 import { Notes } from './notes.ts';
 import { type DatabasePlan, isReplaceable, keepsRows, keyOf, type Plan } from './plan.ts';
 
-/** Something that is in the cluster already. `detail` is a trigger's table, or a collation. */
+/**
+ * An existing database, table or stored object. `detail` is a trigger's table or a database's
+ * collation.
+ */
 export type Entry = readonly [type: string, database: string, name: string, detail: string];
 
 /**
- * The service's bookkeeping. It has rows in a new installation, and belongs with the dump's data.
+ * The API's internal tables. They have rows even in a new installation, and must be replaced
+ * together with the dump's data.
  */
 const BOOKKEEPING: ReadonlySet<string> = new Set(['migration', TABLES.change]);
 
@@ -35,7 +39,10 @@ const catalog = (databases: string): readonly string[] => [
     FROM information_schema.events WHERE event_schema IN ${databases}`,
 ];
 
-/** All databases of the cluster, and the contents of those that the dump is imported into. */
+/**
+ * A catalog of the cluster's databases, and of the tables and objects in the import's target
+ * databases.
+ */
 export class Existing {
   readonly #entries: ReadonlyMap<string, Entry>;
 
@@ -60,8 +67,8 @@ const targetsOf = (plan: Plan): string =>
   literals([...plan.databases.values()].map(({ target }) => target));
 
 /**
- * Compares the dump with the cluster. It changes nothing.
- * @returns what the import replaces
+ * Checks the dump for conflicts with existing data, without changing the cluster.
+ * @returns the tables and objects that the import will replace
  * @throws Refusal for a name collision
  */
 export async function checkCollisions(
@@ -100,7 +107,11 @@ export async function checkCollisions(
   return [...tables.map(([database, name]) => `table ${database}.${name}`), ...objects];
 }
 
-/** A dump lacks the triggers if its account could not read them. The service's are inherited. */
+/**
+ * Adds a note for each existing trigger that is lost when its table is replaced. A dump lacks
+ * triggers if the dumping account could not read them. The API's triggers are kept (see
+ * inherit.ts).
+ */
 function noteLostTriggers(
   { notes }: Plan,
   { target, tables, objects }: DatabasePlan,
@@ -115,7 +126,10 @@ function noteLostTriggers(
   }
 }
 
-/** An import replaces whole tables, so it cannot build on their rows as the `mysql` client does. */
+/**
+ * Rejects a file that depends on existing rows. Unlike the `mysql` client, an import replaces whole
+ * tables.
+ */
 function checkKeptRows(
   { target, tables }: DatabasePlan,
   withRows: readonly string[],
@@ -131,7 +145,10 @@ function checkKeptRows(
   }
 }
 
-/** An import drops nothing that it does not replace. */
+/**
+ * Handles existing objects that the file drops without recreating. An import never drops them: it
+ * either rejects the file or keeps them with a note.
+ */
 function checkDrops(
   plan: Plan,
   { source, target, tables, objects }: DatabasePlan,
@@ -161,7 +178,8 @@ function collidingObjects(
   { target, tables, objects }: DatabasePlan,
   existing: Existing,
 ): readonly string[] {
-  // Every installation has the service's procedures, and a trigger is replaced with its table.
+  // Two cases are not collisions: the API's procedures, which every installation has, and a trigger
+  // that is replaced together with its table.
   const isServiceDump = target === DATABASE && tables.has('migration');
   return [...objects.values()]
     .filter(({ type, name }) => existing.find(type, target, name))
@@ -202,7 +220,10 @@ function checkTypes({ target, tables, objects }: DatabasePlan, existing: Existin
   }
 }
 
-/** A foreign key follows its parent through RENAME TABLE, so it would refer to the old table. */
+/**
+ * Refuses to replace a table that is referenced by a table outside the dump. A foreign key follows
+ * its parent through RENAME TABLE, so it would refer to the old table.
+ */
 export async function checkChildren(root: Root, plan: Plan): Promise<void> {
   const keys = await root<readonly [string, string, string, string]>(`SELECT JSON_ARRAY(
     constraint_schema, table_name, unique_constraint_schema, referenced_table_name)

@@ -82,7 +82,7 @@ const primaryKeys = (database: string): string => `SELECT table_name, engine,
     LEFT JOIN information_schema.statistics USING (table_schema, table_name)
   WHERE table_schema = '${database}' AND table_type = 'BASE TABLE' GROUP BY 1, 2 ORDER BY 1`;
 
-/** @param fired the rows that the trigger has added during the import */
+/** @param fired the rows that the trigger is expected to have inserted during the import */
 async function assertShop(database: string, fired: readonly string[] = []): Promise<void> {
   await stack.assertEverywhere(
     `SELECT id, name, note, HEX(photo), born, seen, size + 0, flags + 0,
@@ -220,7 +220,7 @@ test("a stored object does not get root's privileges", LIMIT, async () => {
   await assert.rejects(stack.query('CALL plain.p()'), { errno: 1142 });
 });
 
-test('restores a dump of holdfast itself under the running service', LIMIT, async () => {
+test('imports a dump of the holdfast database while the API is running', LIMIT, async () => {
   const post = async (address: string): Promise<number> =>
     (await ask(stack.url, '/api/property', { method: 'POST', body: { address } })).status;
   assert.equal(await post('dumped'), 201);
@@ -238,7 +238,7 @@ test('restores a dump of holdfast itself under the running service', LIMIT, asyn
   );
   assert.equal((await stack.run('switchover')).code, 0);
   const [epoch] = await stack.query('SELECT epoch FROM holdfast_operator.epoch');
-  // As in a new installation.
+  // Empty the tables, as in a new installation.
   for (const table of ['property', 'idempotency_key'])
     await stack.query(`TRUNCATE holdfast.${table}`);
   assert.match(await imported(file), /^Skipped system databases.*: holdfast_operator$/m);
@@ -270,16 +270,20 @@ async function lockStagedTable(held: Connection): Promise<void> {
 
 const ITEMS = 'SELECT COUNT(*), SUM(id) FROM large.item';
 
-test('a killed import shows no table, and the retry removes what it left', LIMIT, async () => {
-  const { cli, held } = await heldImport([], lockStagedTable);
-  assert.match(await refused(fileWith('CREATE DATABASE second;')), /^Another import is running/);
-  cli.child.kill('SIGKILL');
-  held.destroy();
-  assert.deepEqual(await stack.query("SHOW DATABASES LIKE 'large'"), []);
-  await imported(at('large'));
-  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
-  await stack.assertEverywhere(LEFTOVERS, []);
-});
+test(
+  'a killed import leaves no visible table, and the retry cleans up after it',
+  LIMIT,
+  async () => {
+    const { cli, held } = await heldImport([], lockStagedTable);
+    assert.match(await refused(fileWith('CREATE DATABASE second;')), /^Another import is running/);
+    cli.child.kill('SIGKILL');
+    held.destroy();
+    assert.deepEqual(await stack.query("SHOW DATABASES LIKE 'large'"), []);
+    await imported(at('large'));
+    await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+    await stack.assertEverywhere(LEFTOVERS, []);
+  },
+);
 
 test('completes when the primary is killed while rows are loaded', LIMIT, async () => {
   await stack.query('DELETE FROM large.item WHERE id = 1');
@@ -294,17 +298,21 @@ test('completes when the primary is killed while rows are loaded', LIMIT, async 
 const readItems = async (held: Connection): Promise<unknown> =>
   await held.query('BEGIN').then(() => held.query('SELECT 1 FROM large.item LIMIT 1'));
 
-test('keeps a row that arrives in an empty table during the import', LIMIT, async () => {
-  await stack.query('TRUNCATE large.item');
-  const { cli, held } = await heldImport([], async (connection) => {
-    await connection.query('BEGIN');
-    await connection.query("INSERT INTO large.item VALUES (-7, 0, '')");
-  });
-  await held.query('COMMIT');
-  held.destroy();
-  assert.match((await cli.ended).stderr, /^The dump would overwrite: table large.item/);
-  await stack.assertEverywhere(ITEMS, ['1 -7']);
-});
+test(
+  'does not overwrite a row that is inserted into an empty table during the import',
+  LIMIT,
+  async () => {
+    await stack.query('TRUNCATE large.item');
+    const { cli, held } = await heldImport([], async (connection) => {
+      await connection.query('BEGIN');
+      await connection.query("INSERT INTO large.item VALUES (-7, 0, '')");
+    });
+    await held.query('COMMIT');
+    held.destroy();
+    assert.match((await cli.ended).stderr, /^The dump would overwrite: table large.item/);
+    await stack.assertEverywhere(ITEMS, ['1 -7']);
+  },
+);
 
 test('completes when the primary freezes while the tables are published', LIMIT, async () => {
   const { cli, primary, held } = await heldImport(['--replace'], readItems);
@@ -318,7 +326,7 @@ test('completes when the primary freezes while the tables are published', LIMIT,
   await stack.assertEverywhere(LEFTOVERS, []);
 });
 
-test('holdfast mysql gets in when max_connections is reached', LIMIT, async () => {
+test('holdfast mysql connects even when max_connections is reached', LIMIT, async () => {
   const port = stack.config.basePort + Number((await stack.primary()).slice(-1));
   const login = { user: USERS.migration, password: stack.passwords.migration };
   const options = { host: '127.0.0.1', port, ...login, allowPublicKeyRetrieval: true };
@@ -331,7 +339,7 @@ test('holdfast mysql gets in when max_connections is reached', LIMIT, async () =
   assert.deepEqual(await cli.ended, { code: 0, stdout: '1\n', stderr: '' });
 });
 
-test('holdfast mysql connects as root to the primary when asked to', LIMIT, async () => {
+test('holdfast mysql connects to the primary as root with -u root', LIMIT, async () => {
   for (const user of [['-u', 'root'], ['-uroot'], ['--user=root']]) {
     const cli = stack.holdfast('mysql', ...user, '-N', '-e', 'SELECT CURRENT_USER(), @@read_only');
     assert.deepEqual(await cli.ended, { code: 0, stdout: 'root@localhost\t0\n', stderr: '' });

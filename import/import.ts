@@ -1,3 +1,10 @@
+/*
+ * Imports an SQL dump. dump/ parses the file, and plan.ts validates it without a server. This file
+ * then checks for conflicts (existing.ts), loads the rows into staging databases (load.ts), tests
+ * the stored objects there (rehearse.ts), and moves the tables into place with one atomic RENAME
+ * (publish.ts). primary.ts retries on the new primary after a failover.
+ */
+
 import { Problem } from '../common/errors/problem.ts';
 import type { Progress } from '../common/terminal/progress.ts';
 import { type Cluster, type ImportMember, type Root, rootOn } from './cluster.ts';
@@ -14,7 +21,7 @@ import { DumpSession } from './session.ts';
 import { checkParents, checkWidths, viewWidths } from './verify.ts';
 import { Workspace } from './workspace.ts';
 
-/** How often the rows are loaded, if each attempt loses its primary. */
+/** The maximum number of load attempts. The load restarts each time the primary is lost. */
 const MAX_LOADS = 3;
 const CLEANUP_MS = 60_000;
 
@@ -25,11 +32,11 @@ export interface ImportOptions {
   /** Overwrite tables with rows, and stored objects. */
   readonly replace: boolean;
   readonly progress: Progress;
-  /** Cancels the import, unless it is being published already. */
+  /** Cancels the import, unless publishing has begun. */
   readonly signal: AbortSignal;
 }
 
-/** A primary, and the import lock on it. */
+/** Connections to the primary, with the import lock held. */
 interface Connected {
   readonly root: Root;
   /** The loader's session, which holds the lock. */
@@ -45,7 +52,10 @@ export class Import {
   readonly #workspace: Workspace;
   #loads = 0;
   #hasAccounts = false;
-  /** Set once the staging databases are complete, and so survive a failover. */
+  /**
+   * Set once the staging databases are fully loaded. After that, a failover does not restart the
+   * load.
+   */
   #publisher: Publisher | undefined;
 
   constructor(options: ImportOptions) {
@@ -53,7 +63,7 @@ export class Import {
     this.#workspace = new Workspace(options.plan);
   }
 
-  /** @throws Problem that says what was changed */
+  /** @throws Problem whose message says whether existing data was changed */
   async run(): Promise<void> {
     const { cluster, progress } = this.#options;
     const cancel = new AbortController();
@@ -156,15 +166,17 @@ export class Import {
       : 'Nothing was imported, and no existing data was changed. A retry is safe.';
   }
 
-  /** If this fails, the next import removes what is left. */
+  /**
+   * Removes the staging databases and temporary accounts. If that fails, the next import does it.
+   */
   async #cleanUp(): Promise<void> {
     const { cluster, progress } = this.#options;
-    const patience = new AbortController();
+    const timeout = new AbortController();
     const since = performance.now();
     const onLoss = (error: PrimaryLost): void => {
-      if (performance.now() - since > CLEANUP_MS) patience.abort(error);
+      if (performance.now() - since > CLEANUP_MS) timeout.abort(error);
     };
-    await onPrimary({ cluster, signal: patience.signal, onLoss }, async (member, signal) => {
+    await onPrimary({ cluster, signal: timeout.signal, onLoss }, async (member, signal) => {
       const { root, session } = await this.#connect(member, signal);
       using _lock = session;
       await this.#workspace.clean(root);

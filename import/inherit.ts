@@ -18,7 +18,10 @@ interface Dependencies {
   readonly replace: boolean;
 }
 
-/** The line of an object that is not from the file. */
+/**
+ * The line number that marks an object as inherited from the cluster rather than read from the
+ * file.
+ */
 const INHERITED = 0;
 
 async function triggersOf(
@@ -44,7 +47,7 @@ async function triggersOf(
   return triggers;
 }
 
-/** An empty table that a trigger fills becomes part of the import. */
+/** Adds to the plan each existing empty table that the trigger inserts into. */
 async function addWrittenTables(
   { source, target, tables }: DatabasePlan,
   object: StoredObject,
@@ -62,7 +65,10 @@ async function addWrittenTables(
   }
 }
 
-/** Lets the file's queries and triggers read, but not change, the tables that it does not import. */
+/**
+ * Creates read-only views in the staging database for existing tables that are not imported, so
+ * that the file's queries and triggers can read them.
+ */
 async function addReadOnlyViews(
   { source, target, tables }: DatabasePlan,
   { definer, loader, existing, workspace }: Dependencies,
@@ -75,7 +81,10 @@ async function addReadOnlyViews(
   }
 }
 
-/** Stages the existing tables that the file does not define, without their rows. @returns their triggers */
+/**
+ * Creates empty staging copies of the existing tables that the file uses but does not define.
+ * @returns the triggers of those tables
+ */
 async function inheritTables(
   database: DatabasePlan,
   dependencies: Dependencies,
@@ -90,7 +99,8 @@ async function inheritTables(
   } = dependencies;
   const names: string[] = [];
   const triggers: StoredObject[] = [];
-  // This loop also visits the tables that it adds. All must be known before a foreign key is created.
+  // The loop also visits tables that are added during iteration. All tables must be known before a
+  // foreign key is created.
   for (const [name, { definition }] of tables) {
     const isKept = definition === 'none' || (definition === 'if missing' && !replace);
     if (!isKept || !existing.find('TABLE', target, name)) continue;
@@ -113,10 +123,11 @@ async function inheritTables(
 }
 
 /**
- * Takes from the existing tables what the dump leaves out: the definition and triggers of a table
- * that it does not define, and the triggers on which the service's cache depends. Those do not fire,
- * because a dump of the service has their rows.
- * @returns whether the plan has got tables or triggers
+ * Copies from the existing tables whatever the dump omits: the definition and triggers of each
+ * table that the dump does not define, and the triggers that the API's cache depends on. The cache
+ * triggers do not fire during the load, because a dump of the API's database already has their
+ * rows.
+ * @returns whether tables or triggers were added to the plan
  */
 export async function inherit(
   database: DatabasePlan,
@@ -124,7 +135,7 @@ export async function inherit(
 ): Promise<boolean> {
   const { source, target, tables, objects } = database;
   const { plan } = dependencies.workspace;
-  // An earlier attempt may have added some.
+  // Remove the objects that an earlier attempt inherited.
   for (const [key, { line }] of objects) if (line === INHERITED) objects.delete(key);
   const own = [...objects.values()];
   const count = tables.size;
@@ -134,7 +145,7 @@ export async function inherit(
     if (target === DATABASE && !own.some(({ table }) => table === name))
       triggers.push(...(await triggersOf(database, name, dependencies)));
   }
-  // Triggers fire in the order of their creation.
+  // Triggers fire in creation order, so put the inherited ones first.
   objects.clear();
   for (const one of [
     ...triggers.filter(({ type, name }) => !plan.drops(source, type, name)),

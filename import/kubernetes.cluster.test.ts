@@ -41,8 +41,9 @@ test("completes when the primary's pod is deleted", LIMIT, async () => {
   assert.equal(await query('SELECT COUNT(*), SUM(id) FROM large.item'), '20000\t200010000\n');
 });
 
-test('holdfast mysql gets in when max_connections is reached', LIMIT, async () => {
-  // The two replicas then take the only connection and the spare one for administrators.
+test('holdfast mysql connects even when max_connections is reached', LIMIT, async () => {
+  // The two replicas then use up the single connection and the extra one reserved for
+  // administrators.
   await query('SET ROLE ALL; SET GLOBAL max_connections = 1');
   assert.equal(await query('SELECT CURRENT_USER()'), 'holdfast_migration@%\n');
 });

@@ -19,9 +19,12 @@ const TRANSACTION_BYTES = 512 * 1024;
 
 const ER_WRONG_AUTO_KEY = 1075;
 const ER_WRONG_OBJECT = 1347;
-/** A variable is unknown, global or read-only, or needs a privilege. */
+/** MySQL error codes for a variable that is unknown, global or read-only, or needs a privilege. */
 const NOT_SETTABLE = new Set([1193, 1227, 1229, 1238, 1621]);
-/** A table or a routine is not in the staging databases, or is a read-only view there. */
+/**
+ * MySQL error codes for a table or routine that is missing from the staging databases, or is a
+ * read-only view there.
+ */
 const OUT_OF_REACH = new Set([1044, 1109, 1142, 1143, 1146, 1288, 1305, 1347, 1370, 1471]);
 
 type ObjectName = Pick<StoredObject, 'type' | 'database' | 'name'>;
@@ -41,7 +44,7 @@ export class Loader {
   readonly #workspace: Workspace;
   #uncommittedBytes = 0;
   readonly #objects: ObjectName[] = [];
-  /** The tables whose foreign keys remain to be validated, by their database. */
+  /** The tables whose foreign keys still need validation, keyed by database. */
   readonly unchecked = new Map<string, Set<string>>();
   rows = 0;
 
@@ -50,7 +53,10 @@ export class Loader {
     this.#workspace = workspace;
   }
 
-  /** Creates a table for which the dump has only rows. @param definition of SHOW CREATE TABLE */
+  /**
+   * Creates a table for which the dump has only rows.
+   * @param definition the output of SHOW CREATE TABLE
+   */
   async createLike(table: Named, definition: string): Promise<void> {
     const cursor = new Cursor({ sql: bytesOf(definition), line: 0 }, DEFAULT_SETTINGS);
     cursor.take('CREATE TABLE');
@@ -68,7 +74,10 @@ export class Loader {
     await this.#session.query('COMMIT');
   }
 
-  /** Creates an object for the statements that follow, until {@link dropObjects}. */
+  /**
+   * Creates a stored object temporarily, so that later statements can use it. {@link dropObjects}
+   * removes it.
+   */
   async createObject(object: StoredObject): Promise<void> {
     const { type, database, table, settings } = object;
     const sql = stagedDefinition(object, this.#workspace);
@@ -79,7 +88,8 @@ export class Loader {
       this.dropLater(object);
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
-      // It may need what the loader cannot reach, or what follows. The rehearsal decides.
+      // A view may depend on objects that the loader cannot access, or that come later in the file.
+      // Skip it here: rehearse() validates it after the load.
       if (type === 'VIEW') return this.#drop(object);
       const isStaged =
         table === undefined || this.#workspace.plan.database(database).tables.has(table);
@@ -87,12 +97,12 @@ export class Loader {
     }
   }
 
-  /** Adds an object in a staging database to those of {@link dropObjects}. */
+  /** Registers an object in a staging database for removal by {@link dropObjects}. */
   dropLater(object: ObjectName): void {
     this.#objects.push(object);
   }
 
-  /** Leaves only the tables in the staging databases. */
+  /** Drops the temporary objects, leaving only tables in the staging databases. */
   async dropObjects(): Promise<void> {
     for (const object of this.#objects.splice(0)) await this.#drop(object);
   }
@@ -101,12 +111,15 @@ export class Loader {
     if (type === 'EVENT' || !this.#workspace.plan.databases.has(database)) return;
     const sql = `DROP ${type} IF EXISTS ${qualified(this.#workspace.staging(database), name)}`;
     await this.#session.execute(bytesOf(sql), DEFAULT_SETTINGS).catch((error: unknown) => {
-      // A table has the name of that view.
+      // Ignore the error that DROP VIEW raises when the name belongs to a table.
       if (!(error instanceof SqlError && error.errno === ER_WRONG_OBJECT)) throw error;
     });
   }
 
-  /** Outside the imported databases, an unqualified name must find nothing. */
+  /**
+   * Selects the staging copy of a database. If the database is not imported, selects
+   * information_schema, so that unqualified names match no user table.
+   */
   #use(database: string): Promise<void> {
     const isStaged = this.#workspace.plan.databases.has(database);
     return this.#session.use(isStaged ? this.#workspace.staging(database) : 'information_schema');
@@ -174,7 +187,7 @@ export class Loader {
   async #define(step: TableStep): Promise<void> {
     const { kind, database, name, cursor } = step;
     const { plan } = this.#workspace;
-    // The placeholder of a view can be too wide for a table.
+    // Skip a view's placeholder table, which can be too wide to create.
     if (plan.database(database).objects.has(`VIEW ${name}`)) return;
     const { edits, references, counterIndex, queryStart } = (
       kind === 'create' ? readCreate : readAlter
@@ -203,7 +216,8 @@ export class Loader {
     const edits = mayHaveQuery(sql) ? this.#queryEdits(cursor, cursor.nameStart) : [];
     this.rows += await this.#execute(step, edits, true).catch((error: unknown) => {
       if (!(error instanceof SqlError && NO_PARENT.has(error.errno))) throw error;
-      // Exports in alphabetical order have rows before their parents. A trigger may have written them.
+      // Exports in alphabetical order insert child rows before their parents, so defer the foreign
+      // key checks. Check all tables, because a trigger may have written such rows elsewhere.
       for (const { source, tables } of this.#workspace.plan.databases.values())
         for (const name of tables.keys()) this.#checkLater({ database: source, name });
       return this.#execute(step, edits, false);
@@ -249,7 +263,8 @@ export class Loader {
   }
 
   /**
-   * A foreign key to a staged table follows it when it is renamed. Others name their final table.
+   * Returns the name to use for a foreign key's parent table. A staged parent gets its staging
+   * name, because the key follows it through RENAME TABLE. Any other parent gets its final name.
    */
   #parent({ database, name }: Reference): string {
     const planned = this.#workspace.plan.databases.get(database);

@@ -4,10 +4,10 @@ import { printable } from '../common/terminal/printable.ts';
 import { literals } from './names.ts';
 
 /**
- * Keeps holdfast's other commands from writing to a database that follows a source.
- * @param query runs a statement on the primary. Only the number of its rows matters
- * @param operation such as `Cannot import`
- * @throws Problem
+ * Keeps holdfast's other commands from writing to a database that is being migrated.
+ * @param query runs a statement on the primary; only the row count is used
+ * @param operation the prefix of the error message, such as `Cannot import`
+ * @throws Problem if one of the databases is being migrated
  */
 export async function refuseCopies(
   query: (sql: string) => Promise<readonly unknown[]>,

@@ -1,30 +1,32 @@
 import { OPERATOR_DATABASE } from '../common/names.ts';
 
-/** A name in backticks. */
+/** Quotes an identifier with backticks. */
 export const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``;
 
-/** `database`.`table`. */
+/** Formats a quoted name of the form `database`.`table`. */
 export const qualified = (database: string, name: string): string =>
   `${quoted(database)}.${quoted(name)}`;
 
 /** A string literal that means the same in every `sql_mode`. */
 export const literal = (text: string): string => `_utf8mb4 x'${Buffer.from(text).toString('hex')}'`;
 
-/** A list for `IN`. */
+/** Formats a parenthesized list of string literals for `IN`. */
 export const literals = (texts: readonly string[]): string =>
   `(${texts.length === 0 ? 'NULL' : texts.map(literal).join(', ')})`;
 
-/** Text as UTF-8, with one character for each byte. */
+/** Encodes text as UTF-8, and returns the bytes as a latin1 string (one character per byte). */
 export const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
 
 /** The reverse of {@link bytesOf}. */
 export const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
 
-/** A name as the cluster stores it. MySQL converts one character at a time. */
+/**
+ * Returns a name as the cluster stores it. Like MySQL, this lowercases each character separately.
+ */
 export const storedName = (name: string, lowerCaseNames = false): string =>
   lowerCaseNames ? name.replaceAll(/\p{Lu}/gu, (letter) => letter.toLowerCase().charAt(0)) : name;
 
-/** Matches the databases that an import creates and removes again. */
+/** Matches the names of an import's temporary databases. */
 export const STAGING_DATABASE = /^holdfast_import_[0-9a-f]{12}_(?:new|old)_\d+$/;
 
 const SYSTEM_DATABASES = new Set([

@@ -2,7 +2,10 @@ import { printable } from '../common/terminal/printable.ts';
 
 const EXAMPLES = 5;
 
-/** What an import skipped or converted, with a few examples of each kind. */
+/**
+ * Collects notes about items that an import skipped or converted, with a few examples for each
+ * note.
+ */
 export class Notes {
   readonly #subjects = new Map<string, Set<string>>();
 

@@ -28,7 +28,7 @@ const contents = (plan: Plan): readonly string[] =>
     ...objects.keys(),
   ]);
 
-test('reads a dump in every form in which people save it', async () => {
+test('reads a dump regardless of encoding, line endings and gzip compression', async () => {
   const ascii = BLOG.replace('ë', 'e');
   const utf16 = Buffer.from(`\ufeff${ascii.replaceAll('\n', '\r\n')}`, 'utf16le');
   const warning = 'mysqldump: [Warning] Using a password on the command line interface.\n';
@@ -138,7 +138,7 @@ test('skips the epoch table of version 0.1.0 and qualified writes to system tabl
   assert.deepEqual(contents(plan), ['holdfast', 't']);
 });
 
-test('splits in the same way wherever a chunk ends', async () => {
+test('splits statements identically regardless of chunk boundaries', async () => {
   const text = 'A \'x;\\\\\' "\\";" `;\\` /* ; */ -- ;\n B; # ;\nDELIMITER $$\nC; /*!50003 D */$$';
   const padded = `${' '.repeat(1100)}${text}${' '.repeat(1100)}`;
   for (let size = 1; size < 1200; size += size < 1000 ? 333 : 1) {
@@ -153,7 +153,7 @@ test('splits in the same way wherever a chunk ends', async () => {
   }
 });
 
-test('reads a pipe, and checks it without a stack', () => {
+test('import --check reads from a pipe, and needs no running stack', () => {
   const main = join(import.meta.dirname, '../cli/main.ts');
   const { status, stdout } = spawnSync(process.execPath, [main, 'import', '--check', '-'], {
     input: gzipSync(BLOG),

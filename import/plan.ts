@@ -22,17 +22,20 @@ import { isProtected, storedName } from './names.ts';
 import { Notes } from './notes.ts';
 
 export interface TablePlan {
-  /** `none`: the table keeps the definition that it has. `if missing`: CREATE TABLE IF NOT EXISTS. */
+  /**
+   * How the file defines the table. `own`: CREATE TABLE. `if missing`: CREATE TABLE IF NOT EXISTS.
+   * `none`: not at all, so the existing definition is kept.
+   */
   definition: 'own' | 'if missing' | 'none';
-  /** Whether the file deletes all its rows. */
+  /** Whether the file deletes all rows of the table. */
   isEmptied: boolean;
   hasRows: boolean;
-  /** Whether a query names it while it would still have its existing rows. */
+  /** Whether a query references the table before the file has recreated or emptied it. */
   isQueried: boolean;
   hasPrimaryKey: boolean;
 }
 
-/** A table that the file has only named so far. */
+/** The initial plan for a table that the file has referenced, but not yet defined or filled. */
 export const newTable = (): TablePlan => ({
   definition: 'none',
   isEmptied: false,
@@ -54,37 +57,40 @@ export const keyOf = (type: string, database: string, name: string): string =>
   JSON.stringify([type, database, /^(?:[FPE]|TRIGGER)/.test(type) ? name.toLowerCase() : name]);
 
 export interface DatabasePlan {
-  /** Its name in the dump. */
+  /** The database's name in the dump. */
   readonly source: string;
-  /** Its name in the cluster. */
+  /** The database's name in the cluster. */
   target: string;
-  /** Character set and collation, as the dump creates it. */
+  /** The character set and collation clauses of the dump's CREATE DATABASE. */
   options: string;
-  /** Whether those options also apply if the database exists. */
+  /** Whether `options` also applies when the database already exists. */
   isRecreated: boolean;
-  /** The triggers that precede rows of their tables. */
+  /**
+   * Triggers that fire during the load, because the file creates them before inserting into their
+   * tables.
+   */
   readonly active: Set<StoredObject>;
   readonly tables: Map<string, TablePlan>;
-  /** By type and name, in the order of the dump. */
+  /** The stored objects, keyed by type and name, in dump order. */
   readonly objects: Map<string, StoredObject>;
 }
 
-/** What a dump contains. Its size depends on the schema, not on the number of rows. */
+/** A summary of a dump's contents. Its size depends on the schema, not on the number of rows. */
 export class Plan {
-  /** By their names in the dump. */
+  /** The databases to import, keyed by their names in the dump. */
   readonly databases = new Map<string, DatabasePlan>();
-  /** Databases with the parent tables of foreign keys. */
+  /** Databases that contain tables referenced by foreign keys. */
   readonly referenced = new Set<string>();
-  /** The database of everything that the file drops, by {@link keyOf}. */
+  /** Maps the {@link keyOf} key of each item that the file drops to the item's database. */
   readonly dropped = new Map<string, string>();
-  /** The tables that queries name before the file has created or emptied them, by {@link keyOf}. */
+  /** The {@link keyOf} keys of tables that are queried before the file creates or empties them. */
   readonly queried = new Set<string>();
-  /** Whether a statement may read tables. */
+  /** Whether any statement in the file may read from tables. */
   hasQueries = false;
   readonly notes = new Notes();
-  /** The database of a dump that names none. */
+  /** The database to use if the dump does not name one. */
   readonly fallback: string;
-  /** All names are in lower case, as `lower_case_table_names = 1` stores them. */
+  /** Whether all names are lowercased, as with `lower_case_table_names = 1`. */
   readonly lowerCaseNames: boolean;
 
   constructor(fallback: string, lowerCaseNames = false) {
@@ -96,7 +102,7 @@ export class Plan {
     return [...this.databases.values()].flatMap(({ objects }) => [...objects.values()]);
   }
 
-  /** The plan for a database of the dump, which is added if it is new. */
+  /** Returns the plan for a database of the dump, creating it on first use. */
   database(source: string): DatabasePlan {
     const found = this.databases.get(source) ?? {
       source,
@@ -111,14 +117,14 @@ export class Plan {
     return found;
   }
 
-  /** Whether the file drops something or its database, even if it creates it again. */
+  /** Whether the file drops the object or its database, even if it recreates it later. */
   drops(source: string, type: string, name = ''): boolean {
     return (
       this.dropped.has(keyOf(type, source, name)) || this.dropped.has(keyOf('DATABASE', source, ''))
     );
   }
 
-  /** Names in stored objects that may be databases outside the dump. */
+  /** Returns the qualifiers in stored objects that may refer to databases outside the dump. */
   qualifiers(): ReadonlySet<string> {
     return new Set(
       this.objects
@@ -136,7 +142,10 @@ export interface CheckOptions {
   readonly onProgress: () => void;
 }
 
-/** Reads the whole dump, without a server. @throws Refusal */
+/**
+ * Reads and validates the whole dump without a server, and returns its plan.
+ * @throws Refusal if the dump cannot be imported
+ */
 export async function check(file: DumpFile, options: CheckOptions): Promise<Plan> {
   if (options.database !== undefined) checkName(options.database);
   const plan = new Plan(options.database ?? DATABASE, options.lowerCaseNames);

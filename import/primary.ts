@@ -4,19 +4,22 @@ import type { Cluster, ImportMember } from './cluster.ts';
 import { PrimaryLost } from './errors.ts';
 
 /** How long an import waits for a primary that accepts writes. */
-const PATIENCE_MS = 300_000;
+const PRIMARY_TIMEOUT_MS = 300_000;
 const RETRY_MS = 1000;
 const WATCH_MS = 3000;
 
 export interface Following {
   readonly cluster: Cluster;
-  /** Ends the waiting, and the task's connections. */
+  /** Aborts the wait for a primary, and closes the task's connections. */
   readonly signal: AbortSignal;
-  /** Told each time that the task loses its primary, or none is found. */
+  /** Called each time the task loses its primary, or no primary is found. */
   readonly onLoss: (error: PrimaryLost) => void;
 }
 
-/** @param working to be called once the member has accepted a write, which restarts the timeout */
+/**
+ * @param working call this once the member has accepted a write, to reset the timeout for finding a
+ * primary
+ */
 export type Task = (
   member: ImportMember,
   signal: AbortSignal,
@@ -41,10 +44,10 @@ export async function onPrimary({ cluster, signal, onLoss }: Following, task: Ta
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof PrimaryLost)) throw error;
-      deadline ??= performance.now() + PATIENCE_MS;
+      deadline ??= performance.now() + PRIMARY_TIMEOUT_MS;
       if (performance.now() > deadline) {
         throw new Problem(
-          `No primary accepted writes for ${PATIENCE_MS / 1000} s (${error.message}). ` +
+          `No primary accepted writes for ${PRIMARY_TIMEOUT_MS / 1000} s (${error.message}). ` +
             'Check npx holdfast status, then retry.',
           { code: 'NO_PRIMARY', cause: error },
         );
@@ -55,7 +58,10 @@ export async function onPrimary({ cluster, signal, onLoss }: Following, task: Ta
   }
 }
 
-/** Aborts when another member is the primary: a frozen one never closes its connections. */
+/**
+ * Returns a signal that aborts when another member becomes the primary. This is needed because a
+ * frozen primary never closes its connections.
+ */
 function watching(
   cluster: Cluster,
   member: ImportMember,

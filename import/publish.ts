@@ -12,9 +12,11 @@ interface Move {
   readonly name: string;
   readonly staging: string;
   readonly target: string;
-  /** Where the existing table of that name goes; undefined if there is none. */
+  /**
+   * The database to move the existing table of that name to; undefined if there is no such table.
+   */
   readonly replaced: string | undefined;
-  /** Whether that table may have rows. */
+  /** Whether the existing table may be replaced even if it has rows. */
   readonly mayOverwrite: boolean;
 }
 
@@ -29,7 +31,7 @@ export class Publisher {
   readonly #objects: readonly StoredObject[];
   readonly #replace: boolean;
 
-  /** @param objects in the order of their rehearsal */
+  /** @param objects the stored objects, in the creation order that rehearse() found */
   constructor(workspace: Workspace, objects: readonly StoredObject[], replace: boolean) {
     this.#workspace = workspace;
     this.#objects = objects;
@@ -53,7 +55,9 @@ export class Publisher {
     for (const object of this.#objects) if (!isLocked(object)) await this.#create(session, object);
   }
 
-  /** Each gets the collation that the file has left its staging database with. */
+  /**
+   * Creates or alters each target database to match the final collation of its staging database.
+   */
   async #createDatabases(session: DumpSession): Promise<void> {
     const collationOf = async (name: string): Promise<string | undefined> => {
       const [row] =
@@ -99,7 +103,7 @@ export class Publisher {
     return moves;
   }
 
-  /** Finds what would make the RENAME fail. */
+  /** Rejects duplicate constraint names, which would make the RENAME fail. */
   async #checkStaged(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const constraintsIn = (database: string): Promise<readonly (readonly string[])[]> =>
       session.query(`SELECT table_name, constraint_type, LOWER(constraint_name)
@@ -119,7 +123,10 @@ export class Publisher {
     }
   }
 
-  /** A table that was empty at the first check may have received rows since. */
+  /**
+   * Locks the tables and checks for rows again, because a table that was empty at the first check
+   * may have received rows since.
+   */
   async #lock(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const replaced = moves.filter((move) => move.replaced !== undefined);
     const tables = [

@@ -10,7 +10,10 @@ const ER_DBACCESS_DENIED = 1044;
 const NO_SUCH_FUNCTION = new Set([1305, 1630]);
 const ORDER = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'];
 
-/** The database of the dump that a qualified name refers to, if it has something of that name. */
+/**
+ * Returns the dump's database that a qualified name refers to. A name that could be
+ * `table`.`column` counts only if that database has a matching table or object.
+ */
 export function databaseOf(plan: Plan, name: QualifiedName): DatabasePlan | undefined {
   const database = plan.databases.get(name.database);
   if (database === undefined) return undefined;
@@ -21,10 +24,10 @@ export function databaseOf(plan: Plan, name: QualifiedName): DatabasePlan | unde
 }
 
 /**
- * Creates the stored objects in the staging databases, so that a faulty one is found before
- * anything is published.
- * @returns them in an order in which they can be created
- * @throws Refusal
+ * Creates the stored objects in the staging databases as a dry run, so that an invalid one is found
+ * before anything is published.
+ * @returns the objects in a valid creation order
+ * @throws Refusal if an object cannot be created
  */
 export async function rehearse(
   session: DumpSession,
@@ -35,7 +38,7 @@ export async function rehearse(
   await createStandIns(session, workspace, existing);
   const created: StoredObject[] = [];
   let pending = plan.objects.toSorted((a, b) => ORDER.indexOf(a.type) - ORDER.indexOf(b.type));
-  // A view may select from one that is defined after it.
+  // Retry in rounds, because a view may select from another view that is defined later.
   while (pending.length > 0) {
     const failed = new Map<StoredObject, SqlError>();
     for (const object of pending) {
@@ -75,7 +78,8 @@ async function tryCreating(
     return undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    // The server checks the syntax before the EVENT privilege, which is withheld here.
+    // The EVENT privilege is deliberately withheld here. MySQL checks the syntax first, so an
+    // access error means that the syntax is valid.
     return object.type === 'EVENT' && error.errno === ER_DBACCESS_DENIED ? undefined : error;
   }
 }

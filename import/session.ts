@@ -22,8 +22,8 @@ function translated(cause: unknown): Error {
 }
 
 /**
- * A connection that sends a dump's bytes unchanged, which the client library's cannot.
- * The server accepts one statement for each query. Methods throw SqlError or PrimaryLost.
+ * A connection that sends a dump's bytes unchanged, which the client library's connections cannot
+ * do. Multi-statement queries are disabled. Methods throw SqlError or PrimaryLost.
  */
 export class DumpSession {
   readonly #connection: Connection;
@@ -49,7 +49,8 @@ export class DumpSession {
         charset: 'BINARY',
         flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
       });
-      // The driver follows SET character_set_client, and would then encode the dump's bytes again.
+      // Pin the character set. The driver tracks SET character_set_client, and would re-encode the
+      // dump's bytes.
       Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
       await connection.query(SETUP);
       return new DumpSession(connection, stream);
@@ -59,7 +60,10 @@ export class DumpSession {
     }
   }
 
-  /** Runs a statement of the dump. @param bytes one character for each byte */
+  /**
+   * Runs a statement of the dump.
+   * @param bytes the statement as latin1, one character per byte
+   */
   async execute(bytes: string, settings: Settings): Promise<ResultSetHeader> {
     if (settings !== this.#settings) await this.#send(settingsSql(settings));
     this.#settings = settings;
@@ -69,7 +73,7 @@ export class DumpSession {
   /** Runs one of holdfast's own statements. @returns its rows, with NULL as an empty string */
   async query(sql: string): Promise<readonly (readonly string[])[]> {
     const isAscii = bytesOf(sql) === sql;
-    // An unnecessary SET would clear the warnings of the statement before.
+    // Avoid an unnecessary SET, which would clear the previous statement's warnings.
     const rows = await (isAscii && this.#settings !== undefined
       ? this.#send(sql)
       : this.execute(bytesOf(sql), DEFAULT_SETTINGS));

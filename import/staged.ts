@@ -6,11 +6,17 @@ import { literal } from './names.ts';
 import { databaseOf } from './rehearse.ts';
 import type { Workspace } from './workspace.ts';
 
-/* Rewrites SQL so that it does in the staging databases what it would do in the real ones. */
+/*
+ * Rewrites SQL to have the same effect in the staging databases as it would in the target
+ * databases.
+ */
 
 type Source = Pick<StoredObject, 'sql' | 'line' | 'settings'>;
 
-/** A routine with one of these could change what is published, or undo the import's transaction. */
+/**
+ * A routine with one of these keywords could change the staged schema, or roll back the import's
+ * transaction.
+ */
 const UNSAFE_IN_ROUTINE = /^(?:CREATE|DROP|RENAME|PREPARE|ROLLBACK)$/;
 
 const readsCatalog = (tokens: readonly Token[]): boolean =>
@@ -38,9 +44,9 @@ function editsIn(
 }
 
 /**
- * The edits of a statement with a query.
- * @param sql the statement of the cursor, or a part of it
- * @throws Refusal when its result would depend on the import's own session
+ * Returns the edits that redirect a query to the staging databases.
+ * @param sql the cursor's statement, or a part of it
+ * @throws Refusal when the query's result would depend on the import's own session
  */
 export function queryEdits(cursor: Cursor, sql: string, workspace: Workspace): readonly Edit[] {
   const source = { ...cursor.statement, sql, settings: cursor.settings };
@@ -52,7 +58,11 @@ export function queryEdits(cursor: Cursor, sql: string, workspace: Workspace): r
   return editsIn(source, tokens, cursor.database, workspace);
 }
 
-/** @returns undefined for an object that must not run during the load; a use of it then fails */
+/**
+ * Rewrites an object's CREATE statement for the staging databases.
+ * @returns undefined for an object that must not run during the load; statements that use it then
+ * fail
+ */
 export function stagedDefinition(object: StoredObject, workspace: Workspace): string | undefined {
   const { type, sql, settings, database } = object;
   const tokens = new Cursor(object, settings).rest();

@@ -4,7 +4,9 @@ import { literal, literals, qualified, quoted } from './names.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 
-/* Checks of what the import does in another order than the file. */
+/*
+ * Validates views and foreign keys, which the import processes in a different order than the file.
+ */
 
 /** The number of columns of each staged view, by its qualified name in the dump. */
 export async function viewWidths(
@@ -21,7 +23,11 @@ export async function viewWidths(
   return widths;
 }
 
-/** MySQL expands `*` when it creates a view, and views are published last. @throws Refusal */
+/**
+ * Checks that each view has as many columns as it had during the load. MySQL expands `*` when it
+ * creates a view, and the import creates views last.
+ * @throws Refusal if the counts differ
+ */
 export function checkWidths(
   loaded: ReadonlyMap<string, string>,
   rehearsed: ReadonlyMap<string, string>,
@@ -44,9 +50,9 @@ type KeyColumn = readonly [
 ];
 
 /**
- * Validates the foreign keys that the file wants checked, and that were not.
- * @param tables by their database in the dump
- * @throws Refusal
+ * Validates the foreign keys whose checks the file enabled but the load deferred.
+ * @param tables table names, keyed by their database's name in the dump
+ * @throws Refusal if a row has no parent
  */
 export async function checkParents(
   root: Root,

@@ -4,7 +4,7 @@ import { literal } from './names.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 
-/** A row has no parent. */
+/** MySQL error codes for a foreign key violation in which the parent row is missing. */
 export const NO_PARENT: ReadonlySet<number> = new Set([1216, 1452]);
 
 /** The remedy for an incorrect string value. */
@@ -15,7 +15,7 @@ export const WRONG_ENCODING =
 const ER_DUP_ENTRY = 1062;
 const WARN_DATA_TRUNCATED = 1265;
 const ER_TRUNCATED_WRONG_VALUE_FOR_FIELD = 1366;
-/** Warnings that mean that MySQL stored another value than the dump has. */
+/** Warning codes which mean that MySQL stored a different value than the one in the dump. */
 const VALUE_CHANGED = new Set([
   1048,
   1263,
@@ -26,7 +26,10 @@ const VALUE_CHANGED = new Set([
   1406,
 ]);
 
-/** Dumps run without strict mode, in which MySQL only warns when it changes a value. */
+/**
+ * Rejects a statement whose warnings show that a value was changed. Dumps run without strict mode,
+ * so MySQL reports this only as a warning.
+ */
 export async function checkWarnings(
   session: DumpSession,
   workspace: Workspace,
@@ -36,7 +39,8 @@ export async function checkWarnings(
   const table = `${step.database}.${step.name}`;
   const enums = new Map<string, boolean>();
   const warnings = await session.query('SHOW WARNINGS');
-  // After a statement with the words SET NAMES in it, the driver sends a query that clears them.
+  // If a statement contains the words SET NAMES, the driver sends a follow-up query, which clears
+  // the warnings.
   if (warnings.length === 0 && step.kind === 'rows')
     notes.add("Could not read MySQL's warnings; compare the rows with the source", table);
   for (const [, code, message = ''] of warnings) {
@@ -56,7 +60,10 @@ export async function checkWarnings(
   }
 }
 
-/** The error value of an ENUM is dumped as '', which is stored again with a warning. */
+/**
+ * Whether the column is an ENUM. Its error value is dumped as '', and loading that value causes a
+ * warning although it is stored unchanged.
+ */
 async function isEnum(
   session: DumpSession,
   workspace: Workspace,

@@ -9,7 +9,9 @@ import type { Login } from './session.ts';
 
 const LOADER = /^holdfast_import_[0-9a-f]{12}$/;
 const DEFINER = /^holdfast_definer_[0-9a-f]{12}$/;
-/** Without EVENT: an event in a staging database would run. */
+/**
+ * EVENT is omitted, because the scheduler would run an event that is created in a staging database.
+ */
 const STAGING_PRIVILEGES = `SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES,
   LOCK TABLES, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER`;
 
@@ -47,10 +49,10 @@ const LEFTOVERS = [
 /**
  * The staging databases and the two accounts of one import.
  *
- * The loader runs the dump's statements, and can write only to the staging databases. The
- * definer creates the stored objects, and is their locked owner until an application takes them over.
- * Neither has a global privilege, so the server itself keeps a dump away from accounts,
- * replication and the epoch row.
+ * The loader account runs the dump's statements, and can write only to the staging databases. The
+ * definer account creates the stored objects. It is then locked, and owns them until they are
+ * transferred to an application account. Neither has a global privilege, so MySQL itself prevents a
+ * dump from changing accounts, replication or the epoch row.
  */
 export class Workspace {
   readonly plan: Plan;
@@ -70,12 +72,12 @@ export class Workspace {
     return [...this.plan.databases.values()];
   }
 
-  /** Where the tables of a database of the dump are loaded. */
+  /** The name of the staging database into which a database of the dump is loaded. */
   staging(source: string): string {
     return `${this.loader.user}_new_${[...this.plan.databases.keys()].indexOf(source)}`;
   }
 
-  /** Where the tables that they replace are kept until the import is complete. */
+  /** The name of the database that holds the replaced tables until the import is complete. */
   replaced(source: string): string {
     return this.staging(source).replace('_new_', '_old_');
   }
@@ -90,7 +92,10 @@ export class Workspace {
     await root(`DROP USER IF EXISTS ${account(this.loader.user)}`);
   }
 
-  /** Creates empty staging databases and grants the privileges. Needs the import lock. */
+  /**
+   * Creates empty staging databases and grants the privileges. The caller must hold the import
+   * lock.
+   */
   async prepare(root: Root, existing: Existing): Promise<void> {
     const { user, password } = this.definer;
     await root(
@@ -108,7 +113,7 @@ export class Workspace {
     await this.grant(root, existing);
   }
 
-  /** Grants what the plan needs. */
+  /** Grants the loader and definer accounts the privileges that the plan requires. */
   async grant(root: Root, existing: Existing): Promise<void> {
     await grant(root, this.#grants(existing));
   }
@@ -152,8 +157,8 @@ export class Workspace {
   }
 
   /**
-   * Removes the staging databases and accounts of all imports, except this one's loader, and locks
-   * the definers that own objects. Needs the import lock.
+   * Removes the staging databases and accounts of all imports, except this import's loader account.
+   * Definer accounts that own objects are locked instead. The caller must hold the import lock.
    */
   async clean(root: Root): Promise<void> {
     const rows = await root<readonly [kind: string, name: string, database?: string]>(...LEFTOVERS);

@@ -1,6 +1,6 @@
 import type { Installation } from './installation.ts';
 
-/** Reads something from all shards at once. @returns the results by shard number */
+/** Calls `read` on all shards concurrently, and returns the results indexed by shard number. */
 export async function fromEachShard<T>(
   installation: Installation,
   read: (shard: Installation) => Promise<T>,

@@ -3,13 +3,16 @@ import type { ObservedProcess } from './installation.ts';
 
 /* The health gate: whether the installation can afford a planned disruption. */
 
-/** A replica that is further behind could not take over quickly, seconds. */
+/** The maximum replication lag, in seconds. A replica with more lag could not take over quickly. */
 const MAX_LAG_S = 3;
 
 export const primaryIn = (operator: OperatorView | null): MemberView | undefined =>
   operator?.members.find(({ name }) => name === operator.primary);
 
-/** @returns undefined for a primary, and for a replica that could take over from it */
+/**
+ * Explains why a member is not ready; undefined for the primary and for a replica that could be
+ * promoted.
+ */
 export function whyNotReady(member: MemberView): string | undefined {
   const { name, role, counts, lagSeconds, heardSeconds = 0, markedErrant, work, problem } = member;
   if (role === 'primary') return undefined;
@@ -18,10 +21,10 @@ export function whyNotReady(member: MemberView): string | undefined {
     const state = role === 'replica' ? 'being repaired' : role;
     return `${name} is ${state}${detail === undefined ? '' : ` (${detail})`}`;
   }
-  // A disconnected replica has no lag while nothing is written.
+  // Check the heartbeat too, because a disconnected replica shows no lag while nothing is written.
   if (heardSeconds === null || heardSeconds > MAX_LAG_S)
     return `${name} is not receiving from the primary`;
-  // Without the lag itself: a reason that changes counts as progress.
+  // Omit the actual lag, because the reconciler treats any change in the reason as progress.
   return (lagSeconds ?? 0) > MAX_LAG_S
     ? `${name} is more than ${MAX_LAG_S} s behind the primary`
     : undefined;
@@ -35,7 +38,7 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   if (operator === null) return 'the operator is not responding';
   if (operator.paused) return 'the operator is paused';
   const { situation = 'starting', decision, primary, members } = operator;
-  // Without durations: a new reason counts as progress.
+  // Strip durations, because the reconciler treats any change in the reason as progress.
   const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
   if (primary === null || !['healthy', 'degraded'].includes(situation))
     return (
@@ -49,7 +52,7 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   return reason ?? 'the cluster is degraded';
 }
 
-/** @returns undefined when all of them run */
+/** Names the first process that is not running; undefined if all are running. */
 export function whyNotRunning(processes: readonly ObservedProcess[]): string | undefined {
   const down = processes.find(({ state }) => state !== 'running');
   return down && `${down.name} is not running`;

@@ -4,9 +4,10 @@ import { newRecord, type RecordStore, type Request } from './record.ts';
 import { summaryOf } from './request.ts';
 
 /**
- * Runs an operation to its end with a record in memory. The caller excludes other operations.
- * @returns its summary
- * @throws Problem when it fails; the signal's reason
+ * Runs an operation to completion with an in-memory record. The caller must ensure that no other
+ * operation is running.
+ * @returns the operation's summary
+ * @throws Problem when the operation fails, or the signal's reason
  */
 export async function runInline<Desired extends Request>(
   operation: Operation<Desired>,

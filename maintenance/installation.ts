@@ -7,22 +7,28 @@ import type { Tiers } from './scale/tiers.ts';
 import type { Shards } from './shards/shards.ts';
 
 /**
- * What maintenance operations need from a platform, for one shard. Every change is idempotent, since
- * the reconciler repeats a step that was interrupted.
+ * The platform adapter for maintenance operations on one shard. Every change must be idempotent,
+ * because the reconciler retries interrupted steps.
  */
 export interface Installation {
   /** Polled twice a second during an operation. */
   readonly observe: () => Promise<Observation>;
-  /** Including a shard that is still being added. Call it on shard 0. */
+  /** Counts the shards, including one that is still being added. Only valid on shard 0. */
   readonly shardCount: () => Promise<number>;
-  /** Call it on shard 0. */
+  /** Returns the adapter for another shard. Only valid on shard 0. */
   readonly shard: (shard: number) => Installation;
-  /** A process that starts after a write gets the new values. */
+  /** The stored passwords. A process that starts after a write uses the new values. */
   readonly secrets: Store<Secrets>;
-  /** The same for all shards. The platform runs the follower while it has an assignment. */
+  /**
+   * The migration's logins, shared by all shards. The platform runs the follower while this store
+   * has an assignment.
+   */
   readonly migration: Store<Logins>;
-  /** @throws Problem when the operator refuses */
-  readonly tellOperator: (order: Order) => Promise<OperatorResponse>;
+  /**
+   * Sends a command to the operator.
+   * @throws Problem when the operator rejects it
+   */
+  readonly tellOperator: (command: Order) => Promise<OperatorResponse>;
   /**
    * Runs a statement on the primary, with the privileges to alter every account and to read every
    * stored object.
@@ -31,12 +37,14 @@ export interface Installation {
   readonly sql: (statement: string, timeoutMs: number) => Promise<readonly string[]>;
   /** Sends commands to every Redis server, or every Sentinel, with the stored password. */
   readonly redis: (kind: 'redis' | 'sentinel', commands: readonly string[]) => Promise<void>;
-  /** Whatever holds a copy of this shard's passwords, in the order in which to restart it. */
+  /**
+   * Lists the processes or workloads that hold a copy of this shard's passwords, in restart order.
+   */
   readonly clients: () => Promise<readonly Unit[]>;
   /**
-   * Resolves when one of {@link clients} uses the stored passwords and shards. One that can reload
-   * them keeps running.
-   * @param token is the same when a call is repeated, which then need not restart anything
+   * Restarts one of {@link clients}, and resolves when it uses the stored passwords and shard list.
+   * A client that can reload them is not restarted.
+   * @param token an idempotency key: a retry with the same token need not restart the client again
    */
   readonly restart: (client: Unit, token: string) => Promise<void>;
   /**
@@ -46,9 +54,9 @@ export interface Installation {
   readonly backUp: () => Promise<string>;
   readonly releases: Releases;
   readonly databases: Databases;
-  /** Use it on shard 0. */
+  /** Scales the Koa, nginx, Redis and Sentinel tiers. Only valid on shard 0. */
   readonly tiers: Tiers;
-  /** Use it on shard 0. */
+  /** Adds shards. Only valid on shard 0. */
   readonly shards: Shards;
 }
 
@@ -57,22 +65,22 @@ export type Secrets = Readonly<Record<string, string>>;
 /** A process, a pod or a workload. */
 export interface Unit {
   readonly name: string;
-  /** As in the status, such as `web`. */
+  /** The component type as shown in the status, such as `web`. */
   readonly kind: string;
 }
 
 export interface ObservedProcess extends Unit {
-  /** `running`, or why it is not. */
+  /** `running`, or the state that the process is in instead. */
   readonly state: string;
-  /** Why it keeps failing, to follow its name. */
+  /** Why the process keeps failing, phrased to follow its name in a sentence. */
   readonly problem?: string | undefined;
 }
 
 /** The part of the status that operations need. */
 export interface Observation {
-  /** Null while it does not respond. */
+  /** The operator's status; null while the operator does not respond. */
   readonly operator: OperatorView | null;
-  /** Undefined without backups; null while their process is not running. */
+  /** Undefined if backups are disabled; null while the backup process is not running. */
   readonly backup?: object | null | undefined;
   readonly processes: readonly ObservedProcess[];
 }
@@ -83,40 +91,42 @@ export interface Release {
   readonly version: string;
   /** The path of mysqld, or the image. */
   readonly name: string;
-  /** What else the platform needs to run it, as JSON. */
+  /** Platform-specific data for running this release. Must be JSON-serializable. */
   readonly programs?: unknown;
 }
 
-/** An upgrade that has begun. It outlasts an operation that stops before the switchover. */
+/** An upgrade in progress. It persists when an operation stops before the switchover. */
 export interface Upgrade {
-  /** The version that all members had. */
+  /** The version that all members ran before the upgrade. */
   readonly from: string;
   readonly to: Release;
-  /** The members that start with the new release, whether or not they have done so yet. */
+  /**
+   * The members that are configured to use the new release, whether or not they have restarted yet.
+   */
   readonly assigned: readonly string[];
 }
 
-/** Which release of MySQL each member runs. */
+/** Controls which MySQL release each member runs. */
 export interface Releases {
   /** @returns undefined when no upgrade has begun */
   readonly pending: () => Promise<Upgrade | undefined>;
-  /** Records an upgrade. No member changes. */
+  /** Records the start of an upgrade, without changing any member. */
   readonly begin: (from: string, to: Release) => Promise<void>;
-  /** Stops a member, and has it start with the new release. Does not wait for that start. */
+  /** Restarts a member with the new release. Does not wait for it to come up. */
   readonly upgrade: (member: string) => Promise<void>;
-  /** The same with the old release, which refuses upgraded data. */
+  /** Restarts a member with the old release, which refuses to start on upgraded data. */
   readonly revert: (member: string) => Promise<void>;
-  /** Has a member that fails to start set its data aside. */
+  /** Instructs a member that fails to start to move its data directory aside. */
   readonly setDataAside: (member: string) => Promise<void>;
-  /** Makes the new release that of the installation, with its backups. */
+  /** Makes the new release the default for the installation, including its backups. */
   readonly finish: () => Promise<void>;
-  /** What is left for the administrator to do after {@link finish}. */
+  /** Describes the manual steps that remain after {@link finish}. */
   readonly followUp: (to: Release) => string;
-  /** Forgets an upgrade to which no member is assigned. */
+  /** Deletes the record of an upgrade that no longer has any assigned member. */
   readonly abandon: () => Promise<void>;
 }
 
 /** The file in a member's directory that lets it upgrade its data: see `servers/mysql/files.sh`. */
 export const PERMIT_FILE = 'upgrade';
-/** The request of `servers/mysql/damage.sh`. */
+/** The marker file that makes `servers/mysql/damage.sh` move a member's data aside. */
 export const SET_ASIDE_FILE = 'set-aside';

@@ -1,7 +1,7 @@
 import { Mutex } from '../common/async/mutex.ts';
 import { withProgress, type OperationRecord, type RecordStore } from './record.ts';
 
-/** The reconciler's updates of one operation's record, written in order. */
+/** Serializes the reconciler's updates to one operation record. */
 export class Journal {
   readonly #store: RecordStore;
   readonly #id: string;
@@ -22,7 +22,7 @@ export class Journal {
     });
   }
 
-  /** A line that cannot be written is dropped. */
+  /** Appends a progress line. The line is dropped if the write fails. */
   report(text: string): void {
     this.update((record) => withProgress(record, text)).catch(() => undefined);
   }

@@ -6,22 +6,25 @@ export interface Wait {
   readonly reason: string;
 }
 
-/** A change. Its reason is shown as progress, unless the action before it had the same one. */
+/**
+ * A change to make. Its reason is shown as a progress line, unless it repeats the previous
+ * action's.
+ */
 export interface Action {
   readonly kind: string;
   readonly reason: string;
 }
 
-/** What an operation does next. */
+/** The next step of an operation: act, wait or finish. */
 export type Decision<A extends Action> = A | Wait | Outcome;
 
-/** What one pass of the reconciler gives to an operation. */
+/** The context that the reconciler passes to an operation on each pass. */
 export interface Context<Desired extends Request = Request, Checkpoint = object> {
-  /** Shard 0. */
+  /** The adapter for shard 0. */
   readonly installation: Installation;
   readonly id: string;
   readonly desired: Desired;
-  /** As at the beginning of this pass. Empty at first. */
+  /** The checkpoint as of the start of this pass. Initially empty. */
   readonly checkpoint: Partial<Checkpoint>;
   /** Durably merges fields into the checkpoint. */
   readonly save: (fields: Partial<Checkpoint>) => Promise<void>;
@@ -32,8 +35,8 @@ export interface Context<Desired extends Request = Request, Checkpoint = object>
 }
 
 /**
- * A kind of maintenance. When `observe` or `act` throws, the pass is repeated, unless the error is a
- * defect, or a Problem that waiting cannot solve: see `resultOf` in reconciler.ts.
+ * One kind of maintenance operation. When `observe` or `act` throws, the pass is retried, unless
+ * the error is a bug or a non-transient Problem: see `resultOf` in reconciler.ts.
  */
 export interface Operation<
   Desired extends Request = Request,
@@ -42,22 +45,25 @@ export interface Operation<
   Checkpoint = object,
 > {
   observe(context: Context<Desired, Checkpoint>): Promise<Observed>;
-  /** Pure. */
+  /** Decides the next step. Must be a pure function. */
   next(desired: Desired, observed: Observed): Decision<A>;
   /** Must be safe to repeat after an interruption at any point. */
   act(action: A, context: Context<Desired, Checkpoint>): Promise<void>;
   /**
-   * Finds work that no command has recorded, such as a changed setting. Polled while no operation
+   * Finds work that no command has requested, such as a changed setting. Polled while no operation
    * is in progress.
-   * @param last so that a request that has just failed is not made again
+   * @param last the previous operation, to avoid repeating a request that has just failed
    */
   discover?(
     installation: Installation,
     last: OperationRecord | undefined,
   ): Promise<Desired | undefined>;
-  /** The operation fails, which frees the lock, after so long without an action or a new wait. */
+  /**
+   * The operation fails and releases the lock after this long without an action or a new reason to
+   * wait.
+   */
   readonly timeoutMs: number;
-  /** `next` must return the same action for so long before it is taken. Default: 0. */
+  /** How long `next` must keep returning the same action before the action runs. Default: 0. */
   readonly settleMs?: number;
 }
 

@@ -5,7 +5,10 @@ import { runInline } from './inline.ts';
 import type { Installation } from './installation.ts';
 import { wait, type Decision } from './operation.ts';
 
-/** Each pass decides or throws the next result. Any pass without progress times out. */
+/**
+ * Runs an operation whose passes return or throw `results` in turn. A single pass without progress
+ * exceeds its timeout.
+ */
 function run(...results: (Decision<never> | Error)[]): Promise<string> {
   const next = (): Decision<never> => {
     const result = results.shift() ?? { kind: 'done', reason: 'Done.' };
@@ -26,7 +29,7 @@ test('only a new reason to wait extends the deadline', async () => {
   await assert.rejects(run(new Error('a'), new Error('b')), { code: 'TIMEOUT' });
 });
 
-test('retries connection errors and conflicts, but not a defect or a refusal', async () => {
+test('retries connection errors and conflicts, but not bugs or permanent failures', async () => {
   const cause = new Error('read ECONNRESET');
   assert.equal(await run(cause), 'Done.');
   assert.equal(await run(new TypeError('fetch failed', { cause })), 'Done.');

@@ -1,3 +1,10 @@
+/*
+ * The maintenance reconciler runs one planned operation at a time. A command writes its request to
+ * the operation record (request.ts, record.ts). The loop below then observes, decides and acts
+ * through a platform adapter (installation.ts) until the operation ends. Each operation has a
+ * directory: databases/, migrate/, passwords/, scale/, shards/ and upgrade/.
+ */
+
 import { AssertionError } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -17,26 +24,34 @@ import {
 const POLL_MS = 500;
 const DISCOVER_MS = 5000;
 const TRANSIENT: readonly ErrorCode[] = ['UNAVAILABLE', 'NO_PRIMARY', 'TIMEOUT', 'KUBECTL_FAILED'];
-/** Not SyntaxError, which a truncated response causes. */
-const DEFECTS = [TypeError, RangeError, ReferenceError, AssertionError];
+/**
+ * Error types that indicate a bug. SyntaxError is excluded, because a truncated response can cause
+ * it.
+ */
+const BUG_TYPES = [TypeError, RangeError, ReferenceError, AssertionError];
 
 export interface ReconcilerOptions {
   readonly installation: Installation;
   readonly store: RecordStore;
   readonly operations: Readonly<Record<string, Operation>>;
   readonly log: (text: string) => void;
-  /** Runs each pass, so that a platform can keep its own changes apart from them. */
+  /**
+   * Wraps each pass, so that the platform can keep its own changes from running at the same time.
+   */
   readonly exclusively?: <T>(pass: () => Promise<T>) => Promise<T>;
   readonly signal: AbortSignal;
 }
 
-/** `fetch` reports a network error as a TypeError with a cause. */
-const isDefect = (error: Error): boolean =>
-  error.cause === undefined && DEFECTS.some((type) => error instanceof type);
+/**
+ * An error with a cause is not treated as a bug, because `fetch` reports network errors as a
+ * TypeError with a cause.
+ */
+const isBug = (error: Error): boolean =>
+  error.cause === undefined && BUG_TYPES.some((type) => error instanceof type);
 
 /** Drivers and sockets throw plain errors when a server dies, so those are retried. */
 function resultOf(error: Error): Wait | Outcome {
-  if (isDefect(error)) {
+  if (isBug(error)) {
     const reason = `Internal error. Report it as a bug:\n${error.stack}`;
     return { kind: 'failed', reason, code: 'INTERNAL_ERROR' };
   }
@@ -52,10 +67,10 @@ const isPassive = (decision: Action): decision is Wait | Outcome =>
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   #discoveredAt = -Infinity;
-  /** What the operation has waited for since its last action. */
+  /** The reasons for which the operation has waited since its last action. */
   readonly #awaited = new Set<string>();
   #progressedAt = performance.now();
-  /** The last decision, and since when it has been the same. */
+  /** The last decision, and the time since which it has not changed. */
   #decided: { readonly what: unknown; readonly since: number } | undefined;
 
   constructor(options: ReconcilerOptions) {
@@ -79,7 +94,10 @@ export class Reconciler {
     }
   }
 
-  /** @returns whether it has changed something */
+  /**
+   * Runs one observe, decide and act cycle.
+   * @returns whether the pass changed anything
+   */
   async #pass(): Promise<boolean> {
     const { store, operations, signal } = this.#options;
     const { value: record, version } = await store.read();
@@ -117,7 +135,7 @@ export class Reconciler {
     const { installation, store, operations } = this.#options;
     if (performance.now() - this.#discoveredAt < DISCOVER_MS) return false;
     this.#discoveredAt = performance.now();
-    // One operation's failure must not hide the work of another.
+    // A failure in one operation's discover() must not hide the work that another one found.
     const found = await Promise.allSettled(
       Object.values(operations).map(async (one) => await one.discover?.(installation, last)),
     );
@@ -154,7 +172,10 @@ export class Reconciler {
     return performance.now() - this.#decided.since;
   }
 
-  /** Always writes: that fails if the operation was replaced while it was observed. */
+  /**
+   * Records the start of an action. Writes even if nothing changed, because the write fails if the
+   * operation was replaced during the observation.
+   */
   async #begin({ reason }: Action, record: OperationRecord, journal: Journal): Promise<void> {
     const isNew = reason !== record.step;
     await journal.update((current) =>

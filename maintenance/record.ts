@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Store } from '../common/deployment/store.ts';
 import type { ErrorCode } from '../common/errors/codes.ts';
 
-/** What an administrator wants. Each operation adds its own fields, as JSON. */
+/** A request for a maintenance operation. Each operation adds its own JSON-serializable fields. */
 export interface Request {
   /** The key of the operation in operations.ts. */
   readonly kind: string;
@@ -22,21 +22,21 @@ export interface OperationRecord {
   readonly requestedAt: string;
   /** The last step that was begun. */
   readonly step: string | null;
-  /** `since` stays when only the reason changes. */
+  /** Set while the operation is waiting. `since` is not reset when only the reason changes. */
   readonly waiting: { readonly reason: string; readonly since: string } | null;
-  /** What the operation must remember because it cannot observe it. */
+  /** State that the operation must persist because it cannot be observed. */
   readonly checkpoint: object;
   /** The last lines of progress, numbered from 1. */
   readonly progress: readonly { readonly number: number; readonly text: string }[];
   readonly outcome: Outcome | null;
-  /** The operation before this one, for a command that has not seen its end yet. */
+  /** The previous operation's outcome, kept for a command that is still polling for it. */
   readonly previous?: Pick<OperationRecord, 'id' | 'outcome'>;
 }
 
-/** Its value is undefined until the first operation. */
+/** Stores the operation record. The value is undefined until the first operation. */
 export type RecordStore = Store<OperationRecord | undefined>;
 
-/** An operation in the status. */
+/** An operation as shown in the status. */
 export type OperationView = Omit<OperationRecord, 'checkpoint' | 'progress' | 'previous'>;
 
 const LINES_KEPT = 100;
@@ -59,11 +59,14 @@ export function withProgress(record: OperationRecord, text: string): OperationRe
   return { ...record, progress: [...record.progress, line].slice(-LINES_KEPT) };
 }
 
-/** Whether it has waited so long that a repair may go ahead of it. */
+/** Whether the operation has been waiting long enough that a repair may preempt it. */
 export const isStalled = ({ waiting }: OperationRecord): boolean =>
   waiting !== null && Date.now() - Date.parse(waiting.since) > STALLED_MS;
 
-/** The field of the status, which is absent unless an operation is in progress or has failed. */
+/**
+ * Returns the status's `operation` field, which is absent unless an operation is in progress or has
+ * failed.
+ */
 export function operationStatus(record: OperationRecord | undefined): {
   readonly operation?: OperationView;
 } {
@@ -75,7 +78,9 @@ export function operationStatus(record: OperationRecord | undefined): {
 export const waitingText = (reason: string): string =>
   reason.startsWith('waiting ') ? reason : `waiting: ${reason}`;
 
-/** A sentence, without its period unless the operation has ended. */
+/**
+ * Describes an operation in one sentence, which has no final period unless the operation has ended.
+ */
 export function describeOperation({ request, step, waiting, outcome }: OperationView): string {
   const subject = `The ${request.kind} operation`;
   if (outcome !== null) return `${subject} has stopped: ${outcome.reason}`;

@@ -11,10 +11,10 @@ import {
   type Request,
 } from './record.ts';
 
-/* A command's side of an operation. */
+/* The CLI side of an operation: submits the request and reports its progress. */
 
 const POLL_MS = 250;
-/** Outlasts a restart of the Kubernetes API server. */
+/** How long to retry reading the record. Long enough for a restart of the Kubernetes API server. */
 const UNREADABLE_MS = 120_000;
 const NOT_STARTED_MS = 15_000;
 
@@ -66,7 +66,7 @@ export async function follow(
   const { busy } = plainProgress((line) => report(waitingText(line.slice('waiting: '.length))));
   const startedAt = performance.now();
   for (let shown = 0; ; await sleep(POLL_MS)) {
-    const record = await readPatiently(store);
+    const record = await readWithRetry(store);
     if (record?.id !== id)
       return summaryOf(record?.previous?.id === id ? record.previous.outcome : null);
     for (const { number, text } of record.progress) if (number > shown) report(printable(text));
@@ -86,7 +86,7 @@ export function summaryOf(outcome: OperationRecord['outcome']): string {
   return outcome.reason;
 }
 
-async function readPatiently(store: RecordStore): Promise<OperationRecord | undefined> {
+async function readWithRetry(store: RecordStore): Promise<OperationRecord | undefined> {
   for (const deadline = performance.now() + UNREADABLE_MS; ; await sleep(POLL_MS)) {
     try {
       return (await store.read()).value;

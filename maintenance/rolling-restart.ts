@@ -7,9 +7,10 @@ export type RestartAction<U extends Unit = Unit> =
   | { readonly kind: 'switch over'; readonly reason: string };
 
 /**
- * The next step of a rolling restart: one unit at a time, while MySQL is healthy and the others of
- * its kind run. The primary is restarted after the replicas, and only once it has handed over.
- * @param pending what has yet to restart, in order
+ * Returns the next step of a rolling restart. Units restart one at a time, and only while MySQL is
+ * healthy and the other units of the same kind are running. The primary restarts last, after a
+ * switchover.
+ * @param pending the units that still need a restart, in order
  * @returns undefined when nothing is pending
  */
 export function nextRestart<U extends Unit>(
@@ -20,7 +21,8 @@ export function nextRestart<U extends Unit>(
   if (first === undefined) return undefined;
   const peers = processes.filter(({ kind }) => kind === first.kind);
   const isDown = peers.some(({ name, state }) => name === first.name && state !== 'running');
-  // Nothing is lost by restarting these, and their old settings may be why they are down.
+  // Skip the health gate for the backup process and for non-MySQL units that are already down.
+  // Restarting them costs no availability, and their old settings may be why they are down.
   const isHarmless = first.kind === 'backup' || (isDown && first.kind !== 'mysql');
   const reason = isHarmless ? undefined : (whyNotHealthy(operator) ?? whyNotRunning(peers));
   if (reason !== undefined) return wait(reason);

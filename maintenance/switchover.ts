@@ -5,9 +5,9 @@ import type { Installation } from './installation.ts';
 import type { Context } from './operation.ts';
 import type { Request } from './record.ts';
 
-/** Longer than the operator's own timeout. */
+/** Timeout for the switchover request. It is longer than the operator's own timeout. */
 const SWITCHOVER_MS = 45_000;
-/** For one operation. Each failed attempt may have paused writes. */
+/** The maximum number of attempts per operation. Each failed attempt may have paused writes. */
 const ATTEMPTS = 10;
 const RETRY_MS = 3000;
 
@@ -15,7 +15,10 @@ export interface SwitchoverCheckpoint {
   readonly failedSwitchovers?: number;
 }
 
-/** @param to default: the operator chooses */
+/**
+ * Builds the operator command for a switchover.
+ * @param to the member to promote; by default, the operator chooses
+ */
 export const switchoverOrder = (to?: string): Order => ({
   path: OPERATOR_API.switchover,
   body: to === undefined ? {} : { to },
@@ -23,9 +26,10 @@ export const switchoverOrder = (to?: string): Order => ({
 });
 
 /**
- * A switchover as a step of an operation.
+ * Runs a switchover as a step of an operation.
  * @returns the operator's summary
- * @throws Problem that is transient at first: the operator also refuses while a busy member responds late
+ * @throws Problem, which is retryable until ATTEMPTS is reached, because the operator also rejects
+ * a switchover when a busy member responds slowly
  */
 export async function switchOver(
   installation: Pick<Installation, 'tellOperator'>,

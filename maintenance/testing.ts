@@ -4,8 +4,9 @@ import type { Observation } from './installation.ts';
 export const UUID = '00000000-0000-0000-0000-000000000001';
 
 /**
+ * Builds an observation for tests.
  * @param text the members, each as `VERSION ROLE [TRANSACTIONS [SECONDS_WITHOUT_HEARTBEAT]]`
- * @param problem of those that are unreachable
+ * @param problem the startup error to report for unreachable members
  */
 export function observation(text: string, problem?: string): Observation {
   const members = text.split(', ').map((member, index) => {

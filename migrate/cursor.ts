@@ -3,27 +3,37 @@ import type { MigrationPosition } from './position.ts';
 import type { MigrationSession } from './session.ts';
 import { StoredRow } from './stored-row.ts';
 
-/** Stored on the destination, in the same transaction as the changes that it counts. */
+/**
+ * The follower's progress. It is stored on the destination, in the same transaction as the applied
+ * changes.
+ */
 export interface Cursor {
-  /** The destination has exactly the changes before it. */
+  /** The destination has applied exactly the changes before this position. */
   readonly position: MigrationPosition;
-  /** While a session holds {@link VERIFY_LOCK}, the follower applies no change that comes after it. */
+  /** While a session holds {@link VERIFY_LOCK}, the follower pauses at this position. */
   readonly stopAt?: MigrationPosition | undefined;
   /** Set before a DDL statement, to tell after an interruption whether it has committed. */
   readonly pendingDdl?: string | undefined;
-  /** The transaction of the last DDL statement that a verification must have seen. */
+  /**
+   * Identifies the last applied DDL transaction. A cutover uses it to detect DDL since the
+   * verification.
+   */
   readonly lastDdl?: string | undefined;
 }
 
 export const CURSOR = new StoredRow<Cursor>('applied');
 
-/** Held on the destination, so that a killed verification does not leave the follower paused. */
+/**
+ * A named lock that a verification holds on the destination. If the verification is killed, the
+ * lock is released and the follower resumes.
+ */
 export const VERIFY_LOCK = "'holdfast.verify'";
 export const APPLY_LOCK = "'holdfast.follow'";
 
 /**
- * Whoever changes the destination's databases or its cursor does so in a session that holds this
- * lock, and reads the cursor after taking it. Close the session after an error.
+ * Runs `work` with the apply lock held. Every change to the destination's databases or cursor
+ * requires this lock, and the cursor must be read after taking it. Close the session after an
+ * error.
  */
 export async function withApplyLock<T>(
   session: MigrationSession,

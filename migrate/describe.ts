@@ -1,10 +1,12 @@
 import { printable } from '../common/terminal/printable.ts';
 import type { CopyProgress, MigrationStatus, Phase } from './state.ts';
 
-/** A migration in words, for the status, the command and the dashboard. Each text is one line. */
+/**
+ * A description of a migration for the status, the CLI and the dashboard. Each text is one line.
+ */
 export interface MigrationText {
   readonly summary: string;
-  /** With its remedy. */
+  /** The current problem and its remedy. */
   readonly problem?: string;
   /** Whether the problem lasts until an administrator acts. */
   readonly isBroken?: boolean;
@@ -32,7 +34,10 @@ function summaryOf(status: MigrationStatus): string {
 
 const sentence = (text: string): string => printable(text.replace(/\.?$/, '.'));
 
-/** Why a migration has stopped, and what to run next, unless the reason already says so. */
+/**
+ * Appends the next command to the reason why a migration stopped, unless the reason already names
+ * one.
+ */
 export function withRemedy(broken: string, phase: Phase): string {
   if (broken.includes('holdfast migrate')) return sentence(broken);
   const end = phase === 'promoted' ? 'finish to give up the way back' : 'cancel to delete the copy';

@@ -1,7 +1,7 @@
 import { Problem } from '../common/errors/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 
-/** A step is not safe now, and has changed nothing. The message may have several lines. */
+/** A step was rejected as unsafe, and changed nothing. The message may have several lines. */
 export class Refused extends Problem {
   override name = 'Refused';
   override readonly code = 'MIGRATION_REFUSED';
@@ -19,7 +19,7 @@ export class Broken extends Problem {
   }
 }
 
-/** A later attempt can succeed. A statement that was in flight may or may not have committed. */
+/** A retryable failure. A statement that was in flight may or may not have committed. */
 export class Unavailable extends Problem {
   override name = 'Unavailable';
   override readonly code = 'UNAVAILABLE';

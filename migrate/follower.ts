@@ -1,3 +1,10 @@
+/*
+ * The follower migrates databases from a running MySQL server. It copies a consistent snapshot
+ * (snapshot/, copy/), then reads the binary log (stream/) and applies it (apply/, ddl/). access/
+ * synchronizes accounts, and process/ runs and supervises the follower. The maintenance reconciler
+ * runs the other steps: check/, verify/ and cutover/. See docs/internals/migration.md.
+ */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { syncAccounts } from './access/access.ts';
 import { applierOn } from './access/applier.ts';
@@ -25,14 +32,17 @@ const PAUSE_MS = 250;
 const IDLE_MS = 750;
 const MAX_PAUSE_MS = 4000;
 const ABANDONED_SECONDS = 10;
-/** Access denied, host blocked, lock wait timeout, user limits (twice), expired, locked. */
+/**
+ * Retryable MySQL errors: access denied, host blocked, lock wait timeout, user limits (two codes),
+ * password expired, account locked.
+ */
 const RETRIED = new Set([1045, 1129, 1205, 1203, 1226, 1862, 3118]);
 
 export interface FollowerOptions {
   readonly assignment: Assignment;
-  /** With the operator's account. */
+  /** The cluster, accessed with the operator's account. */
   readonly cluster: Server;
-  /** Gets undefined while the cluster has no such migration. */
+  /** Receives each status update, or undefined while the cluster has no row for this migration. */
   readonly onStatus: (status: MigrationStatus | undefined) => void;
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
@@ -41,7 +51,7 @@ export interface FollowerOptions {
 type Activity = Pick<MigrationStatus, 'waiting' | 'copy' | 'lagSeconds'>;
 const IDLE: Activity = { waiting: null, copy: null, lagSeconds: null };
 
-/** The phase whose work is due, if any is. */
+/** Returns the phase that the follower should work on, or undefined if it should be idle. */
 function taskOf(migration: Migration | undefined): Phase | undefined {
   if (migration === undefined) return undefined;
   const { phase, wayBack, broken, ending, cutover, isRestored = false } = migration;
@@ -55,7 +65,10 @@ const isPermanent = (error: unknown): error is Error =>
   error instanceof Refused ||
   (error instanceof Rejected && !RETRIED.has(error.errno));
 
-/** A frozen or disconnected predecessor would keep the lock. One that still runs DDL may finish. */
+/**
+ * Kills an idle session that holds the apply lock, as a frozen or disconnected follower's would. A
+ * session that is still running DDL is left to finish.
+ */
 async function endAbandonedSession(session: MigrationSession): Promise<void> {
   const id = await session.value(`SELECT ID FROM information_schema.PROCESSLIST
     WHERE ID = IS_USED_LOCK(${APPLY_LOCK}) AND COMMAND = 'Sleep' AND TIME >= ${ABANDONED_SECONDS}`);
@@ -107,7 +120,8 @@ class Follower {
     } catch (error) {
       if (!isPermanent(error)) throw error;
       await briefly(cluster, signal, async (session) => {
-        // An operation that has changed the row may have caused the error.
+        // Do not mark the migration as broken if an operation changed its row, since that may have
+        // caused the error.
         if ((await this.#read(session))?.sequence !== row.sequence) return;
         await record(session, row, { broken: error.message });
         log(`stopped: ${error.message}`);
@@ -120,7 +134,8 @@ class Follower {
     const { id } = row.value;
     const direction = await this.#prepare(row.value);
     const onProgress = (progress: CopyProgress): void => this.#report({ ...IDLE, copy: progress });
-    // The copy itself continues on a new primary, and checks the row before each write.
+    // Watch only the origin. The copy survives a cluster failover, and checks the migration row
+    // before each write.
     await watched({ servers: [direction.origin], signal: stop }, (signal) =>
       copy(direction, { id, signal, onProgress }),
     );
@@ -154,12 +169,14 @@ class Follower {
     return watched({ servers: [cluster, source], signal: this.#options.signal }, async (signal) => {
       await briefly(phase === 'promoted' ? source : cluster, signal, endAbandonedSession);
       await syncAccounts({ ...migration, source, cluster }, signal).catch((error: unknown) => {
-        // A cutover repeats this, and is refused for the same reason.
+        // Only log a permanent error. A cutover synchronizes the accounts again, and fails for the
+        // same reason.
         if (!isPermanent(error)) throw error;
         this.#options.log(error.message);
       });
       if (phase === 'promoted') return { origin: cluster, destination: source, databases };
-      // That may have waited for a cancellation, which drops the applier's account.
+      // Recheck the phase: syncAccounts may have waited for a cancellation, which drops the
+      // applier's account.
       const row = await briefly(cluster, signal, (session) => this.#read(session));
       if (taskOf(row?.value) !== phase) throw new Superseded();
       return {
@@ -199,5 +216,8 @@ class Follower {
   }
 }
 
-/** Copies, follows, or follows in reverse, as the migration's row says. Resolves when aborted. */
+/**
+ * Copies data or applies changes in either direction, depending on the migration's phase. Resolves
+ * when aborted.
+ */
 export const runFollower = (options: FollowerOptions): Promise<void> => new Follower(options).run();

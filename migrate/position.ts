@@ -8,7 +8,10 @@ export type MigrationPosition = GtidPosition | FilePosition;
 export interface GtidPosition {
   readonly kind: 'gtid';
   readonly executed: string;
-  /** The latest of them. A server that has lost it assigns its GTID again, at another time. */
+  /**
+   * The latest transaction in `executed`. Its commit time reveals whether the server lost it and
+   * reused its GTID.
+   */
   readonly last?: { readonly gtid: string; readonly committedAt: number };
 }
 
@@ -17,7 +20,10 @@ export interface FilePosition {
   readonly uuid: string;
   readonly file: string;
   readonly offset: number;
-  /** When the file existed, in Unix seconds by the origin's clock. A reset reuses its name. */
+  /**
+   * A time at which the file existed, in Unix seconds on the origin's clock. It reveals whether a
+   * binary log reset reused the file name.
+   */
   readonly existedAt?: number;
 }
 
@@ -36,7 +42,10 @@ export async function currentPosition(session: MigrationSession): Promise<Migrat
 
 const fileNumber = (file: string): number => Number(file.split('.').at(-1));
 
-/** Whether everything before `goal` is also before `position`. @throws Broken if that is unknown */
+/**
+ * Whether `position` includes all transactions before `goal`.
+ * @throws Broken if the positions are not comparable
+ */
 export function hasReached(position: MigrationPosition, goal: MigrationPosition): boolean {
   if (position.kind === 'gtid' && goal.kind === 'gtid')
     return contains(parseGtidSet(position.executed), parseGtidSet(goal.executed));

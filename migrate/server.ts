@@ -27,7 +27,7 @@ export interface Direction {
   readonly databases: readonly string[];
 }
 
-/** Stored with the installation's secrets, and nowhere else. */
+/** The source's credentials. They are stored only with the installation's secrets. */
 export interface SourceLogin {
   readonly host: string;
   readonly port: number;
@@ -40,8 +40,9 @@ export interface SourceLogin {
 export const clusterServer = (access: Server['access']): Server => ({ kind: 'cluster', access });
 
 /**
- * The certificate that MySQL generates names no host. Its CA belongs to that one server, so the
- * signature identifies it. Any other CA may have signed for others too, so the name must match.
+ * Skips host name verification for MySQL's auto-generated CA. Its certificate names no host, but
+ * the CA is unique to that server, so the signature identifies it. Any other CA may sign for
+ * several servers, so the host name must match.
  */
 function tlsOptions(ca: string): SslOptions {
   if (ca === '') return { rejectUnauthorized: false };
@@ -62,7 +63,8 @@ export function sourceServer({ host, port, user, password, ca = '' }: SourceLogi
   const access: Access = {
     login: { host, port, user, password, ssl: tlsOptions(ca) },
     isTlsOptional: ca === '',
-    // mysql2 passes no IP address to TLS, which would then verify the name localhost.
+    // Set `_host`, because mysql2 does not pass an IP address to TLS, which would then verify the
+    // name localhost.
     connect: (signal) => Object.assign(connect({ host, port, signal }), { _host: host }),
   };
   return { kind: 'source', access: () => Promise.resolve(access) };

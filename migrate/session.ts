@@ -10,20 +10,32 @@ import type { Access, Server } from './server.ts';
 const BINARY = 63;
 const CONNECT_TIMEOUT_MS = 5000;
 
-/** Overrides whatever a server's global variables would give to a session. Unsupported servers accept it too. */
+/**
+ * Overrides the session settings inherited from a server's global variables. Also valid on
+ * unsupported server versions.
+ */
 export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_type = NO_CHAIN,
   sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', time_zone = '+00:00',
   sql_select_limit = 18446744073709551615, sql_safe_updates = OFF, sql_big_selects = ON,
   sql_quote_show_create = ON, wait_timeout = 604800 /*!80003 , max_execution_time = 0,
   transaction_isolation = 'REPEATABLE-READ', information_schema_stats_expiry = 0 */`;
 
-/** With a connection ID, it names a lock that tells the migration's sessions from an application's. */
+/**
+ * A lock name prefix, followed by the connection ID. Holding the lock distinguishes a migration
+ * session from an application's.
+ */
 export const OWN_SESSION_LOCK = 'holdfast.session.';
 
-/** Too many connections, shutdown, deadlock, read-only (twice), interrupted, offline, killed, closed. */
+/**
+ * Retryable MySQL errors: too many connections, shutdown, deadlock, read-only (two codes), query
+ * interrupted, offline mode, session killed, connection closed.
+ */
 const TRANSIENT = new Set([1040, 1053, 1213, 1290, 1836, 1317, 3032, 3169, 4031]);
 
-/** Without the driver's internals, and without Node's advice on options that have no effect here. */
+/**
+ * Describes a connection error, omitting driver internals and Node's advice about options that have
+ * no effect here.
+ */
 function connectionFailure({ code, message }: DriverError): string {
   if (/in closed state|^Connection lost|ECONNRESET|EPIPE|socket has been ended/.test(message))
     return 'the connection was lost';
@@ -31,7 +43,7 @@ function connectionFailure({ code, message }: DriverError): string {
   return message.replace(/;[^;]*--use-system-ca.*/, '') || String(code);
 }
 
-/** The driver's error is not kept as a cause, because it holds the statement. */
+/** Converts a driver error. It is not kept as the cause, because it contains the SQL text. */
 export function translated({ kind }: Server, error: unknown): Rejected | Unavailable {
   const { errno = 0, message: text } = error as DriverError;
   const message = errno < 1000 ? connectionFailure(error as DriverError) : text;
@@ -43,7 +55,7 @@ export function translated({ kind }: Server, error: unknown): Rejected | Unavail
 /** A connection to either side. Methods throw Rejected or Unavailable. */
 export class MigrationSession {
   readonly server: Server;
-  /** For results that are streamed. */
+  /** The underlying connection, exposed for streaming results. */
   readonly connection: Connection;
   readonly #socket: Socket;
 
@@ -53,7 +65,9 @@ export class MigrationSession {
     this.#socket = socket;
   }
 
-  /** @param signal closes the connection, which a frozen server never does */
+  /**
+   * @param signal closes the connection when aborted. A frozen server would keep it open forever
+   */
   static async open(server: Server, signal: AbortSignal): Promise<MigrationSession> {
     signal.throwIfAborted();
     const access = await server.access();
@@ -67,7 +81,8 @@ export class MigrationSession {
     signal: AbortSignal,
   ): Promise<MigrationSession> {
     const stream = access.connect(signal).setNoDelay().setKeepAlive(true, 5000);
-    // The driver's own timeout ends with the first byte.
+    // The driver's connect timeout ends when the first byte arrives, so it does not cover the whole
+    // login.
     const timer = setTimeout(
       () =>
         stream.destroy(new Error(`no MySQL login completed within ${CONNECT_TIMEOUT_MS / 1000} s`)),
@@ -82,7 +97,8 @@ export class MigrationSession {
         flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
         typeCast: (field) => field.string('utf8'),
       });
-      // The driver follows SET character_set_client, and would then encode the bytes again.
+      // Pin the character set. The driver tracks SET character_set_client, and would re-encode the
+      // bytes.
       Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
       const session = new MigrationSession(server, connection, stream);
       await connection.query(SESSION_DEFAULTS);
@@ -116,14 +132,18 @@ export class MigrationSession {
     return Object.values(row)[0] ?? undefined;
   }
 
-  /** Sends a statement unchanged. @param bytes one character for each byte */
+  /**
+   * Sends a statement without re-encoding it.
+   * @param bytes the statement as latin1, one character per byte
+   */
   async execute(bytes: string): Promise<ResultSetHeader> {
     return (await this.#send(bytes)) as ResultSetHeader;
   }
 
   /**
-   * Proves that what this session has read or committed so far survives a failover. A demoted
-   * primary releases its hung commits to privileged sessions, but sets `offline_mode` first.
+   * Confirms that this session's reads and commits so far will survive a failover. A demoted
+   * primary reports unacknowledged commits as successful to privileged sessions, but sets
+   * `offline_mode` first.
    */
   async confirm(): Promise<void> {
     const isClosed = await this.value('SELECT @@global.read_only OR @@global.offline_mode');

@@ -2,7 +2,7 @@ import type { MigrationPosition } from './position.ts';
 import type { Server, SourceLogin } from './server.ts';
 import { StoredRow } from './stored-row.ts';
 
-/** What an administrator has asked to migrate. */
+/** The databases and options that the administrator chose for a migration. */
 export interface Selection {
   readonly databases: readonly string[];
   /** Whether the source is kept current after the cutover. */
@@ -17,35 +17,38 @@ export type Phase = 'copying' | 'following' | 'promoted';
 
 /**
  * A cutover in progress.
- * - `fencing`: not decided. If it is interrupted, it is aborted.
- * - `opening`: decided, and the phase is the new one. Neither side may accept writes yet.
- * - `retiring`: the new side is open, and the old one is yet to follow it.
+ * - `fencing`: not decided yet. An interrupted cutover is aborted.
+ * - `opening`: decided, and the phase has changed. Both sides may still reject writes.
+ * - `retiring`: the new side accepts writes, and the old side does not follow it yet.
  */
 export type Cutover =
   | {
       readonly stage: 'fencing';
-      /** What an abort reopens: the databases that were not read-only before. */
+      /** The databases that were writable before the fence. An abort unfences only these. */
       readonly writable: readonly string[];
     }
   | {
       readonly stage: 'opening' | 'retiring';
-      /** The position of the new side at which both were equal. */
+      /** The new side's binary log position at which both sides had the same data. */
       readonly equalAt: MigrationPosition;
     };
 
-/** Stored on the cluster. A change of its phase is the decision point of a cutover. */
+/**
+ * The state of a migration, stored on the cluster. Committing a new phase is the decision point of
+ * a cutover.
+ */
 export interface Migration extends Selection {
   readonly id: string;
-  /** `HOST:PORT`. */
+  /** The source's address, as `HOST:PORT`. */
   readonly source: string;
   readonly phase: Phase;
   /** Why the follower has stopped. */
   readonly broken?: string | undefined;
   readonly cutover?: Cutover | undefined;
   readonly wasPromoted?: boolean;
-  /** Set when `cancel` or `finish` has begun: what becomes of the cluster's databases. */
+  /** Whether to drop or keep the cluster's databases. Set once `cancel` or `finish` has begun. */
   readonly ending?: 'drop' | 'keep';
-  /** The row comes from a backup, so the migration may have gone on without it. */
+  /** Whether this row was restored from a backup, and may therefore be stale. */
   readonly isRestored?: boolean;
 }
 
@@ -61,15 +64,21 @@ export const RESTORED =
 
 export const MIGRATION = new StoredRow<Migration>('migration');
 
-/** What the platform stores as a secret. The follower runs while there is one. */
+/**
+ * The migration and source login for the follower, stored as a secret. The follower runs while an
+ * assignment exists.
+ */
 export interface Assignment {
-  /** That of the {@link Migration}. */
+  /** The ID of the {@link Migration}. */
   readonly id: string;
   readonly shard: number;
   readonly login: SourceLogin;
 }
 
-/** The last cutover to the cluster, as far as it must be known without the cluster. */
+/**
+ * The last cutover attempt toward the cluster. It has enough state to abort while the cluster is
+ * down.
+ */
 export interface Attempt {
   readonly id: string;
   readonly writable: readonly string[];
@@ -81,7 +90,10 @@ export interface Attempt {
 export interface Logins {
   readonly assignment?: Assignment;
   readonly attempt?: Attempt;
-  /** From a command, and not checked yet. It is apart so that a wrong one disturbs no migration. */
+  /**
+   * A login from a CLI command that is not validated yet. It is stored separately, so that a wrong
+   * login cannot disrupt a running migration.
+   */
   readonly offer?: { readonly id: string; readonly login: SourceLogin };
 }
 
@@ -94,14 +106,14 @@ export interface CopyProgress {
   readonly estimatedBytes: number;
 }
 
-/** The follower's report, which is the field `migration` of the status. It has no secret. */
+/** The follower's report, shown as the `migration` field of the status. It contains no secrets. */
 export interface MigrationStatus extends Selection {
   readonly id: string;
   readonly shard: number;
   readonly source: string;
   readonly phase: Phase;
   readonly broken: string | null;
-  /** The error that the follower is retrying after. */
+  /** The last error, while the follower is retrying. */
   readonly waiting: string | null;
   readonly copy: CopyProgress | null;
   /** The age of the oldest change that is not applied; 0 if there is none, null if unknown. */

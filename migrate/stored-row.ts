@@ -8,13 +8,13 @@ const MISSING = new Set([1049, 1146]);
 
 export interface Sequenced<T> {
   readonly value: T;
-  /** Grows with each write, and never repeats. */
+  /** A version number that increases with each write and never repeats. */
   readonly sequence: number;
 }
 
 /**
- * A JSON value in a table with one row, with compare-and-set. Writes join the session's transaction.
- * Call `Session.confirm` before acting on a result anywhere else than in the same session.
+ * A JSON value in a single-row table, with compare-and-set. Writes join the session's transaction.
+ * Call `MigrationSession.confirm` before acting on a result outside that session.
  */
 export class StoredRow<T> {
   readonly #table: string;

@@ -62,7 +62,7 @@ for (const line of [
   'mysql -- -n',
   'completion bash -- help',
 ]) {
-  test(`leaves "${line}" as 0.2.0 understands it`, async () => {
+  test(`does not translate "${line}", which is current syntax`, async () => {
     const { args, hints } = await translate(line.split(' '), {});
     assert.deepEqual([args.join(' '), hints], [line, []]);
   });

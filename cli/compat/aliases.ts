@@ -14,9 +14,9 @@ export interface Translation {
   readonly env: Readonly<Record<string, string>>;
   /** One deprecation notice for each alias that was used. */
   readonly hints: readonly string[];
-  /** From `--json FILE`. */
+  /** The file to write the JSON report to, from the old `--json FILE`. */
   readonly reportFile?: string;
-  /** From `bench --out DIR`. */
+  /** The directory to write the JSON report to, from the old `bench --out DIR`. */
   readonly reportDirectory?: string;
 }
 
@@ -181,7 +181,10 @@ function operator(draft: Draft): void {
   }
 }
 
-/** The MySQL client's `-n` collides with `-n NAMESPACE`. Without a namespace, it is the client's. */
+/**
+ * The MySQL client's `-n` collides with holdfast's `-n NAMESPACE`. When no namespace follows, `-n`
+ * is passed to the client as `--unbuffered`.
+ */
 function mysql(draft: Draft, args: readonly string[]): void {
   const isLocal = optionsNamed(draft, 'target').at(-1)?.value !== 'kubernetes';
   for (const { index, value = '-' } of optionsNamed(draft, 'namespace')) {

@@ -3,9 +3,9 @@ import type { Command, Option } from 'commander';
 
 /** An operand or an option of a command line. */
 export interface Word {
-  /** Its position in the arguments. */
+  /** The word's index in the argument list. */
   readonly index: number;
-  /** How many arguments it takes up: 2 for `--out DIR`. */
+  /** The number of arguments that the word spans: 2 for `--out DIR`. */
   readonly length: 1 | 2;
   /** The long name of an option, without dashes. Absent for an operand. */
   readonly option?: string;

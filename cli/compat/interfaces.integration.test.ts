@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { ROOT } from '../../common/paths.ts';
 import { checkOut, missingFields, requiring } from './testing/release.ts';
 
-/** The modules that the manuals tell users to import, by the commit of each release. */
+/** The public modules of release 0.2, which the manuals tell users to import. */
 const OF_0_2 = [
   'mysql-client/index.ts',
   'service/resource/resource.ts',
@@ -32,13 +32,17 @@ async function interfacesOf(root: string, modules: readonly string[]): Promise<S
 }
 
 for (const [commit, modules] of Object.entries(MODULES))
-  test(`has the commands, flags and exports of ${commit}`, requiring(commit), async () => {
-    const released = await interfacesOf(await checkOut(commit), modules);
-    assert.ok(released.has('holdfast drill --slack'));
-    assert.deepEqual([...released.difference(await interfacesOf(ROOT, modules))], []);
-  });
+  test(
+    `keeps every command, flag and export of the release at ${commit}`,
+    requiring(commit),
+    async () => {
+      const released = await interfacesOf(await checkOut(commit), modules);
+      assert.ok(released.has('holdfast drill --slack'));
+      assert.deepEqual([...released.difference(await interfacesOf(ROOT, modules))], []);
+    },
+  );
 
-test('has the settings of 033fbba', requiring('033fbba'), async () => {
+test('keeps every setting of the release at 033fbba', requiring('033fbba'), async () => {
   const schemaOf = (root: string): string =>
     readFileSync(join(root, 'config/holdfast.schema.json'), 'utf8');
   const missing = missingFields(schemaOf(await checkOut('033fbba')), schemaOf(ROOT));
@@ -49,14 +53,18 @@ test('has the settings of 033fbba', requiring('033fbba'), async () => {
 });
 
 for (const commit of ['beffd0c', ...Object.keys(MODULES)])
-  test(`has the programs that ${commit} starts in pods`, requiring(commit), async () => {
-    const sources = join(await checkOut(commit), '{charts-ts/components,kubectl}/!(*.test).ts');
-    const programs = globSync(sources).flatMap(
-      (file) => readFileSync(file, 'utf8').match(/(?<='|node |[}\d] )\w+\/[\w/-]+\.ts\b/g) ?? [],
-    );
-    assert.ok(programs.includes('operator/main.ts'));
-    assert.deepEqual(
-      programs.filter((file) => !existsSync(join(ROOT, file))),
-      [],
-    );
-  });
+  test(
+    `keeps every entry point that the release at ${commit} starts in pods`,
+    requiring(commit),
+    async () => {
+      const sources = join(await checkOut(commit), '{charts-ts/components,kubectl}/!(*.test).ts');
+      const programs = globSync(sources).flatMap(
+        (file) => readFileSync(file, 'utf8').match(/(?<='|node |[}\d] )\w+\/[\w/-]+\.ts\b/g) ?? [],
+      );
+      assert.ok(programs.includes('operator/main.ts'));
+      assert.deepEqual(
+        programs.filter((file) => !existsSync(join(ROOT, file))),
+        [],
+      );
+    },
+  );

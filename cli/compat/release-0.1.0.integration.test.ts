@@ -61,7 +61,7 @@ test('accepts the settings and the output directory of 0.1.0', requiring(COMMIT)
   const file = join(directory, 'settings.yaml');
   const out = join(directory, 'dist');
   const release = await checkOut(COMMIT);
-  // Every setting that 0.1.0 has, from its own code.
+  // Build the settings file from the defaults in 0.1.0's own code, so that it covers every setting.
   const print =
     "import('./charts-ts/settings.ts').then((m) => console.log(JSON.stringify(m.DEFAULTS)))";
   writeFileSync(file, (await run([process.execPath, '-e', print], { cwd: release })).stdout);

@@ -42,7 +42,7 @@ holdfast synth --out "$DATA-manifests"
 const VISITS = "SELECT GROUP_CONCAT(my_row_id, ' ', page ORDER BY my_row_id) FROM visit";
 const HAS_TAGS = "SELECT @@gtid_executed REGEXP ':[a-z_]'";
 
-/** Runs a statement as an application does. @returns its first value */
+/** Runs a statement on a new application connection, and returns the first value of the result. */
 async function query(uri: string, sql: string): Promise<unknown> {
   await using connection = await createConnection({ uri, allowPublicKeyRetrieval: true });
   return await value(connection, sql);
@@ -77,7 +77,7 @@ slowTest(
     assert.equal(created.status, 201);
     const before = await rows();
     await runScript(main, 'old');
-    // Only the archived binary log has these.
+    // These changes follow the full backup, so only the archived binary log contains them.
     await query(url, "INSERT INTO visit VALUES ('cart')");
     await query(url, 'CREATE TABLE late SELECT page FROM visit');
     await archived(data, Date.now(), env, main);

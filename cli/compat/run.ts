@@ -30,7 +30,10 @@ export async function runWithAliases(args: readonly string[]): Promise<void> {
   }
 }
 
-/** Checks the destination first, because the report may take an hour to produce. */
+/**
+ * Resolves the report's path and checks that it is writable. This happens before the command runs,
+ * because the report may take an hour to produce.
+ */
 function reportFileOf({ reportFile, reportDirectory }: Translation): string | undefined {
   const name =
     reportDirectory === undefined ? reportFile : join(reportDirectory, `${stampNow()}.json`);

@@ -24,37 +24,40 @@ interface Options {
   /** Data directory of a stack on this machine. */
   readonly data: string;
   readonly namespace: string;
-  /** Of a dashboard that is served here; default: any that is free. */
+  /** The port to listen on when this process serves the dashboard. Default: any free port. */
   readonly port?: number;
 }
 
-/** Rows of the dashboard's clients are deleted at the end; a long round needs a while. */
+/** Timeout for deleting the test clients' rows on exit, which is slow after a long round. */
 const CLEAN_UP_MS = 60_000;
 const RESPONSE_MS = 1500;
-/** A cluster on one machine has little room beside its own programs. */
-const PATIENCE = 3;
+/**
+ * Multiplier for the pauses between the test clients' requests. A single-machine cluster has little
+ * spare capacity.
+ */
+const SLOWDOWN = 3;
 
 /**
- * `holdfast dashboard`: opens the dashboard in a browser. That of a stack on Kubernetes is served here,
- * and that of a drill which is over.
- * @param file a drill's history
+ * `holdfast dashboard`: opens the dashboard in a browser. A local stack serves its own dashboard.
+ * For a stack on Kubernetes, or to replay a finished drill, this process serves it.
+ * @param file the recorded history of a drill to replay
  */
 export async function dashboard(options: Options, file?: string): Promise<number> {
   const { target, data, namespace, port = 0 } = options;
-  if (file !== undefined) return await showAgain(pathFrom(file), port);
+  if (file !== undefined) return await replay(pathFrom(file), port);
   if (target === 'local') {
     const { page: there } = portsFrom(baseOf(requireRunning(data).statusPort));
     show(`http://127.0.0.1:${there}/`);
     return EXIT.ok;
   }
   const interrupted = Promise.withResolvers<void>();
-  const hurried = new AbortController();
+  const forcedExit = new AbortController();
   const stop = (): void => {
     interrupted.resolve();
-    process.once('SIGINT', () => hurried.abort());
+    process.once('SIGINT', () => forcedExit.abort());
   };
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, stop);
-  const stack = new InstalledStack(await findStack(new Kube(namespace), hurried.signal));
+  const stack = new InstalledStack(await findStack(new Kube(namespace), forcedExit.signal));
   const cuts = new Cuts(stack.kube);
   try {
     const hasEdge = (await stack.kube.find('deployments', WORKLOADS.edge)) !== undefined;
@@ -65,7 +68,7 @@ export async function dashboard(options: Options, file?: string): Promise<number
     await interrupted.promise;
     if (hasEdge)
       print('Deleting the rows of the test clients. Press Ctrl-C again to exit immediately.');
-    await opened.close(AbortSignal.any([hurried.signal, AbortSignal.timeout(CLEAN_UP_MS)]));
+    await opened.close(AbortSignal.any([forcedExit.signal, AbortSignal.timeout(CLEAN_UP_MS)]));
   } finally {
     await cuts.close();
     stack.close();
@@ -73,10 +76,10 @@ export async function dashboard(options: Options, file?: string): Promise<number
   return EXIT.ok;
 }
 
-/** @public The name in 0.2.0. */
+/** @public Alias for the name that this function had in 0.2.0. */
 export { dashboard as page };
 
-async function showAgain(file: string, port: number): Promise<number> {
+async function replay(file: string, port: number): Promise<number> {
   const served = await serveDashboard(port, replayed(readRecording(file)));
   show(`http://127.0.0.1:${served.port}/`);
   await Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
@@ -84,7 +87,7 @@ async function showAgain(file: string, port: number): Promise<number> {
   return EXIT.ok;
 }
 
-/** Prints the address, and opens a browser where there is a screen. */
+/** Prints the URL, and opens it in a browser if a display is available. */
 function show(url: string): void {
   print(`Dashboard: ${url}`);
   const { DISPLAY, WAYLAND_DISPLAY } = process.env;
@@ -113,11 +116,11 @@ async function openFor(
     program: LOAD_WORKER,
     urls: virtualUrl === undefined ? [...edges.values()] : [virtualUrl],
     token: hasEdge ? builtInToken(stack.password(SECRET.cookie)) : '',
-    patience: PATIENCE,
+    patience: SLOWDOWN,
     directory: join(WORK_DIR, 'drill-reports'),
     ...(await accessTo(stack, () => platform)),
   };
-  const rights = await rightsOf(stack, cuts);
+  const permissions = await rightsOf(stack, cuts);
   const shards = new ShardsOnKubernetes(stack, cuts);
   const opened = await openDashboard(
     port,
@@ -128,7 +131,7 @@ async function openFor(
         cuts,
         edgeBroken,
         virtualUrl,
-        ...rights,
+        ...permissions,
         addressOf: (part, pod) => edges.get(pod.spec.nodeName ?? '') ?? edges.get(part) ?? '',
       })),
     shards,
@@ -139,14 +142,14 @@ async function openFor(
   return { port: opened.port, close };
 }
 
-/** Whether an edge responds there. A refusal by the API's access control is a response, too. */
+/** Whether nginx responds at the URL. A 401 or 429 from the API's access control also counts. */
 const isReachable = (url: string): Promise<boolean> =>
   fetch(`${url}${API_PATH}?limit=1`, { signal: AbortSignal.timeout(RESPONSE_MS) }).then(
     ({ ok, status }) => ok || status === 401 || status === 429,
     () => false,
   );
 
-/** The URL of the virtual IP; undefined: there is none, or this machine cannot reach it. */
+/** The URL of the virtual IP, or undefined if there is none or this machine cannot reach it. */
 async function virtualUrlOf(stack: InstalledStack): Promise<string | undefined> {
   const signal = AbortSignal.timeout(RESPONSE_MS * 2);
   const status = (await observeVirtualIp(stack.kube, [], { signal }).catch(() => undefined))?.view;
@@ -161,8 +164,8 @@ async function virtualUrlOf(stack: InstalledStack): Promise<string | undefined> 
 }
 
 /**
- * Addresses of the edges: the port of each node that has one, by the node's name. Where that cannot
- * be reached from here, ports are forwarded, by the names of the parts.
+ * Returns the URL of each nginx, keyed by the name of its node. If the nodes are not reachable from
+ * this machine, returns port-forwarded URLs, keyed by component name (`nginx-0`).
  */
 async function edgesOf(
   stack: InstalledStack,

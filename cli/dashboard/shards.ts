@@ -12,7 +12,10 @@ import { shardsIn } from '../../platform/kubernetes/shards.ts';
 
 const TIMEOUT_MS = 3000;
 
-/** The shards from 1 on Kubernetes. Each has its own namespace, with its own RBAC permissions. */
+/**
+ * Gives the dashboard access to shards 1 and above on Kubernetes. Each shard has its own namespace
+ * and RBAC permissions.
+ */
 export class ShardsOnKubernetes implements ShardSource {
   readonly #first: InstalledStack;
   readonly #cuts: Cuts;
@@ -37,7 +40,7 @@ export class ShardsOnKubernetes implements ShardSource {
         stack,
         cuts: this.#cuts,
         ...(await rightsOf(stack, this.#cuts)),
-        // It has no nginx.
+        // Only shard 0 runs nginx.
         addressOf: () => '',
         edgeBroken: () => undefined,
       });
@@ -56,7 +59,10 @@ export class ShardsOnKubernetes implements ShardSource {
   }
 }
 
-/** Local ports that lead to a shard's members and to its acting operator, whichever pods they are. */
+/**
+ * Forwards local ports to a shard's members and to its operator leader. The forwards follow pod
+ * replacements and leader changes.
+ */
 export async function accessTo(
   stack: InstalledStack,
   platform: () => OnKubernetes | undefined,
@@ -76,7 +82,10 @@ export async function accessTo(
   };
 }
 
-/** What this person may do to pods. */
+/**
+ * Lists the faults that the current user has the RBAC permissions to inject, with a hint about
+ * missing permissions.
+ */
 export async function rightsOf(
   { kube }: InstalledStack,
   cuts: Cuts,

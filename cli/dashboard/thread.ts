@@ -11,7 +11,7 @@ import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
 import { LOAD_WORKER } from './workers.ts';
 
-/* The dashboard of a stack on this machine: a thread of its supervisor. */
+/* Serves the dashboard of a local stack. Runs as a worker thread of the supervisor. */
 
 const { dataDir, statusPort, dashboardPort, url, canCut } = workerData as DashboardData;
 const pathsOf = (shard: number) => pathsIn(shardDirectory(dataDir, shard));
@@ -23,7 +23,7 @@ function accessTo(shard: number): ShardAccess {
   return {
     operatorPort: operator,
     sqlPorts: Object.fromEntries(members),
-    // It can change while the dashboard runs.
+    // Read on every access, because the password can be rotated while the dashboard runs.
     get sqlPassword() {
       return readSecrets(pathsOf(shard).secrets).mysql.operator;
     },
@@ -36,7 +36,7 @@ const placeOf = (shard: number) => ({
   logOf: pathsOf(shard).log,
 });
 
-/** A shard from 1 has neither links nor an nginx. */
+/** Opens shard 1 or above. These shards run no nginx and do not support network partitions. */
 const openShard = (shard: number) => ({
   platform: new ThisMachine({
     ...placeOf(shard),
@@ -50,7 +50,7 @@ const openShard = (shard: number) => ({
 
 await openDashboard(
   dashboardPort,
-  // Unlike a spread, this keeps the getter.
+  // Unlike a spread, Object.assign onto this object keeps its sqlPassword getter.
   Object.assign(accessTo(0), {
     program: LOAD_WORKER,
     urls: [url],

@@ -23,7 +23,7 @@ accounts: {ops: {role: admin}, reports: {role: read-only, databases: [${readable
 
 const holdfast = (line: string): Promise<string> => stack.output(...line.split(' '));
 
-/** Runs statements in one session. @returns the rows of the last */
+/** Runs statements in one session, and returns the rows of the last statement. */
 async function run(uri: string, ...statements: readonly string[]): Promise<unknown> {
   using connection = await connectSql({ uri, rowsAsArray: true });
   let rows: unknown;
@@ -66,7 +66,7 @@ test('an application creates and drops its test databases, and no others', LIMIT
   });
 });
 
-test('a read-only account reads its databases, and changes nothing', LIMIT, async () => {
+test('a read-only account can read its databases but cannot modify them', LIMIT, async () => {
   const reports = await holdfast('account url reports --for mysql2');
   assert.deepEqual(await run(reports, 'SELECT id FROM item'), [[7]]);
   await assertDenied(reports, {
@@ -116,12 +116,12 @@ test('an administrator manages schemas and accounts, but not replication', LIMIT
     await stack.assertEverywhere(sql, await stack.query(sql));
 });
 
-test('an administrator cannot write on a replica or pass offline_mode', LIMIT, async () => {
+test('an administrator cannot write on a replica or bypass offline_mode', LIMIT, async () => {
   const index = (await stack.primary()) === 'mysql-2' ? 1 : 2;
   const at = (offset: number): string => ops.replace(/:\d+\//, `:${offset}/`);
   const direct = at(stack.config.basePort + index);
   await assertDenied(direct, { 'DELETE FROM shop.item': 1290, 'CREATE USER bob': 1290 });
-  // FLUSH would be logged in spite of super_read_only.
+  // FLUSH must be rejected, because MySQL writes it to the binary log despite super_read_only.
   await assert.rejects(run(at(Number(new URL(ops).port) + 1), 'FLUSH TABLES'), { errno: 1290 });
   const session = await stack.logIn({ uri: direct });
   const root = await stack.connect(`mysql-${index}`);
@@ -131,30 +131,38 @@ test('an administrator cannot write on a replica or pass offline_mode', LIMIT, a
   await assert.rejects(session.query('DO 1'));
 });
 
-test('refuses another role, a taken name and a missing database', LIMIT, async () => {
-  for (const [line, message] of [
-    ['account create reports --role admin', /exists with the role read-only/],
-    ['account create shop --role admin', /exists without the role admin/],
-    ['account create typo --role cdc --databases shpo', /shpo: it does not exist/],
-  ] as const)
-    assert.match((await stack.run(...line.split(' '))).stderr, message);
-});
+test(
+  'account create rejects a role change, a name in use and a missing database',
+  LIMIT,
+  async () => {
+    for (const [line, message] of [
+      ['account create reports --role admin', /exists with the role read-only/],
+      ['account create shop --role admin', /exists without the role admin/],
+      ['account create typo --role cdc --databases shpo', /shpo: it does not exist/],
+    ] as const)
+      assert.match((await stack.run(...line.split(' '))).stderr, message);
+  },
+);
 
-test('a changed declaration revokes access, and a rotation is stored', LIMIT, async () => {
-  declare('test_shop', 'blog');
-  await stack.primary();
-  await holdfast('reload');
-  const rotated = await holdfast('account rotate reports');
-  assert.match(rotated, /\/blog$/);
-  assert.equal(await holdfast('account url reports'), rotated);
-  await assertDenied(`${rotated}?allowPublicKeyRetrieval=true`, { 'USE shop': 1044 });
-  assert.deepEqual((await holdfast('account list')).replaceAll(/  +/g, '|').split('\n'), [
-    'ACCOUNT|ROLE|DATABASES',
-    'ann@%|-|wiki',
-    'blog@%|owner|blog',
-    'feed@%|cdc|shop',
-    'ops@%|admin|*',
-    'reports@% (old password still valid)|read-only|blog',
-    'shop@%|owner|shop, test_shop',
-  ]);
-});
+test(
+  'changing the declared databases revokes access, and a rotated password is stored',
+  LIMIT,
+  async () => {
+    declare('test_shop', 'blog');
+    await stack.primary();
+    await holdfast('reload');
+    const rotated = await holdfast('account rotate reports');
+    assert.match(rotated, /\/blog$/);
+    assert.equal(await holdfast('account url reports'), rotated);
+    await assertDenied(`${rotated}?allowPublicKeyRetrieval=true`, { 'USE shop': 1044 });
+    assert.deepEqual((await holdfast('account list')).replaceAll(/  +/g, '|').split('\n'), [
+      'ACCOUNT|ROLE|DATABASES',
+      'ann@%|-|wiki',
+      'blog@%|owner|blog',
+      'feed@%|cdc|shop',
+      'ops@%|admin|*',
+      'reports@% (old password still valid)|read-only|blog',
+      'shop@%|owner|shop, test_shop',
+    ]);
+  },
+);

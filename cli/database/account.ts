@@ -31,10 +31,10 @@ export async function create(given: CreateOptions, name: string): Promise<number
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
   await checkCopy(options, accountKey(name), false);
-  using homes = await homesOf(options, options.copyTo);
+  using adapters = await homesOf(options, options.copyTo);
   const wanted = wantedAccount({ name, role: given.role, databases }, false);
-  const shard = options.shard ?? (await shardForAccount(homes, wanted));
-  const created = await createAccount(options, homes, { ...wanted, shard });
+  const shard = options.shard ?? (await shardForAccount(adapters, wanted));
+  const created = await createAccount(options, adapters, { ...wanted, shard });
   printUrl({ database: created.database, user: name, password: created.password }, created.address);
   hint(created.change ?? `The account ${name} exists.`);
   hint(whereStored(options, accountKey(name)));
@@ -47,12 +47,12 @@ export async function url(given: Options, user: string): Promise<number> {
   checkUserName(user, 'npx holdfast account list shows the accounts.');
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
-  using homes = await homesOf(options);
+  using adapters = await homesOf(options);
   const shard =
     options.shard ??
-    (await shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user)));
+    (await shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user)));
   const { login, address } = await onPrimary(
-    homeAt(homes, shard),
+    homeAt(adapters, shard),
     `Reading the URL of ${user}`,
     async (primary) => ({
       login: await credentialsOfUser(primary, user),
@@ -67,8 +67,8 @@ export async function url(given: Options, user: string): Promise<number> {
 /** `holdfast account list`. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
-  using homes = await homesOf(options);
-  const accounts = await listAll(homes, 'accounts', listAccounts, options.shard);
+  using adapters = await homesOf(options);
+  const accounts = await listAll(adapters, 'accounts', listAccounts, options.shard);
   if (options.json === true) {
     print(printable(JSON.stringify(accounts)));
   } else if (accounts.length === 0) {
@@ -82,7 +82,7 @@ export async function list(given: Options): Promise<number> {
       role ?? '-',
       role === 'admin' ? '*' : databases.join(', ') || '-',
     ]);
-    printTable([['ACCOUNT', 'SHARD', 'ROLE', 'DATABASES'], ...rows], homes.length);
+    printTable([['ACCOUNT', 'SHARD', 'ROLE', 'DATABASES'], ...rows], adapters.length);
   }
   return EXIT.ok;
 }

@@ -14,10 +14,10 @@ import { installedShards } from '../../platform/kubernetes/shards.ts';
 import { localHomes } from '../../platform/local/databases/home.ts';
 import { whereOf } from '../options/shard.ts';
 
-/** By shard. */
+/** The database adapters, indexed by shard number. */
 export type Homes = readonly Databases[];
 
-/** Undoes what `--shard` has done to the data directory or the namespace. */
+/** Maps a shard's data directory or namespace, as set by `--shard`, back to the installation's. */
 export function installationOf<T extends Where>(where: T): T {
   const { target, data, namespace, shard = 0 } = where;
   if (shard === 0) return where;
@@ -27,7 +27,8 @@ export function installationOf<T extends Where>(where: T): T {
 }
 
 /**
- * @param where from {@link installationOf}
+ * Opens a database adapter for each shard.
+ * @param where the result of {@link installationOf}
  * @param copyTo a namespace that gets a copy of each Secret that is written
  */
 export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Disposable> {
@@ -35,57 +36,63 @@ export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Di
   const closing = { [Symbol.dispose]: () => open.dispose() };
   if (where.target === 'local') return Object.assign(localHomes(where.data), closing);
   const kube = new Kube(where.namespace);
-  const homes = Array.from({ length: await installedShards(kube) }, (_, shard) =>
+  const adapters = Array.from({ length: await installedShards(kube) }, (_, shard) =>
     open.use(kubernetesDatabases(kube, copyTo, shard)),
   );
-  return Object.assign(homes, closing);
+  return Object.assign(adapters, closing);
 }
 
-/** Lists something on every shard, or on one. With several shards, each entry names its own. */
+/**
+ * Runs `list` on the primary of every shard, or just of the shard `only`. If the installation has
+ * several shards, each entry gets a `shard` field.
+ */
 export async function listAll<T extends object>(
-  homes: Homes,
+  adapters: Homes,
   noun: string,
   list: (query: Query) => Promise<readonly T[]>,
   only?: number,
 ): Promise<readonly (T & { readonly shard?: number })[]> {
   const all: T[] = [];
-  for (const shard of only === undefined ? homes.keys() : [only]) {
-    const place = homes.length === 1 ? undefined : { shard };
+  for (const shard of only === undefined ? adapters.keys() : [only]) {
+    const place = adapters.length === 1 ? undefined : { shard };
     const operation = `Listing the ${noun}${place === undefined ? '' : ` of shard ${shard}`}`;
-    const own = await onPrimary(homeAt(homes, shard), operation, ({ query }) => list(query));
+    const own = await onPrimary(homeAt(adapters, shard), operation, ({ query }) => list(query));
     for (const entry of own) all.push({ ...entry, ...place });
   }
   return all;
 }
 
-/** @returns the shards that have the database; only `wanted` if that one has it */
+/**
+ * Finds the shards that have the database. If the shard `wanted` has it, no other shard is queried.
+ */
 export async function holdersOf(
-  homes: Homes,
+  adapters: Homes,
   name: string,
   wanted?: number,
 ): Promise<readonly number[]> {
-  // Every shard can have the service's database.
+  // The API's database may exist on every shard.
   if (name === DATABASE) return [wanted ?? 0];
   const operation = `Finding the database ${printable(name)}`;
   if (wanted !== undefined) {
-    const home = homeAt(homes, wanted);
-    if (await onPrimary(home, operation, ({ query }) => hasDatabase(query, name))) return [wanted];
+    const adapter = homeAt(adapters, wanted);
+    if (await onPrimary(adapter, operation, ({ query }) => hasDatabase(query, name)))
+      return [wanted];
   }
-  return shardsWith(homes, operation, (query) => hasDatabase(query, name));
+  return shardsWith(adapters, operation, (query) => hasDatabase(query, name));
 }
 
 /**
- * The shard into which databases are imported: that of `--shard`, or else the one that has them, or
- * else shard 0.
+ * Chooses the shard to import into: the `--shard` option, or else the shard that already has the
+ * databases, or else shard 0.
  * @throws Problem when a database would then exist on two shards
  */
 export async function importTarget(given: Where, databases: readonly string[]): Promise<Where> {
   const where = installationOf(given);
-  using homes = await homesOf(where);
-  if (homes.length === 1) return given;
+  using adapters = await homesOf(where);
+  if (adapters.length === 1) return given;
   const places: (readonly [string, number])[] = [];
   for (const name of databases)
-    for (const shard of await holdersOf(homes, name, given.shard)) places.push([name, shard]);
+    for (const shard of await holdersOf(adapters, name, given.shard)) places.push([name, shard]);
   const shard = given.shard ?? places[0]?.[1] ?? 0;
   if (places.every(([, holder]) => holder === shard)) return { ...whereOf(where, shard), shard };
   const facts = places.map(([name, holder]) => `${printable(name)} is on shard ${holder}`);

@@ -24,16 +24,19 @@ async function fill(url: string): Promise<void> {
   await run(url, 'INSERT INTO item VALUES (7)');
 }
 
-/** The login of one URL at the address of another. */
+/** Returns `url` with the port of `current`. */
 const at = (current: string, url: string) => url.replace(/:\d+\//, `:${new URL(current).port}/`);
 
-/** The stack that the commands below address. */
+/** The stack that the helpers below run commands against. */
 let active: TestStack;
 const holdfast = (...args: readonly string[]) => active.output(...args);
 const refusal = async (...args: readonly string[]) =>
   /Error code: (\w+)/.exec((await active.run(...args)).stderr)?.[1];
 
-/** A session that is interrupted before its step number `count`, counting queries and stores. */
+/**
+ * Wraps a session so that step number `count` fails. Each query and each write to the secret store
+ * is a step.
+ */
 function interruptedAt(count: number, primary: Primary): Primary {
   let steps = 0;
   const step = () => (steps++ === count ? Promise.reject(new Error('interrupted')) : undefined);
@@ -48,7 +51,7 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   const stack = await TestStack.start('--set', 'gateway.replicas=0');
   t.after(stack.kill);
   active = stack;
-  const home = localDatabases(stack.dataDir);
+  const adapter = localDatabases(stack.dataDir);
   const database = (...args: readonly string[]) => holdfast('database', ...args);
 
   const created = await database('create', 'my_shop');
@@ -64,7 +67,7 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   assert.equal(await database('url', 'my_shop'), created);
 
   // A rotation that is interrupted before its password is stored must not revoke the stored one.
-  const unstored = onPrimary(home, 'Rotating', (primary) =>
+  const unstored = onPrimary(adapter, 'Rotating', (primary) =>
     rotatePassword(interruptedAt(3, primary), { user: 'my_shop', password: 'never-stored' }, false),
   );
   await assert.rejects(unstored, /interrupted/);
@@ -95,12 +98,12 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   // A creation has 13 steps. Whichever one is interrupted, the next attempt finishes it.
   for (let count = 0; count < 13; count += 1) {
     const wanted = { database: `blog${count}`, user: `writer${count}`, isDeclared: true };
-    const attempt = onPrimary(home, 'Creating', (primary) =>
+    const attempt = onPrimary(adapter, 'Creating', (primary) =>
       ensureDatabase(interruptedAt(count, primary), wanted, 'first'),
     );
     await assert.rejects(attempt, /interrupted/);
-    await onPrimary(home, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
-    const { password } = (await home.store.read(wanted.database)) ?? assert.fail();
+    await onPrimary(adapter, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
+    const { password } = (await adapter.store.read(wanted.database)) ?? assert.fail();
     await fill(at(again, `mysql://${wanted.user}:${password}@127.0.0.1:1/${wanted.database}`));
   }
 
@@ -108,7 +111,7 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   const password = 'set-before-the-failover';
   const victim = await stack.primary();
   let attempts = 0;
-  await onPrimary(home, 'Rotating', async (primary) => {
+  await onPrimary(adapter, 'Rotating', async (primary) => {
     await rotatePassword(primary, { user: 'my_shop', password }, false);
     if (++attempts > 1) return;
     stack.signal(victim, 'SIGKILL');
@@ -139,7 +142,7 @@ slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, 
   await fill(shop);
   assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
 
-  // The declaration of shop is removed. One that fails does not hold back the next.
+  // Remove the declaration of shop. The failure to create wiki must not block the next database.
   await stack.query('CREATE USER taken');
   declare('{wiki: {user: taken}, Blog_1: {user: writer}}');
   assert.equal(await refusal('reload'), 'DATABASE_COMMAND_FAILED');
@@ -179,7 +182,8 @@ slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, 
   for (const url of [await holdfast('account', 'create', 'ops', '--role', 'admin'), ops])
     assert.deepEqual(await run(at(current, url), 'SELECT id FROM shop.item'), ROWS);
 
-  // The passwords of the original directory no longer match, and become valid again.
+  // The password file of the original data directory no longer matches MySQL. A reload makes its
+  // passwords valid again.
   await holdfast('database', 'rotate', 'shop', '--discard-old');
   await assert.rejects(run(at(current, shop)), DENIED);
   const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));

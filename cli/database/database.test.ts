@@ -33,14 +33,14 @@ for (const [args, message] of [
     assert.rejects(database(...args), { name: 'UsageError', message }));
 }
 
-test('the URL has the address of the gateway when it runs', () => {
+test("the URL uses the gateway's address when a gateway is running", () => {
   const gateway = { host: '0.0.0.0', port: 3306 };
   const address = addressOf({ basePort: 20_000, operator: { primary: 'mysql-1' }, gateway });
   assert.equal(address?.followsFailovers, true);
   assert.equal(urlOf(address, 'app', 'p@/w', 'shop'), 'mysql://app:p%40%2Fw@127.0.0.1:3306/shop');
 });
 
-test("a driver's form escapes the password in its own syntax", () => {
+test('escapes the password in the connection string syntax of each driver', () => {
   const to = {
     host: 'db',
     port: 1,

@@ -18,15 +18,18 @@ import { command, explain, hint, printTable, urlPrinter, whereStored } from './o
 
 const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be shown again.';
 
-const shardFor = async ({ shard }: Options, homes: Homes, database: string): Promise<number> =>
+const shardFor = async ({ shard }: Options, adapters: Homes, database: string): Promise<number> =>
   shard ??
-  (await shardOf(homes, `the database ${database}`, (query) => hasDatabase(query, database)));
+  (await shardOf(adapters, `the database ${database}`, (query) => hasDatabase(query, database)));
 
-/** @throws UsageError when `--shard` names another shard than the one that has the database */
-async function holderOf(options: Options, homes: Homes, database: string): Promise<number> {
+/**
+ * Finds the shard that has the database.
+ * @throws UsageError when `--shard` names a different shard
+ */
+async function holderOf(options: Options, adapters: Homes, database: string): Promise<number> {
   const { shard } = options;
-  if (shard === undefined) return shardFor(options, homes, database);
-  const [holder = shard] = await holdersOf(homes, database, shard);
+  if (shard === undefined) return shardFor(options, adapters, database);
+  const [holder = shard] = await holdersOf(adapters, database, shard);
   if (holder === shard) return shard;
   throw new UsageError(`The database ${database} is on shard ${holder}. Omit --shard.`);
 }
@@ -37,14 +40,14 @@ export async function create(given: Options, database: string): Promise<number> 
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
   const access = databasesIn('--also', options.also);
-  using homes = await homesOf(options, options.copyTo);
-  const shard = await shardFor(options, homes, database);
-  const stored = await homeAt(homes, shard).store.read(database);
+  using adapters = await homesOf(options, options.copyTo);
+  const shard = await shardFor(options, adapters, database);
+  const stored = await homeAt(adapters, shard).store.read(database);
   const user = options.user ?? stored?.user ?? database;
   checkUserName(user, 'Choose another name with --user.');
   await checkCopy(options, database, stored !== undefined && stored.user !== user);
   const wanted = { database, user, access, isDeclared: false, shard };
-  const created = await createAccount(options, homes, wanted);
+  const created = await createAccount(options, adapters, wanted);
   const { password, isStored, address } = created;
   printUrl({ database, user, password }, address);
   hint(created.change ?? `The database ${database} and its account ${user} exist.`);
@@ -60,9 +63,9 @@ export async function url(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
-  using homes = await homesOf(options);
+  using adapters = await homesOf(options);
   const { login, address } = await onPrimary(
-    homeAt(homes, await holderOf(options, homes, database)),
+    homeAt(adapters, await holderOf(options, adapters, database)),
     `Reading the URL of ${database}`,
     async (primary) => ({
       login: await currentCredentials(primary, database),
@@ -77,8 +80,8 @@ export async function url(given: Options, database: string): Promise<number> {
 /** `holdfast database list`. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
-  using homes = await homesOf(options);
-  const databases = await listAll(homes, 'databases', listDatabases, options.shard);
+  using adapters = await homesOf(options);
+  const databases = await listAll(adapters, 'databases', listDatabases, options.shard);
   if (options.json === true) {
     // Escapes the control characters that JSON allows in strings.
     print(printable(JSON.stringify(databases)));
@@ -92,7 +95,7 @@ export async function list(given: Options): Promise<number> {
       );
       return [name, String(shard), users.join(', ') || '-'];
     });
-    printTable([['DATABASE', 'SHARD', 'ACCOUNTS'], ...rows], homes.length);
+    printTable([['DATABASE', 'SHARD', 'ACCOUNTS'], ...rows], adapters.length);
   }
   return EXIT.ok;
 }
@@ -104,19 +107,19 @@ export async function rotate(given: Options, user: string): Promise<number> {
     "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
   );
   const options = installationOf(given);
-  using homes = await homesOf(options);
+  using adapters = await homesOf(options);
   const shard =
     options.shard ??
-    (await shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user)));
-  const home = homeAt(homes, shard);
+    (await shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user)));
+  const adapter = homeAt(adapters, shard);
   const operation = `Rotating the password of ${user}`;
   if (options.discardOld === true) {
-    await onPrimary(home, operation, (primary) => discardOldPassword(primary, user));
+    await onPrimary(adapter, operation, (primary) => discardOldPassword(primary, user));
     hint(`Only the newest password of ${user} is valid now. Open connections are not affected.`);
     return EXIT.ok;
   }
   const password = newSecret();
-  const { database, key, address } = await onPrimary(home, operation, async (primary) => ({
+  const { database, key, address } = await onPrimary(adapter, operation, async (primary) => ({
     ...(await rotatePassword(primary, { user, password }, options.replaceNew === true)),
     address: primary.address,
   }));

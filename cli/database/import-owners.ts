@@ -21,10 +21,10 @@ export async function transferToOwners(where: Where, plan: Plan): Promise<void> 
     );
     const transfer = { hasBegun: false };
     try {
-      using homes = await homesOf(installationOf(where));
+      using adapters = await homesOf(installationOf(where));
       const operation = `Transferring the objects of ${printable(database)}`;
       const lines = await onPrimary(
-        homeAt(homes, where.shard ?? 0),
+        homeAt(adapters, where.shard ?? 0),
         operation,
         async ({ query, read }) => {
           const owners = await ownersOf(query, database);
@@ -42,7 +42,7 @@ export async function transferToOwners(where: Where, plan: Plan): Promise<void> 
           `${message}\nThe rows are imported, but a routine or a trigger may be missing until ${later}`,
           { code: 'IMPORT_FAILED', cause },
         );
-      // The import itself needs fewer RBAC permissions, and is complete.
+      // Only warn: the import is complete, and it needs fewer RBAC permissions than the transfer.
       print(`Warning: ${message} ${later}`);
     }
   }

@@ -21,7 +21,7 @@ interface ImportOptions extends Where {
 const counted = (count: number, noun: string): string =>
   `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 
-/** Such as `3 tables, 1 view into shop`. */
+/** Summarizes the plan, for example as `3 tables, 1 view into shop`. */
 function contents(plan: Plan): string {
   const databases = [...plan.databases.values()];
   const objects = [...Map.groupBy(plan.objects, ({ type }) => type.toLowerCase())];
@@ -57,12 +57,12 @@ const clusterAt = async (where: Where): Promise<Cluster> => (await stackAt(where
 /** `holdfast import`. @param path `-` for standard input */
 export async function importDump(options: ImportOptions, path: string): Promise<number> {
   const started = performance.now();
-  // The import continues when the reader of its progress ends.
+  // Keep importing if standard output is closed, for example by the reader of a pipe.
   process.stdout.on('error', () => undefined);
   const progress = plainProgress(print);
   let cluster = options.check === true ? undefined : await clusterAt(options);
   try {
-    // Reports a stack that is not running before a large file is read.
+    // Fail early if the stack is not running, before reading a large file.
     await cluster?.primary();
     await using file = await DumpFile.open(path === '-' ? path : pathFrom(path));
     let plan = await checked(file, options, progress, false);
@@ -76,7 +76,8 @@ export async function importDump(options: ImportOptions, path: string): Promise<
       cluster.close();
       cluster = await clusterAt(where);
     }
-    // The names of the first pass have chosen the shard.
+    // The first pass was needed to choose the shard. Plan again if that shard stores lowercase
+    // names.
     if (await storesLowerCaseNames(cluster)) plan = await checked(file, options, progress, true);
     const place = where.shard === undefined ? '' : ` on shard ${where.shard}`;
     const replace = options.replace === true;

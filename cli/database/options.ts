@@ -4,7 +4,7 @@ import { printable } from '../../common/terminal/printable.ts';
 import { databaseList } from '../../config/sections/databases.ts';
 import { checkCopyTarget } from '../../platform/kubernetes/database-secrets.ts';
 
-/** Of `holdfast database` and `holdfast account`. */
+/** The options of `holdfast database` and `holdfast account`. */
 export interface Options extends Where {
   readonly json?: boolean;
   readonly for?: string;
@@ -15,7 +15,10 @@ export interface Options extends Where {
   readonly replaceNew?: boolean;
 }
 
-/** The database names of an option. @throws UsageError */
+/**
+ * Parses an option's list of database names.
+ * @throws UsageError if the list is invalid
+ */
 export function databasesIn(
   option: string,
   values: readonly string[] | undefined,
@@ -27,7 +30,10 @@ export function databasesIn(
   }
 }
 
-/** @param isOtherAccount whether the stored login is that of another account */
+/**
+ * Validates `--copy-to`.
+ * @param isOtherAccount whether the stored login belongs to a different account
+ */
 export async function checkCopy(
   options: Options,
   key: string,

@@ -11,16 +11,19 @@ interface Login {
   readonly password: string | null;
 }
 
-/** The beginning of a command for the same installation. */
+/** The command prefix for hints, with the options that select the same installation. */
 export const command = ({ target, namespace }: Options, group = 'database'): string =>
   `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}${group}`;
 
-/** Standard output has only the result, so that a script can capture it. */
+/** Prints to standard error, so that a script can capture just the result from standard output. */
 export const hint = (line: string): void => {
   process.stderr.write(`${line}\n`);
 };
 
-/** @throws UsageError for an unknown driver, so call it before anything is changed */
+/**
+ * Returns a function that prints a login in the requested format. Call this before making changes.
+ * @throws UsageError for an unknown driver
+ */
 export function urlPrinter(options: Options): (login: Login, address: Address) => void {
   const form = options.for === undefined ? undefined : formFor(options.for);
   return ({ database, user, password }, address) => {
@@ -36,7 +39,7 @@ export function urlPrinter(options: Options): (login: Login, address: Address) =
   };
 }
 
-/** Prints aligned columns. The second one is the shard, and is left out if there is only one. */
+/** Prints aligned columns. The second column is the shard, and is omitted for a single shard. */
 export function printTable(table: readonly (readonly string[])[], shards: number): void {
   const rows = table.map((row) =>
     row.toSpliced(1, shards === 1 ? 1 : 0).map((cell) => printable(cell)),
@@ -51,7 +54,7 @@ export function printTable(table: readonly (readonly string[])[], shards: number
     );
 }
 
-/** Says where a stored login can be read again. */
+/** Returns a hint on how to retrieve a stored login later. */
 export function whereStored(options: Options, key: string): string {
   const { target, namespace, copyTo } = options;
   const [kind, name] = ownerOf(key);

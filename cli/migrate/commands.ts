@@ -3,7 +3,10 @@ import { does, path } from '../options/arguments.ts';
 
 const YES = ['-y, --yes', 'do not prompt for confirmation'] as const;
 
-/** The action parses the source, because commander's errors quote an argument. */
+/**
+ * Adds the source argument and its options. The action parses the source, because commander's
+ * errors would echo the argument, including any password.
+ */
 const withSource = (command: Command): Command =>
   command
     .argument('<source>', 'mysql://USER@HOST:PORT/DATABASE or USER@HOST:PORT, without a password')
@@ -27,7 +30,8 @@ export function addMigrateCommands(program: Command): void {
     .command('migrate')
     .helpCommand(false)
     .description('Move databases in from a running MySQL server')
-    // Otherwise the default subcommand would only report its missing argument.
+    // Show the help when there are no arguments. Otherwise the default subcommand would only report
+    // its missing argument.
     .hook('preSubcommand', (command) => {
       if (command.args.length === 0) command.help({ error: true });
     });

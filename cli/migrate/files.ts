@@ -3,7 +3,9 @@ import { getSystemErrorMessage } from 'node:util';
 import { UsageError } from '../../common/terminal/command.ts';
 import { readTextFile } from '../../config/text-file.ts';
 
-/** Does not name the path, in case the password itself was given in its place. */
+/**
+ * Reads an option's file. The error omits the path, in case the user passed the password instead.
+ */
 function read(option: string, path: string): string {
   try {
     return readTextFile(path);

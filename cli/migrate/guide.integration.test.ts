@@ -14,7 +14,7 @@ const [account = '', ...commands] = [...GUIDE.matchAll(/^```\w+\n(.*?)\n```$/gms
 
 const [stack, source] = await Promise.all([startStack(), startPlainServer()]);
 
-test("the guide's commands move a database in, back and in again, under writes", async (t) => {
+test("the guide's commands cut over, switch back and cut over again during concurrent writes", async (t) => {
   t.after(source[Symbol.asyncDispose]);
   const bed = await TestBed.create(stack, source, 'shop');
   await source.sql(account);
@@ -31,9 +31,9 @@ test("the guide's commands move a database in, back and in again, under writes",
       });
     const [, step = ''] = args;
     if (step === 'check') await source.sql(grantsIn((await run().ended).stderr));
-    const asks = ['cutover', 'back', 'finish'].includes(step);
-    if (asks) assert.match((await run().ended).stderr, /CONFIRMATION_REQUIRED/);
-    const output = await stdoutOf(asks ? run('--yes') : run());
+    const prompts = ['cutover', 'back', 'finish'].includes(step);
+    if (prompts) assert.match((await run().ended).stderr, /CONFIRMATION_REQUIRED/);
+    const output = await stdoutOf(prompts ? run('--yes') : run());
     t.diagnostic(`${line}\n${output}`);
     if (step === 'start') assert.match(output, /Next: npx holdfast migrate cutover\n$/);
     const side = ['cutover', 'finish'].includes(step) ? 'cluster' : 'source';

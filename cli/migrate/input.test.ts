@@ -15,7 +15,7 @@ function fileWith(content: string | Buffer): string {
   return join(directory, 'file');
 }
 
-test('parses a source as people type it', () => {
+test('parses the common forms of a source address', () => {
   for (const [text, ...expected] of [
     ['mysql://ann@db.example.com:3307/shop', 'ann', 'db.example.com', 3307, ['shop']],
     [' "MySQL://ann@DB_1/shop,Blog/"\r', 'ann', 'db_1', 3306, ['shop', 'Blog']],
@@ -28,7 +28,7 @@ test('parses a source as people type it', () => {
     assert.deepEqual(Object.values(parseSource(text)), expected);
 });
 
-test('refuses a source without quoting it', () => {
+test('rejects an invalid source without echoing it in the error', () => {
   for (const [text, reason] of [
     ['mysql://ann:secret@db/shop', /password cannot be/],
     ['ann:secret/#?@x@db', /password cannot be/],
@@ -67,7 +67,7 @@ test('lists the subcommands if none is given', async () => {
   assert.match((await runCli(['--data', directory, 'migrate'])).stderr, /^Usage:.*cutover/s);
 });
 
-test('reads a password file as editors save it', () => {
+test('reads a password file with any common encoding, BOM or line ending', () => {
   const marked = '\uFEFFpä ss#\r\n';
   const encoded = [Buffer.from(marked, 'utf16le'), Buffer.from('pä ss#', 'latin1')];
   for (const content of ['pä ss#', '\npä ss#\n \n', marked, ...encoded])

@@ -13,7 +13,8 @@ export const passwordInArguments = (): UsageError =>
   );
 
 function promptHidden(prompt: string): Promise<string> {
-  // Turns the terminal's echo off, and has no output for an echo of its own.
+  // Terminal mode turns off the terminal's echo. Without an output stream, readline cannot echo
+  // either.
   const lines = createInterface({ input: process.stdin, terminal: true });
   process.stderr.write(printable(prompt));
   return new Promise<string>((resolve, reject) => {
@@ -25,10 +26,10 @@ function promptHidden(prompt: string): Promise<string> {
   });
 }
 
-/** From the file, or else the environment, or else the terminal. */
+/** Reads the source's password from the file, or else the environment, or else a prompt. */
 export async function passwordOf(account: string, file: string | undefined): Promise<string> {
   const variable = process.env[VARIABLE];
-  // A credential plugin of Kubernetes would inherit it.
+  // Remove the variable so that a Kubernetes credential plugin does not inherit the password.
   delete process.env[VARIABLE];
   if (file !== undefined) return readPasswordFile(file);
   if (variable !== undefined) return variable.replace(/[\r\n]+$/, '');

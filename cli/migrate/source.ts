@@ -14,7 +14,7 @@ const SCHEME = /^(?:jdbc:)?([\w+]+):\/\//i;
 const PARTS = /^(?<user>.+)@(?<server>[^/]+)(?:\/(?<path>[^/]*)\/?)?$/;
 const SERVER = /^(?:\[(?<ipv6>.+)\]|(?<name>[\w.-]+))(?::(?<port>\d+))?$/;
 
-/** Never quotes the text, which may contain a password. */
+/** Builds the error for an invalid source. It omits the input, which may contain a password. */
 const invalid = (reason: string): UsageError =>
   new UsageError(
     `Invalid source: ${reason}. Write it as mysql://USER@HOST:PORT/DATABASE or USER@HOST:PORT. ` +
@@ -30,7 +30,7 @@ function decoded(text: string): string {
 }
 
 function parseServer(text: string): Pick<Source, 'host' | 'port'> {
-  // A last group such as 3306 could also be a port.
+  // Accept IPv6 without brackets, unless the last group looks like a port, such as 3306.
   if (isIPv6(text) && !/[^:]:\d{4}$/.test(text)) return { host: text, port: 3306 };
   const { ipv6 = '', name, port = '3306' } = SERVER.exec(text)?.groups ?? {};
   if (name === undefined && !isIPv6(ipv6))
@@ -39,7 +39,10 @@ function parseServer(text: string): Pick<Source, 'host' | 'port'> {
   return { host: name?.toLowerCase() ?? ipv6, port: Number(port) };
 }
 
-/** @throws UsageError */
+/**
+ * Parses one HOST:PORT of `--replicas`.
+ * @throws UsageError if it is invalid
+ */
 export function parseReplica(text: string): Pick<Source, 'host' | 'port'> {
   try {
     return parseServer(text);
@@ -59,7 +62,10 @@ export const splitNames = (list: string): string[] =>
     .map((name) => name.trim())
     .filter((name) => name !== '');
 
-/** @throws UsageError */
+/**
+ * Parses the source argument, a MySQL URL or USER@HOST:PORT.
+ * @throws UsageError if it is invalid or contains a password
+ */
 export function parseSource(typed: string): Source {
   const text = typed.trim().replace(/^(["'])([^"']*)\1$/, '$2');
   const rest = text.replace(SCHEME, '');

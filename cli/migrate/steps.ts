@@ -20,9 +20,12 @@ export async function status(where: Where & { readonly json?: boolean }): Promis
 }
 
 interface Texts {
-  /** What the user confirms. @param source `HOST:PORT` */
+  /**
+   * The text of the confirmation prompt.
+   * @param source `HOST:PORT`
+   */
   readonly consequence?: (source: string) => string;
-  /** What the user does afterward. */
+  /** Instructions that are printed after the step succeeds. */
   readonly next?: (source: string, target: Target) => string | Promise<string>;
 }
 
@@ -44,9 +47,11 @@ const command =
     const { records, assignment, show } = target;
     const login = (await assignment())?.login;
     const source = login === undefined ? 'the source' : sourceName(login);
-    // Without a login these two are refused, but a restored migration can still be ended.
-    const asks = where.yes !== true && (login !== undefined || !['cutover', 'back'].includes(step));
-    if (consequence && asks && !(await isConfirmed(consequence(source)))) {
+    // Without a stored login, cutover and back will be rejected, so skip their prompt. A migration
+    // that was restored from a backup has no login, but can still be canceled or finished.
+    const prompts =
+      where.yes !== true && (login !== undefined || !['cutover', 'back'].includes(step));
+    if (consequence && prompts && !(await isConfirmed(consequence(source)))) {
       print('Nothing was changed.');
       return EXIT.failed;
     }
@@ -59,12 +64,15 @@ const command =
 const redirectTo = (server: string): string =>
   `Point the application at ${server}. The migrated accounts keep their passwords.`;
 
-/** Never throws, because an error would suggest that the cutover has failed. */
+/**
+ * Returns the address that applications should use. Never throws, because an error would suggest
+ * that the cutover has failed.
+ */
 async function clusterAddress({ root, shard }: Target): Promise<string> {
   const unknown = 'the MySQL address that npx holdfast status shows';
   try {
-    using homes = await homesOf(root);
-    const address = (await homeAt(homes, shard).primary())?.address;
+    using adapters = await homesOf(root);
+    const address = (await homeAt(adapters, shard).primary())?.address;
     if (address === undefined) return unknown;
     const warning = ' (the current primary: only the gateway follows failovers)';
     return serverOf(address) + (address.followsFailovers ? '' : warning);

@@ -3,13 +3,16 @@ import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { platformAt, stackAt } from '../operations/running-stack.ts';
 
-/** What a command needs of an installation. Shard 0 has it, whichever shard receives the data. */
+/**
+ * Opens the stack, operation record and login store for a migrate command. These are always in
+ * shard 0, whichever shard receives the data.
+ */
 export async function targetAt(where: Where) {
   const located = await platformAt(where).locate();
   const { shard: _shard, ...root } = located.root;
   const stack = await stackAt(root);
   const records = await platformAt(root).record();
-  // Reports an installation that is not running, before any prompt.
+  // Fail before any prompt if the installation is not running.
   await records.read();
   const logins = await stack.logins();
   const assignment = async () => (await logins.read()).value.assignment;
@@ -20,7 +23,7 @@ export async function targetAt(where: Where) {
 
 export type Target = Awaited<ReturnType<typeof targetAt>>;
 
-/** Makes Ctrl-C say that it ends only the command. */
+/** On Ctrl-C, exits with a message that the operation continues in the background. */
 export function detachOnInterrupt({ show }: Target, step: string): void {
   process.once('SIGINT', () => {
     show(

@@ -7,9 +7,9 @@ import type { MigrationStatus } from '../../migrate/state.ts';
 import type { Target } from './target.ts';
 
 const POLL_MS = 500;
-/** Under constant writes the lag is never 0. */
+/** A lag below this counts as caught up. Under constant writes, the lag never reaches 0. */
 const CAUGHT_UP_SECONDS = 2;
-/** After a repeated start, the follower can report its earlier failure for so long. */
+/** How long the follower may still report its previous failure after `migrate start` is rerun. */
 const STALE_MS = 5000;
 
 export function statusText(status: MigrationStatus | null): string {
@@ -22,7 +22,10 @@ function isCaughtUp({ phase, wayBack, waiting, lagSeconds }: MigrationStatus): b
   return phase !== 'copying' && waiting === null && (lagSeconds ?? Infinity) < CAUGHT_UP_SECONDS;
 }
 
-/** @returns the follower's report, why there is none, or undefined if the migration has ended */
+/**
+ * @returns the follower's status, a string that explains why it is unavailable, or undefined if the
+ * migration has ended
+ */
 async function poll({ stack, assignment }: Target): Promise<MigrationStatus | string | undefined> {
   try {
     const [migration, current] = await Promise.all([stack.migration(), assignment()]);
@@ -37,7 +40,10 @@ async function poll({ stack, assignment }: Target): Promise<MigrationStatus | st
   }
 }
 
-/** Prints progress meanwhile. @throws Problem when the migration breaks or is canceled */
+/**
+ * Waits until the copy has caught up, and prints progress.
+ * @throws Problem when the migration fails or is canceled
+ */
 export async function untilCaughtUp(target: Target): Promise<MigrationStatus> {
   const { busy } = plainProgress(target.show);
   for (const startedAt = performance.now(); ; await sleep(POLL_MS)) {

@@ -13,16 +13,22 @@ import { switchoverOrder } from '../../maintenance/switchover.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
 import { stackAt } from './running-stack.ts';
 
-/* What is done to a running stack, here or on Kubernetes. */
+/* Commands that operate on a running stack, locally or on Kubernetes. */
 
 const EVENTS_SHOWN = 10;
-/** On Kubernetes a program is started in a pod for it, which takes seconds on a busy node. */
+/**
+ * Timeout for quick operator commands such as pause. On Kubernetes, each one starts a process in a
+ * pod, which takes seconds on a busy node.
+ */
 const PAUSE_MS = 30_000;
-/** For the operator to say what would be lost: it asks every member anew. */
+/** Timeout for the operator to compute the data loss of a failover, which polls every member. */
 const PLAN_MS = 15_000;
-/** For the failover: members may have much left to apply. */
+/** Timeout for a forced failover. Members may have a large backlog of transactions to apply. */
 const FAILOVER_MS = 120_000;
-/** For a switchover and the conversion of tables to InnoDB. */
+/**
+ * Timeout for `data keep` and `data discard`, which can include a switchover and converting tables
+ * to InnoDB.
+ */
 const DATA_MS = 3_600_000;
 
 /** `holdfast status`. */
@@ -47,8 +53,8 @@ export const logs = async (
 
 /**
  * `holdfast mysql`.
- * @throws UsageError for a word alone, such as a member's name: the client would take it for a
- *   database
+ * @throws UsageError for a positional argument, such as a member name, which the client would treat
+ * as a database name
  */
 export async function mysql(where: Where, options: readonly string[]): Promise<number> {
   const [first = '-'] = options;
@@ -60,12 +66,15 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
   return await (await stackAt(where)).mysql(options);
 }
 
-/** The operator's responses can contain the names of users' tables and accounts. */
+/**
+ * Prints an operator response. It is escaped, because it can contain users' table and account
+ * names.
+ */
 const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
   print(printableLines(withShard(text, shard)));
 
-async function tellOperator(where: Where, order: Order): Promise<number> {
-  show(where, await (await stackAt(where)).tellOperator(order));
+async function tellOperator(where: Where, request: Order): Promise<number> {
+  show(where, await (await stackAt(where)).tellOperator(request));
   return EXIT.ok;
 }
 
@@ -100,12 +109,15 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
     print('Canceled. Nothing was changed.');
     return EXIT.failed;
   }
-  const order = { path: OPERATOR_API.failover, body: { plan }, timeoutMs: FAILOVER_MS };
-  show(where, await stack.tellOperator(order));
+  const request = { path: OPERATOR_API.failover, body: { plan }, timeoutMs: FAILOVER_MS };
+  show(where, await stack.tellOperator(request));
   return EXIT.ok;
 }
 
-/** Shows what a decision about unlogged data would do, then asks. */
+/**
+ * Builds a command for data that is not in the binary log: it previews the effect, prompts for
+ * confirmation, then runs.
+ */
 const decideOnData =
   (path: string) =>
   async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
@@ -126,7 +138,10 @@ export const keepData = decideOnData(OPERATOR_API.keepData);
 /** `holdfast data discard`. */
 export const discardData = decideOnData(OPERATOR_API.discardData);
 
-/** A person can accept a loss only after reading what would be lost. */
+/**
+ * Checks that the response lists the transactions that would be lost, which the user must see
+ * before accepting the loss.
+ */
 function offerIn(response: OperatorResponse): FailoverOffer {
   const { plan, lost, lostCount, away } = response;
   const isWhole =

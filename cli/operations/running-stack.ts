@@ -7,7 +7,10 @@ import { installedShards, parentOf } from '../../platform/kubernetes/shards.ts';
 import { storedShards } from '../../platform/local/shards/paths.ts';
 import type { RunningStack } from '../../platform/running-stack.ts';
 
-/* The place where `--target` selects a platform. A command loads only the modules that it uses. */
+/*
+ * Selects the platform for `--target`. Imports are lazy, so a command loads only the modules it
+ * uses.
+ */
 
 function local(where: Where) {
   const { data, shard = 0 } = where;
@@ -15,7 +18,9 @@ function local(where: Where) {
     stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
     backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
     shards: () => Promise.resolve(storedShards(data)),
-    /** Which shard the command is pointed at, and where shard 0 of its installation is. */
+    /**
+     * Returns the shard that the command targets, and the location of the installation's shard 0.
+     */
     locate: () =>
       Promise.resolve({ root: { ...where, data: shard === 0 ? data : dirname(data) }, shard }),
     /** The operation record, which is in shard 0. */

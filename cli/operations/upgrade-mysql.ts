@@ -79,7 +79,10 @@ async function upgradingAt(options: Options): Promise<Upgrading> {
 const concerns = ({ request }: OperationRecord, shard: number): boolean =>
   ['upgrade', 'rollback'].includes(request.kind) && (request as UpgradeRequest).shard === shard;
 
-/** @throws Problem when another operation is in progress, before any check or prompt */
+/**
+ * Returns the shard's unfinished upgrade, if any. Runs before any check or prompt.
+ * @throws Problem when another operation is in progress
+ */
 async function pendingAt(
   { store, shard }: Upgrading,
   options: Options,
@@ -88,12 +91,16 @@ async function pendingAt(
   const pending = await platformAt(options).pendingUpgrade();
   if (record?.outcome !== null || options.check === true) return pending;
   if (!concerns(record, shard)) throw refusal(record);
-  // During its backups, only the request shows the upgrade.
+  // While the pre-upgrade backups run, the upgrade exists only as a request in the operation
+  // record.
   const request = record.request as UpgradeRequest | RollbackRequest;
   return pending ?? (request.kind === 'upgrade' ? { ...request, assigned: [] } : undefined);
 }
 
-/** A later request for the same shard takes over, which is how an upgrade is stopped or undone. */
+/**
+ * Submits the request and waits for it. It replaces a running upgrade or rollback of the same
+ * shard, which is how an upgrade is stopped or undone.
+ */
 async function submit(
   { store }: Upgrading,
   request: UpgradeRequest | RollbackRequest,

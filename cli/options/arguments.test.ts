@@ -12,7 +12,7 @@ test('an invalid time is a usage error that names the cause', () => {
   assert.throws(() => time('2026-02-30'), { ...INVALID, message: /has no day 30/ });
 });
 
-test('accepts numbers as people type them, and rejects ambiguous ones', () => {
+test('accepts common number formats, and rejects ambiguous ones', () => {
   const count = whole(0, 10_000_000);
   const factor = decimal(0.1, 10_000);
   for (const text of ['1000000', '1,000,000', '1_000_000', '1 000 000', '1e6', ' +1000000.0\r'])

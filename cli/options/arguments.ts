@@ -7,9 +7,9 @@ import { parseNumber } from '../../common/values/number.ts';
 import { parseTime } from '../../common/values/time.ts';
 
 /**
- * Makes an action of a function that does the work.
- * @param load imports it; it is given all options, then the arguments, and settles with the exit
- *   code
+ * Creates a commander action that imports its handler lazily.
+ * @param load imports the handler, which receives all options, then the arguments, and resolves to
+ * the exit code
  */
 export const does = <O extends object, A extends readonly unknown[]>(
   load: () => Promise<(options: O, ...operands: A) => Promise<number>>,
@@ -48,17 +48,23 @@ function nonEmpty(text: string): string {
 
 export const path = (text: string): string => pathFrom(nonEmpty(text));
 
-/** Collects paths that a command prints again. They stay as typed, unless they need resolving. */
+/**
+ * Collects path arguments that a command echoes in its output. Each is kept as typed if that form
+ * already refers to the right file, and is resolved otherwise.
+ */
 export function paths(text: string, before: readonly string[] = []): readonly string[] {
   const resolved = path(text);
   return [...before, resolved === resolve(text) ? text : resolved];
 }
 
-/** Data that an earlier release put in `./~/` stays in use, instead of starting an empty cluster. */
+/**
+ * Parses a data directory path. If an earlier release created the data under a literal `./~/`, that
+ * directory is used, instead of starting an empty cluster in the home directory.
+ */
 export const dataPath = (text: string): string =>
   pathFrom(nonEmpty(text), { preferExisting: true });
 
-/** Parses a time. Without a time zone, it is in that of this machine. */
+/** Parses a time. The default time zone is the local one. */
 export function time(text: string): number {
   try {
     return parseTime(text);

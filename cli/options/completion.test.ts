@@ -9,13 +9,13 @@ import { candidates } from './completion.ts';
 const complete = (...words: readonly string[]): Promise<readonly string[]> =>
   candidates(createProgram(), words);
 
-test('the first word is a command', async () => {
+test('completes the first word with command names', async () => {
   const commands = 'start stop status seed scale synth switchover simulate site'.split(' ');
   assert.deepEqual(await complete('s'), commands);
   assert.deepEqual(await complete('--target', 'kubernetes', 'sta'), ['start', 'status']);
 });
 
-test("then come the command's own arguments, options and their values", async () => {
+test("completes a command's arguments, options and option values", async () => {
   assert.deepEqual(await complete('switchover', ''), ['mysql-0', 'mysql-1', 'mysql-2']);
   assert.deepEqual(await complete('drill', 'mysql-primary-k'), ['mysql-primary-kill']);
   assert.deepEqual(await complete('status', '--j'), ['--json']);

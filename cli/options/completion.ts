@@ -1,7 +1,10 @@
 import type { Command } from 'commander';
 import { EXIT, print } from '../../common/terminal/command.ts';
 
-/** What each shell needs to ask `holdfast completion SHELL -- WORDS…` for what may come next. */
+/**
+ * The completion script for each shell. It gets its candidates from `holdfast completion SHELL --
+ * WORDS…`.
+ */
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_holdfast() {
   mapfile -t COMPREPLY < <(holdfast completion bash -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
@@ -19,7 +22,9 @@ const drills = async (): Promise<readonly string[]> => [
   ...(await import('../../proof/drills/scenarios.ts')).SCENARIOS.map(({ name }) => name),
 ];
 
-/** Arguments that only the command's own code knows. */
+/**
+ * Loads the completions of arguments that are not declared as commander choices, by command name.
+ */
 const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly string[]>>> = {
   drill: drills,
   measure: async () => ['stack', ...(await drills())],
@@ -32,8 +37,8 @@ const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly strin
 };
 
 /**
- * `holdfast completion SHELL` prints the script for the Tab key. That script calls it again with
- * the words typed so far, and is told what the last one may become.
+ * `holdfast completion SHELL` prints the tab completion script. The script runs this command with
+ * the words typed so far, to get the completions of the last word.
  */
 export async function completion(
   program: Command,
@@ -45,7 +50,7 @@ export async function completion(
   return EXIT.ok;
 }
 
-/** What may stand for the last word, which may be empty or half written. */
+/** Returns the completions of the last word, which may be empty or partial. */
 export async function candidates(
   program: Command,
   words: readonly string[],
@@ -66,7 +71,7 @@ export async function candidates(
     if (valued !== undefined) return valued.argChoices ?? [];
     if (last.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
     if (command.commands.length > 0) return command.commands.map((one) => one.name());
-    // Another data directory has other logs.
+    // Parse --data, because the available logs depend on the data directory.
     program.parseOptions(words.slice(0, -1));
     const { data } = program.opts<{ data: string }>();
     return (

@@ -32,7 +32,7 @@ const FOR_ONE_SHARD = new Set([
   'upgrade-mysql',
 ]);
 
-/** The data directory and the namespace of one of its shards. */
+/** Maps an installation's data directory and namespace to those of the given shard. */
 export const whereOf = <T extends Where>(where: T, shard: number): T => ({
   ...where,
   data: shardDirectory(where.data, shard),
@@ -40,9 +40,9 @@ export const whereOf = <T extends Where>(where: T, shard: number): T => ({
 });
 
 /**
- * Where a command acts, given `--shard`.
- * @param name of the command, such as `backup list`
- * @throws UsageError when `--shard` is wrong for the command, or is missing
+ * Validates `--shard`, and returns the location that the command acts on.
+ * @param name the command name, such as `backup list`
+ * @throws UsageError when `--shard` is invalid for the command, or is required but missing
  */
 export async function selectShard(name: string, where: Where): Promise<Where> {
   const { data, namespace, target, shard } = where;

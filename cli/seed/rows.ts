@@ -1,7 +1,7 @@
 import { randomFrom } from '../../common/values/random.ts';
 import type { StoredValues } from '../../service/property/fields-and-order.ts';
 
-/** Suburbs with what a house costs there, in thousands. */
+/** Suburbs and their typical house prices, in thousands. */
 const SUBURBS: readonly (readonly [string, number])[] = [
   ['Ashford', 610],
   ['Bellmere', 480],
@@ -71,8 +71,8 @@ const KINDS = [
 ];
 
 /**
- * Kinds of property: share, share of a house's price, most bedrooms beyond the first, square
- * metres of land.
+ * Property types, each with its share of the rows, its price relative to a house, its maximum
+ * number of bedrooms beyond the first, and its land size range in square meters.
  */
 const TYPES = [
   { name: 'house', share: 0.62, price: 1, bedrooms: 4, land: [350, 1200] },
@@ -83,14 +83,14 @@ const TYPES = [
 
 const FIRST_SALE = Date.UTC(2007, 0, 1) / 1000;
 const LAST_SALE = Date.UTC(2024, 11, 31) / 1000;
-/** So many are for sale and have no sold_time; so many were sold for a price that nobody tells. */
+/** The fractions of properties that are unsold (no sold_time) and sold at an undisclosed price. */
 const UNSOLD = 0.03;
 const SECRET_PRICE = 0.05;
 
 /**
- * The property of this number: plausible, and the same for the same seed, whoever asks and in
- * whatever order.
- * @param index from 0
+ * Generates a realistic property row. The result depends only on the seed and the index, not on the
+ * order of calls.
+ * @param index zero-based row number
  */
 export function seedRow(seed: number, index: number): StoredValues {
   const random = randomFrom(Math.imul(seed, 0x9e3779b1) ^ Math.imul(index + 1, 0x85ebca6b));

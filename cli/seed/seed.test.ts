@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { resource } from '../../service/property/fields-and-order.ts';
 import { seedRow } from './rows.ts';
 
-test('the same seed and number give the same property, in whatever order', () => {
+test('generates the same property for the same seed and index, in any order', () => {
   assert.deepEqual(seedRow(1, 0), {
     address: '131 Harbour Road, Westhaven',
     suburb_name: 'Westhaven',
@@ -20,14 +20,14 @@ test('the same seed and number give the same property, in whatever order', () =>
   assert.notDeepEqual(seedRow(1, 1), seedRow(2, 1));
 });
 
-test('every seeded property would pass the API', () => {
+test("every seeded property passes the API's validation", () => {
   for (let index = 0; index < 2000; index += 1) {
     const { id: _id, ...body } = JSON.parse(resource.toJson({ id: 1, ...seedRow(7, index) }));
     resource.validate(body);
   }
 });
 
-test('seeded properties are of all kinds, and few have no sold_time', () => {
+test('seeded rows cover all property types, and only a few lack a sold_time', () => {
   const rows = Array.from({ length: 5000 }, (_, index) => seedRow(1, index));
   const kinds = Object.groupBy(rows, (row) => row.property_type ?? '');
   assert.deepEqual(Object.keys(kinds).sort(), ['house', 'land', 'townhouse', 'unit']);

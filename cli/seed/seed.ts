@@ -11,22 +11,22 @@ import { membersFrom, pathsIn } from '../../platform/local/stack/layout.ts';
 import { seedRow } from './rows.ts';
 
 interface SeedOptions {
-  /** How many properties. */
+  /** The number of rows to insert. */
   readonly rows: number;
   /** The same seed gives the same properties; a second run adds them again. */
   readonly seed: number;
   /**
-   * Data directory of the stack, unless MYSQL_MEMBERS and MYSQL_SERVICE_PASSWORD say where to write.
+   * The stack's data directory. Ignored if MYSQL_MEMBERS and MYSQL_SERVICE_PASSWORD are both set.
    */
   readonly data: string;
 }
 
-/** Rows per transaction: a packet of some 150 kB, a commit of some ten milliseconds. */
+/** Rows per transaction. A batch is a packet of about 150 kB, and commits in roughly 10 ms. */
 const BATCH = 1000;
 /** Milliseconds that each batch waits for a primary. */
-const PATIENCE_MS = 60_000;
+const PRIMARY_TIMEOUT_MS = 60_000;
 
-/** Where to write, and with which password. */
+/** The MySQL members to connect to, and the service account's password. */
 interface Destination {
   readonly members: readonly MemberAddress[];
   readonly password: string;
@@ -44,7 +44,7 @@ async function destinationOf(dataDir: string): Promise<Destination> {
 
 const grouped = (value: number): string => value.toLocaleString('en-US');
 
-/** `holdfast seed`: adds plausible properties in bulk. */
+/** `holdfast seed`: bulk-inserts realistic sample properties. */
 export async function seed({ rows, seed: from, data }: SeedOptions): Promise<number> {
   const { members, password } = await destinationOf(data);
   const db = connect({ members, user: USERS.service, password, database: DATABASE, poolSize: 2 });
@@ -56,7 +56,7 @@ export async function seed({ rows, seed: from, data }: SeedOptions): Promise<num
         seedRow(from, done + index),
       );
       const values = [Object.keys(batch[0] ?? {}), batch.map((row) => Object.values(row))];
-      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const signal = AbortSignal.timeout(PRIMARY_TIMEOUT_MS);
       await db.write('INSERT INTO property (??) VALUES ?', values, { signal });
       const tenths = Math.floor((done / rows) * 10);
       done += batch.length;
@@ -66,10 +66,10 @@ export async function seed({ rows, seed: from, data }: SeedOptions): Promise<num
     return EXIT.ok;
   } catch (cause) {
     const { name, message } = cause as Error;
-    const nobody =
-      `No primary accepted writes for ${PATIENCE_MS / 1000} s. Check npx holdfast ` +
+    const noPrimary =
+      `No primary accepted writes for ${PRIMARY_TIMEOUT_MS / 1000} s. Check npx holdfast ` +
       'status, then retry.';
-    throw new Problem(name === 'TimeoutError' ? nobody : message, { code: 'NO_PRIMARY', cause });
+    throw new Problem(name === 'TimeoutError' ? noPrimary : message, { code: 'NO_PRIMARY', cause });
   } finally {
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
     print(`${grouped(done)} rows added in ${seconds} s`);

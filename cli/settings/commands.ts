@@ -12,7 +12,9 @@ export const withSettings = (command: Command): Command =>
       [],
     );
 
-/** Lets an explicit `--namespace` override the setting; its default does not. */
+/**
+ * Lets `--namespace` override the namespace setting, but only when the option is given explicitly.
+ */
 export const withNamespace = (command: Command): Command =>
   command.hook('preAction', () => {
     const isGiven = command.parent?.getOptionValueSource('namespace') === 'cli';

@@ -34,7 +34,7 @@ test('scrape-config lists the local processes, including those that scale added'
   ]);
 });
 
-test('all three files cover a shard that only the data directory has', async (t) => {
+test('the scrape config, rules and dashboard include a shard that is in the data directory but not in the settings', async (t) => {
   openDataDirectory(join(data, 'shard-1'));
   t.after(() => rmSync(join(data, 'shard-1'), { recursive: true }));
   const all = await targets('--set', 'backup.repository=/backups');
@@ -60,7 +60,7 @@ test('the scrape job for Kubernetes discovers the namespace of each shard', asyn
   assert.match(stdout, /names:\s+- shop\s+- shop-shard-1\n/);
 });
 
-test('rules for Kubernetes follow the namespace and the components of the settings', async () => {
+test('alert rules for Kubernetes use the configured namespace, and omit disabled components', async () => {
   const sets = ['--set', 'namespace=shop', '--set', 'databaseOnly=true'];
   const { stdout } = await cli('rules', '--target', 'kubernetes', ...sets);
   assert.match(stdout, /expr: absent\(holdfast_operator_acting\{namespace="shop"\} == 1\)/);

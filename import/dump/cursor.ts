@@ -10,7 +10,7 @@ import { storedName, textOf } from '../names.ts';
 import { quotingOf, type Settings } from './settings.ts';
 import type { Statement } from './split.ts';
 
-/** A table or a stored object, by its names in the dump. */
+/** Identifies a table or a stored object, using the names in the dump. */
 export interface Named {
   readonly database: string;
   readonly name: string;
@@ -20,11 +20,13 @@ export interface Named {
 export class Cursor {
   readonly statement: Statement;
   readonly settings: Settings;
-  /** The current database, by its name in the dump. */
+  /** The current database, as named in the dump. */
   readonly database: string;
-  /** Where the name begins that {@link named} has read last. */
+  /** The offset in the statement of the last name that {@link named} read. */
   nameStart = 0;
-  /** Changes that the statement needs wherever it runs. */
+  /**
+   * Text edits that must always be applied to the statement, regardless of the database it runs in.
+   */
   readonly edits: Edit[] = [];
   readonly #source: Generator<Token>;
   readonly #ahead: Token[] = [];
@@ -45,13 +47,19 @@ export class Cursor {
     return this.#ahead[offset];
   }
 
-  /** @throws Refusal at the end of the statement */
+  /**
+   * Consumes the next token.
+   * @throws Refusal at the end of the statement
+   */
   next(): Token {
     this.peek();
     return this.#ahead.shift() ?? this.refuse('is incomplete. Correct it');
   }
 
-  /** Consumes the first of the keyword sequences that comes next. @returns its tokens */
+  /**
+   * Consumes the first of the given keyword sequences that matches the next tokens.
+   * @returns the consumed tokens, or undefined if none matches
+   */
   take(...choices: readonly string[]): readonly Token[] | undefined {
     const found = choices
       .map((choice) => choice.split(' '))
@@ -84,7 +92,10 @@ export class Cursor {
     return storedName(name, this.statement.lowerCaseNames);
   }
 
-  /** @param reason continues a sentence that begins with the statement */
+  /**
+   * Throws a Refusal that quotes the statement.
+   * @param reason the rest of the sentence, such as `is incomplete`
+   */
   refuse(reason: string): never {
     throw new Refusal(`Line ${this.statement.line}: "${excerpt(this.statement.sql)}" ${reason}.`);
   }

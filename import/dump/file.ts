@@ -29,7 +29,7 @@ const OPEN_ERRORS: Readonly<Record<string, string>> = {
   ENOSPC: `a pipe is copied to ${tmpdir()}, which is full. Set TMPDIR, or import from a file`,
 };
 
-/** A dump that can be read several times. Text is returned as one character for each byte. */
+/** A dump that can be read several times. Text is returned as latin1, one character per byte. */
 export class DumpFile {
   readonly #handle: FileHandle;
   readonly #size: number;
@@ -43,7 +43,11 @@ export class DumpFile {
     this.#size = size;
   }
 
-  /** @param path `-` for standard input. A pipe is copied to a temporary file. @throws Refusal */
+  /**
+   * Opens a dump. A pipe is copied to a temporary file.
+   * @param path `-` for standard input
+   * @throws Refusal if the file cannot be read
+   */
   static async open(path: string): Promise<DumpFile> {
     try {
       const handle = await seekable(path);
@@ -55,14 +59,17 @@ export class DumpFile {
     }
   }
 
-  /** How far the current pass is, such as `42% of 310.5 MB`. */
+  /** The progress of the current pass over the file, such as `42% of 310.5 MB`. */
   get progress(): string {
     const percent = Math.floor((100 * this.#position) / Math.max(this.#size, 1));
     const [size, unit] = this.#size < 1e6 ? [this.#size / 1e3, 'kB'] : [this.#size / 1e6, 'MB'];
     return `${percent}% of ${size.toFixed(1)} ${unit}`;
   }
 
-  /** Reads the SQL text from its beginning. @throws Refusal, also if it differs between passes */
+  /**
+   * Reads the SQL text from the beginning.
+   * @throws Refusal if the file cannot be decoded, or has changed since the first pass
+   */
   async *text(): AsyncGenerator<string> {
     let decode: Decoder | undefined;
     for await (const chunk of this.#decompressed()) {
@@ -122,7 +129,7 @@ async function seekable(path: string): Promise<FileHandle> {
   return found.isFile() ? await open(path) : await spooled(createReadStream(path));
 }
 
-/** Copies a stream to a file without a name, which disappears however this process ends. */
+/** Copies a stream to an unlinked temporary file, which is freed even if the process crashes. */
 async function spooled(stream: AsyncIterable<Buffer>): Promise<FileHandle> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-import-'));
   const handle = await open(join(directory, 'dump'), 'w+', 0o600);
@@ -148,7 +155,8 @@ function decoderFor(first: Buffer): Decoder {
 }
 
 /**
- * PowerShell decodes a program's output with the console's code page, which only ASCII survives.
+ * Decodes UTF-16, but accepts only ASCII. PowerShell writes such files after decoding a program's
+ * output with the console's code page, which corrupts everything else.
  */
 function utf16(encoding: string): Decoder {
   const decoder = new TextDecoder(encoding);

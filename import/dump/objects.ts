@@ -7,7 +7,7 @@ import type { ObjectStep, ObjectType } from './steps.ts';
 /** A view, routine, trigger or event. These are published after the tables. */
 export interface StoredObject extends Named {
   readonly type: ObjectType;
-  /** Its CREATE statement, without a DEFINER. One character for each byte. */
+  /** The CREATE statement without its DEFINER clause, as latin1 (one character per byte). */
   readonly sql: string;
   readonly settings: Settings;
   readonly line: number;
@@ -33,7 +33,7 @@ export function readObject({
   // mysqldump keeps the semicolon that ended a trigger's body, which MySQL then rejects.
   const semicolon = tokens.slice(-1).filter(({ word }) => word === ';');
   const text = edited(sql, [...cursor.edits, ...removal(semicolon)]);
-  // A copy: a substring would keep a chunk of the file in memory.
+  // Clone the SQL text, because a substring would keep its whole file chunk in memory.
   return {
     type,
     database,
@@ -49,13 +49,15 @@ export function readObject({
 /** A name of the form `first`.`second` in a definition. The first part may be a database. */
 export interface QualifiedName extends Named {
   readonly qualifier: Token;
-  /** False if it could also be a table and its column. */
+  /**
+   * True if the first part must be a database; false if the name could also be `table`.`column`.
+   */
   readonly isCertain: boolean;
 }
 
 const BEFORE_TABLE = /^(?:FROM|JOIN|STRAIGHT_JOIN|INTO|UPDATE|TABLE|CALL)$/;
 
-/** All names in a definition, and those of them that are qualified. */
+/** Returns all identifiers in an object's definition, and separately the qualified names. */
 export function namesIn(object: Pick<StoredObject, 'sql' | 'line' | 'settings'>): {
   readonly all: ReadonlySet<string>;
   readonly qualified: readonly QualifiedName[];
@@ -75,7 +77,7 @@ export function namesIn(object: Pick<StoredObject, 'sql' | 'line' | 'settings'>)
   return { all: new Set(tokens.map((token) => cursor.nameOf(token))), qualified };
 }
 
-/** The names that follow INSERT or REPLACE in a definition. */
+/** Returns the tables that an object's definition writes with INSERT or REPLACE. */
 export function tablesWrittenBy(object: StoredObject): readonly string[] {
   const cursor = new Cursor(object, object.settings);
   const names: string[] = [];
@@ -87,7 +89,7 @@ export function tablesWrittenBy(object: StoredObject): readonly string[] {
   return names;
 }
 
-/** The names in the table lists of a statement. */
+/** Returns the tables that a statement references after FROM, JOIN, UPDATE and similar keywords. */
 export function tablesQueriedBy({ statement, settings, database }: Cursor): readonly Named[] {
   const cursor = new Cursor(statement, settings);
   const names: Named[] = [];
@@ -116,7 +118,10 @@ export function hasUnqualifiedTable(view: StoredObject): boolean {
   );
 }
 
-/** @param databaseFor the database that a name should refer to; undefined leaves it as it is */
+/**
+ * Returns an object's SQL with its database qualifiers replaced.
+ * @param databaseFor returns the new database for a name, or undefined to leave the name unchanged
+ */
 export const requalified = (
   object: StoredObject,
   databaseFor: (name: QualifiedName) => string | undefined,

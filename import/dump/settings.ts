@@ -6,13 +6,13 @@ import type { Statement } from './split.ts';
 /** The session variables that change the meaning of a statement. */
 const DEFAULTS = {
   character_set_client: 'utf8mb4',
-  /** A character set here stands for its default collation. */
+  /** May also be a character set name, which means that character set's default collation. */
   collation_connection: 'utf8mb4',
-  /** As in mysqldump's header, which `--compact` leaves out. */
+  /** The value that mysqldump sets in its header, which `--compact` omits. */
   sql_mode: 'NO_AUTO_VALUE_ON_ZERO',
   time_zone: '+00:00',
   foreign_key_checks: 'off',
-  /** Only followed: the import has its own transactions. */
+  /** Tracked but never sent to the server, because the import manages its own transactions. */
   autocommit: 'on',
 };
 
@@ -20,7 +20,7 @@ const DEFAULTS = {
 export type Settings = Readonly<typeof DEFAULTS>;
 export const DEFAULT_SETTINGS: Settings = DEFAULTS;
 
-/** Those of a new session of the `mysql` client. */
+/** The settings of a new `mysql` client session. */
 const CLIENT_SETTINGS: Settings = {
   ...DEFAULTS,
   sql_mode:
@@ -29,7 +29,10 @@ const CLIENT_SETTINGS: Settings = {
   foreign_key_checks: 'on',
 };
 
-/** These concern replication, storage engines, or the import's own statements. */
+/**
+ * Variables that are skipped with a note, because they affect replication, storage engines or the
+ * import's own statements.
+ */
 const SKIPPED =
   /^(?:sql_log_|gtid_|binlog_|session_track_|completion_type$|max_error_count$|resultset_metadata$)|storage_engine$/;
 const SWITCH: ReadonlyMap<string, string> = new Map([
@@ -39,7 +42,7 @@ const SWITCH: ReadonlyMap<string, string> = new Map([
   ['true', 'on'],
 ]);
 
-/** The import decides these itself. */
+/** Variables that the import controls itself. Assignments in the dump are silently ignored. */
 const IGNORED = new Set([
   'character_set_results',
   'unique_checks',
@@ -48,9 +51,12 @@ const IGNORED = new Set([
   'sql_require_primary_key',
   'sql_generate_invisible_primary_key',
 ]);
-/** mysqldump and phpMyAdmin save these in their header, and restore them in their footer. */
+/**
+ * User variables in which mysqldump and phpMyAdmin save settings in the header, to restore them in
+ * the footer.
+ */
 const RESTORED_IN_FOOTER = /^old_(?:sql_mode|character_set_client|time_zone)$/;
-/** In these, the second byte of a character can be a backslash or a backtick. */
+/** Character sets in which the second byte of a character can be a backslash or a backtick. */
 const AMBIGUOUS_CHARSETS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const REMOVED_MODES = /^(?:NO_AUTO_CREATE_USER|NO_(?:FIELD|KEY|TABLE)_OPTIONS)$/;
 
@@ -71,27 +77,35 @@ export function settingsSql(settings: Settings): string {
   );
 }
 
-/** Null: SQL's NULL. Undefined: only the server could evaluate it. */
+/**
+ * The value of an expression: null for SQL NULL, undefined if only the server could evaluate it.
+ */
 type Value = string | null | undefined;
 
-/** What a SET statement does besides changing the settings. */
+/** The effects of a SET statement other than changes to the tracked settings. */
 export interface Effects {
-  /** Assignments to user and session variables, which later statements may read. */
+  /**
+   * Assignments to user and session variables to run on the server, for later statements to read.
+   */
   readonly forwarded: string[];
-  /** Names of the system variables that are not set. */
+  /** Names of the system variables whose assignments are skipped. */
   readonly skipped: string[];
 }
 
 /** Interprets the SET statements of a dump. No global variable is ever set by the dump's text. */
 export class SettingsTracker {
   current = CLIENT_SETTINGS;
-  /** Whether the dump has had a header. */
+  /** Whether a dump header, which saves the session settings, has been read. */
   hasHeader = false;
-  /** Whether the last header has had its footer. */
+  /** False from a header until the matching footer is read. */
   isClosed = true;
   readonly #saved = new Map<string, Value>();
 
-  /** @param tokens those after SET @throws Refusal for a value that cannot be interpreted */
+  /**
+   * Interprets one SET statement.
+   * @param tokens the tokens after SET
+   * @throws Refusal for a value that cannot be interpreted
+   */
   apply(statement: Statement, tokens: readonly Token[]): Effects {
     const effects: Effects = { forwarded: [], skipped: [] };
     let scope = 'SESSION';
@@ -127,13 +141,15 @@ export class SettingsTracker {
     if (isGlobal || SKIPPED.test(name)) effects.skipped.push(name);
     else if (isSetting(variable)) {
       const result = value[0]?.word === 'DEFAULT' ? null : this.#evaluate(value);
-      // The footer of a partial dump restores what was never saved.
+      // The footer of a partial dump restores variables that were never saved. Use the default for
+      // those.
       this.#set(statement, variable, result === null ? CLIENT_SETTINGS[variable] : result);
     } else if (!IGNORED.has(name)) effects.forwarded.push(sqlOf(tokens));
   }
 
   #save(name: string, value: readonly Token[]): void {
-    // The first statement of `mysqldump --compact`, whose rows need the header that it leaves out.
+    // A `mysqldump --compact` file starts with this statement. Its rows need the settings of the
+    // omitted header, so apply those.
     if (name === 'saved_cs_client' && this.current === CLIENT_SETTINGS) this.current = DEFAULTS;
     this.#saved.set(name, this.#evaluate(value));
     if (RESTORED_IN_FOOTER.test(name)) {
@@ -165,7 +181,10 @@ export class SettingsTracker {
     return this.#call(first.word, splitList(value.slice(2, -1), first.depth + 1));
   }
 
-  /** The functions of HeidiSQL's footer, and those with which scripts edit `sql_mode`. */
+  /**
+   * Evaluates the few SQL functions that appear in HeidiSQL's footer and in scripts that edit
+   * `sql_mode`.
+   */
   #call(name: string, list: readonly (readonly Token[])[]): Value {
     const values = list.map((argument) => this.#evaluate(argument));
     if (name === 'IFNULL') return values[0] === null ? values[1] : values[0];
@@ -185,7 +204,7 @@ export class SettingsTracker {
       throw new Refusal(
         `Line ${line}: "${excerpt(sql)}" cannot be evaluated by an import. ${SCRATCH_SERVER}.`,
       );
-    // A copy: a substring would keep the chunk of the file in memory.
+    // Copy the value, because a substring would keep its whole file chunk in memory.
     let value = Buffer.from(given).toString();
     if (name === 'sql_mode')
       value = value

@@ -16,20 +16,20 @@ import { CLIENT_COMMAND, excerpt, Refusal } from '../errors.ts';
 
 /** One statement, without its delimiter and the comments before it. */
 export interface Statement {
-  /** It is read for a cluster with `lower_case_table_names = 1`. */
+  /** Whether the target cluster has `lower_case_table_names = 1`. */
   readonly lowerCaseNames?: boolean | undefined;
-  /** One character for each byte. */
+  /** The statement text as latin1, one character per byte. */
   readonly sql: string;
-  /** Where it begins, from 1. */
+  /** The 1-based line number on which the statement begins. */
   readonly line: number;
 }
 
 /** The server's `max_allowed_packet`, less some room for rewriting. */
 export const MAX_STATEMENT_BYTES = 64 * 1024 * 1024 - 1024;
 
-/** Bytes that must be available to recognize what begins at a position. */
+/** Bytes that must be buffered past a position to recognize the token that starts there. */
 const LOOKAHEAD = 1024;
-/** What can begin a string, a comment or a client command. */
+/** The bytes that can begin a string, a comment or a client command. */
 const MARKS = byteSet(/['"`#/\\-]/);
 const BLANK = /^(?:[ \t\r\n\f\v]|\xef\xbb\xbf)*/;
 /** mysqldump's standard error, which `2>&1` and `docker exec -t` mix into the dump. */
@@ -37,7 +37,10 @@ const WARNING =
   /^Enter password: *|^(?:mysqldump: \[Warning\]|Warning: |In order to ensure ).*\r?\n/;
 const DELIMITER = /^delimiter[ \t]+(\S+)[^\n]*(?:\n|$)/i;
 
-/** The end of the comment at `at`; `at` itself if there is none, or if the server runs it. */
+/**
+ * Returns the end of the comment at `at`, or `at` itself if there is no comment or the server would
+ * execute it.
+ */
 function commentEnd(bytes: Buffer, at: number): number {
   if (isLineComment(bytes, at)) {
     const newline = bytes.indexOf(BYTE.newline, at);
@@ -61,7 +64,10 @@ export class Splitter {
   #delimiter = Buffer.from(';');
   #isCrlf: boolean | undefined;
 
-  /** @param quoting as the statements so far have set it */
+  /**
+   * @param quoting returns the current quoting rules, which earlier statements can change through
+   * `sql_mode`
+   */
   constructor(chunks: AsyncIterable<string>, quoting: () => Quoting) {
     this.#chunks = chunks[Symbol.asyncIterator]();
     this.#quoting = quoting;
@@ -114,7 +120,10 @@ export class Splitter {
     }
   }
 
-  /** @returns the position of the delimiter, or where to continue with more text */
+  /**
+   * @returns the position of the delimiter (`isEnd`), or the position at which to resume after
+   * reading more text
+   */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
     const bytes = this.#bytes;
     const delimiter = this.#delimiter;
@@ -140,7 +149,9 @@ export class Splitter {
     );
   }
 
-  /** Doubles the text, so that a long statement is not scanned once for each chunk. */
+  /**
+   * Reads until the buffer has doubled, so that a long statement is not rescanned for every chunk.
+   */
   async #readMore(): Promise<boolean> {
     if (this.#isComplete) return false;
     if (this.#bytes.length > MAX_STATEMENT_BYTES + 2 * LOOKAHEAD) this.#oversized();

@@ -11,7 +11,7 @@ import { TransactionTracker } from './transaction.ts';
 const OBJECT_TYPES = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
 
-/** What a statement of the dump means. Its cursor is positioned after the name. */
+/** A classified statement of the dump. Its cursor is positioned after the table or object name. */
 export type Step =
   | { readonly kind: 'skip'; readonly note: string; readonly subject?: string }
   | { readonly kind: 'variables' | 'query'; readonly sql: string; readonly cursor: Cursor }
@@ -22,7 +22,7 @@ export type Step =
 
 export interface DatabaseStep {
   readonly kind: 'create database' | 'alter database' | 'drop database';
-  /** Whether it has IF NOT EXISTS. */
+  /** Whether the statement has IF EXISTS or IF NOT EXISTS. */
   readonly isConditional: boolean;
   readonly cursor: Cursor;
   readonly database: string;
@@ -107,19 +107,24 @@ export class StepReader {
   readonly #tracker = new SettingsTracker();
   #used: string | undefined;
 
-  /** @param fallback the database of a dump that names none */
+  /** @param fallback the database to use if the dump does not name one */
   constructor(file: DumpFile, fallback: string, lowerCaseNames = false) {
     this.#lowerCaseNames = lowerCaseNames;
     this.#file = file;
     this.#fallback = fallback;
   }
 
-  /** Whether the dump has a footer, by which a truncation between two statements would show. */
+  /**
+   * Whether the dump has a footer. Without one, truncation between two statements is undetectable.
+   */
   get hasFooter(): boolean {
     return this.#tracker.hasHeader;
   }
 
-  /** @throws Refusal */
+  /**
+   * Yields the steps of the dump in order.
+   * @throws Refusal for an unsupported statement or a truncated file
+   */
   async *steps(): AsyncGenerator<Step> {
     const splitter = new Splitter(this.#file.text(), () => quotingOf(this.#tracker.current));
     const transaction = new TransactionTracker();
@@ -250,15 +255,18 @@ const queryStep = (cursor: Cursor): Step => ({ kind: 'query', sql: cursor.statem
 const mayHaveEffect = (cursor: Cursor): boolean =>
   cursor.rest().some(({ word }) => word === 'INTO' || word === ':=' || word === '(');
 
-/** Values are tokenized only up to this size. A name that is missed fails for lack of privileges. */
+/**
+ * Larger INSERT statements are not searched for subqueries. If a table reference is missed as a
+ * result, the statement fails for lack of privileges.
+ */
 const MAX_QUERY_BYTES = 64 * 1024;
 
-/** Whether an INSERT may have more than literals. */
+/** Whether an INSERT may contain a query or function call rather than only literals. */
 export const mayHaveQuery = (sql: string): boolean =>
   /(?:database|schema|row_count)\s*\(|information_schema/i.test(sql) ||
   (sql.length <= MAX_QUERY_BYTES && /\b(?:select|table|duplicate)\b|\.`?\w+`?\(/i.test(sql));
 
-/** Turns whatever would change the server's or holdfast's own tables into a note. */
+/** Replaces a step that would change MySQL's or holdfast's system tables with a skip and a note. */
 function guarded(step: Step): Step {
   if (!('database' in step)) return step;
   if (isProtected(step.database)) {
@@ -288,7 +296,7 @@ function databaseStep(kind: DatabaseStep['kind'], cursor: Cursor): Step {
   return { kind, database, isConditional, cursor, options: textOf(options.join(' ')) };
 }
 
-/** Removes the DEFINER clause. @returns its account */
+/** Removes the DEFINER clause from the statement, and returns the account that it names. */
 function takeDefiner(cursor: Cursor): string | undefined {
   const keyword = cursor.take('DEFINER =');
   if (keyword === undefined) return undefined;

@@ -10,12 +10,15 @@ import type { Notes } from '../notes.ts';
 import type { Named } from './cursor.ts';
 import type { TableStep } from './steps.ts';
 
-/* Reads CREATE TABLE and ALTER TABLE, and converts what cannot be replicated or cloned. */
+/*
+ * Parses CREATE TABLE and ALTER TABLE, and converts engines and options that cannot be replicated
+ * or cloned.
+ */
 
 const CONVERTED_ENGINES = /^(?:MYISAM|MEMORY|HEAP|CSV|ARCHIVE|ARIA|ROCKSDB|TOKUDB|NDB|NDBCLUSTER)$/;
-/** Their rows are stored elsewhere, so an InnoDB table of the same name would be wrong. */
+/** These engines do not store rows in the table itself, so converting to InnoDB would be wrong. */
 const REFUSED_ENGINES = /^(?:MRG_MYISAM|MERGE|FEDERATED|BLACKHOLE)$/;
-/** They name files of the source server, or only apply to other engines. */
+/** Table options that refer to files on the source server, or apply only to other engines. */
 const REMOVED_OPTIONS = [
   ['DATA', 'DIRECTORY'],
   ['INDEX', 'DIRECTORY'],
@@ -24,18 +27,21 @@ const REMOVED_OPTIONS = [
   ['TRANSACTIONAL'],
 ];
 
-/** The parent table of a foreign key, and where its name is in the statement. */
+/** The parent table of a foreign key, and the position of its name in the statement. */
 export type Reference = Named & Pick<Edit, 'start' | 'end'>;
 
 /** A CREATE TABLE or ALTER TABLE statement. */
 export interface Definition {
   readonly edits: readonly Edit[];
   readonly references: readonly Reference[];
-  /** False only if the statement is known to add none. */
+  /** False only if the statement is known not to add a primary key. */
   readonly hasPrimaryKey: boolean;
-  /** Adds an index on the AUTO_INCREMENT column. MyISAM needs none that begins with it. */
+  /**
+   * An edit that adds an index on the AUTO_INCREMENT column. Unlike MyISAM, InnoDB requires an
+   * index that starts with that column.
+   */
   readonly counterIndex: Edit | undefined;
-  /** Where its SELECT or LIKE begins. */
+  /** The offset of the statement's SELECT or LIKE clause, if it has one. */
   readonly queryStart: number | undefined;
 }
 
@@ -46,7 +52,10 @@ function appendedTo(item: readonly Token[], text: string): Edit {
   return { start: end, end, text };
 }
 
-/** @throws Refusal */
+/**
+ * Parses CREATE TABLE.
+ * @throws Refusal for an unsupported engine
+ */
 export function readCreate(step: TableStep, notes?: Notes): Definition {
   const all = step.cursor.rest();
   const query = all.find(
@@ -71,7 +80,10 @@ const movesTable = ([verb, object]: readonly Token[]): boolean =>
   /^(?:RENAME|DISCARD|IMPORT|EXCHANGE)$/.test(verb?.word ?? '') &&
   !/^(?:COLUMN|INDEX|KEY)$/.test(object?.word ?? '');
 
-/** @throws Refusal */
+/**
+ * Parses ALTER TABLE.
+ * @throws Refusal for an unsupported engine or clause
+ */
 export function readAlter(step: TableStep, notes?: Notes): Definition {
   const tokens = step.cursor.rest();
   const clauses = splitList(tokens, 0);

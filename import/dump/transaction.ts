@@ -5,7 +5,10 @@ const WRITES = /^(?:INSERT|REPLACE|UPDATE|DELETE|CALL|WITH)$/;
 const COMMITS =
   /^(?:COMMIT|BEGIN|START|CREATE|ALTER|DROP|TRUNCATE|LOCK|UNLOCK|FLUSH|ANALYZE|OPTIMIZE|GRANT|REVOKE)$/;
 
-/** Follows the file's transactions. An import commits all rows, so none may be left uncommitted. */
+/**
+ * Tracks the file's transactions. An import commits all rows, so it rejects a file that leaves
+ * changes uncommitted.
+ */
 export class TransactionTracker {
   #hasBegun = false;
   #uncommittedLine: number | undefined;
@@ -21,7 +24,11 @@ export class TransactionTracker {
     } else if (WRITES.test(verb)) this.#uncommittedLine ??= cursor.statement.line;
   }
 
-  /** @param autocommit its last value @throws Refusal */
+  /**
+   * Call at the end of the file.
+   * @param autocommit the final value of the setting
+   * @throws Refusal if the file leaves changes uncommitted
+   */
   end(autocommit: string): void {
     if (this.#uncommittedLine === undefined || (!this.#hasBegun && autocommit === 'on')) return;
     throw new Refusal(

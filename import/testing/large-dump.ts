@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 
-/** Rows in each INSERT, which makes it about 1 MB, as mysqldump does. */
+/** Rows per INSERT. This gives statements of about 1 MB, like those of mysqldump. */
 const ROWS = 1000;
 
 function* statements(megabytes: number): Generator<string> {

@@ -1,4 +1,4 @@
--- The source of the dumps in the tests: one of everything that an import must carry or convert.
+-- The source database for the test dumps. It has each feature that an import must preserve or convert.
 SET NAMES utf8mb4;
 SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO';
 CREATE DATABASE shop CHARACTER SET latin1;

@@ -14,7 +14,7 @@ export async function mysqldump(file: string, options: readonly string[], passwo
   return file;
 }
 
-/** Starts a stock server with GTIDs and without a port, on which root has no password. */
+/** Starts a stock MySQL server with GTIDs, no TCP port and no root password. */
 export async function startSource() {
   const { mysql } = await testPrograms();
   const gtids = ['--gtid-mode=ON', '--enforce-gtid-consistency'];
@@ -33,7 +33,7 @@ export async function startSource() {
 
 /**
  * Loads shop.sql into a new server, and dumps it.
- * @param dumps the options of mysqldump, by the name of the file in `directory`
+ * @param dumps maps each output file name in `directory` to its mysqldump options
  */
 export async function dumpShop(
   directory: string,

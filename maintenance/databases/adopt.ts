@@ -45,7 +45,7 @@ async function save(
   await query("ALTER USER ?@'%' ATTRIBUTE ?", [user, JSON.stringify({ holdfast_adopting: saved })]);
 }
 
-/** Creates the object that an interrupted {@link adopt} has dropped, if there is one. */
+/** Recreates the object that an interrupted {@link adopt} call dropped, if any. */
 export async function finishAdoption(query: Query, user: string): Promise<void> {
   const [row] = await query<{ saved: string | null }>(
     "SELECT User_attributes->>'$.metadata.holdfast_adopting' AS saved FROM mysql.user WHERE User = ? AND Host = '%'",
@@ -60,7 +60,10 @@ export async function finishAdoption(query: Query, user: string): Promise<void> 
   await save(query, { user, database }, null);
 }
 
-/** The statement that gives an object its new definer. A CREATE does nothing while the object exists. */
+/**
+ * Builds the statement that gives an object its new definer. For a routine or trigger this is
+ * CREATE … IF NOT EXISTS, which has no effect until the object is dropped.
+ */
 async function statementFor(
   query: Query,
   { type, name, detail }: ImportedObject,
@@ -79,8 +82,9 @@ async function statementFor(
 }
 
 /**
+ * Changes the definer of one object.
  * @param foreign the databases on which the new definer would lack privileges
- * @returns why the object keeps its definer, if it does
+ * @returns the reason why the object was skipped, or undefined on success
  */
 async function adoptOne(
   query: Query,
@@ -101,7 +105,8 @@ async function adoptOne(
     sql: await statementFor(query, object, definition.sql, owner.user),
   };
   try {
-    // For a routine or a trigger, this proves that MySQL accepts the statement.
+    // For a routine or a trigger, this only verifies that MySQL accepts the statement, before the
+    // DROP.
     await run(query, statement);
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
@@ -109,7 +114,7 @@ async function adoptOne(
   }
   if (type === 'VIEW' || type === 'EVENT') return undefined;
   await save(query, owner, statement);
-  // No writer may find the table without its trigger.
+  // Lock the table so that no write runs while the trigger is missing.
   if (type === 'TRIGGER') await query(`LOCK TABLES ${identifier(detail)} WRITE`);
   await query(`DROP ${type} ${identifier(name)}`);
   await run(query, statement);
@@ -119,9 +124,9 @@ async function adoptOne(
 }
 
 /**
- * Transfers the imported objects of a database to an account that has all privileges on it. It can be
- * repeated after any step.
- * @returns sentences that say what was transferred, and what was not
+ * Transfers the imported objects of a database to an account that has all privileges on it. Safe to
+ * retry after an interruption at any step.
+ * @returns messages that say which objects were transferred and which were not
  */
 export async function adopt(query: Query, owner: Owner): Promise<readonly string[]> {
   const { user, database } = owner;

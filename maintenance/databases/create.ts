@@ -9,19 +9,22 @@ import { accountsOf, hasDatabase, type Account } from './observe.ts';
 import { onPrimary, type Primary, type Query } from './primary.ts';
 
 export interface Created extends AccessChange {
-  /** That of the account's URL. */
+  /** The database in the account's connection URL. */
   readonly database: string;
   /**
-   * `password added`: the account had another password, which remains valid. `password replaced`:
-   * it had two, and the newer one remains valid.
+   * `password added`: the account had a different password, which remains valid. `password
+   * replaced`: the account had two passwords, of which only the newer one remains valid.
    */
   readonly outcome: 'created' | 'unchanged' | 'password added' | 'password replaced';
-  /** Null: the account exists, and its password is not known. */
+  /** Null if the account already existed and its password is unknown. */
   readonly password: string | null;
-  /** False: the stored login of the database is that of another account. */
+  /**
+   * False if the login was not stored, because the database's stored login belongs to another
+   * account.
+   */
   readonly isStored: boolean;
   readonly address: Address;
-  /** Sentences about the imported objects that it has taken over. */
+  /** Messages about the imported objects that were transferred to the account. */
   readonly adoption: readonly string[];
   /** The account's TLS requirement, if it was changed. */
   readonly requirement?: 'SSL' | 'NONE';
@@ -38,7 +41,7 @@ export function anotherName({ role, isDeclared }: Wanted): string {
   return `Choose another name ${isDeclared ? 'in the setting databases' : 'with --user'}.`;
 }
 
-/** @returns undefined when the account is the wanted one */
+/** Explains why an existing account does not match the request; undefined if it matches. */
 function whyUnrelated(
   account: Account | undefined,
   { database, user, role }: Wanted,
@@ -55,8 +58,9 @@ function whyUnrelated(
 }
 
 /**
+ * Looks up the requested account.
  * @returns undefined when the user name is free
- * @throws Problem when it belongs to an unrelated account
+ * @throws Problem when the user name belongs to an unrelated account
  */
 async function existingAccount(query: Query, wanted: Wanted): Promise<Account | undefined> {
   const accounts = await accountsOf(query, wanted.user);
@@ -70,7 +74,7 @@ async function existingAccount(query: Query, wanted: Wanted): Promise<Account | 
   );
 }
 
-/** @throws Problem when a role is to read a database that does not exist */
+/** @throws Problem when an account with a role is to be granted access to a nonexistent database */
 async function checkAccess(
   query: Query,
   wanted: Wanted,
@@ -103,7 +107,10 @@ async function checkMigration(
   await refuseCopies(query, isSetUp ? granted : [database, ...granted], operation);
 }
 
-/** Stores the login, unless its database has that of another account. */
+/**
+ * Stores the login, unless another account's login is stored for the database. A declared account
+ * always replaces it.
+ */
 async function storeLogin(
   { read, store }: Primary,
   wanted: Wanted,
@@ -117,12 +124,19 @@ async function storeLogin(
   return { password, isStored };
 }
 
-/** A command that adds a database to a role leaves the database of its URL as it is. */
+/**
+ * Chooses the database for the connection URL. When a command adds databases to an existing account
+ * with a role, the URL does not change.
+ */
 function urlDatabase({ role, isDeclared, database }: Wanted, account: Account | undefined): string {
   return role === undefined || isDeclared ? database : (account?.access[0] ?? database);
 }
 
-/** A declaration runs at every start, and must not recreate the routines of a running application. */
+/**
+ * Transfers imported objects to the account. For an existing declared account, only an interrupted
+ * transfer is finished: declarations are applied at every start, and must not recreate the routines
+ * of a running application.
+ */
 async function adoptImported(
   query: Query,
   wanted: Wanted,
@@ -134,7 +148,10 @@ async function adoptImported(
   return [];
 }
 
-/** Members without TLS could not admit an account that requires it. */
+/**
+ * Sets REQUIRE SSL or NONE. TLS is required only if the members support it, since the account could
+ * not log in otherwise.
+ */
 async function setRequirement(
   { query, hasTls }: Primary,
   { user, requireTls }: Wanted,
@@ -149,8 +166,9 @@ async function setRequirement(
 }
 
 /**
- * One attempt of {@link createDatabase}, which can be repeated after any step. The password is stored
- * before MySQL gets it, and a new account stays locked until its last statement.
+ * Makes one attempt of {@link createDatabase}. Safe to retry after an interruption at any step: the
+ * password is stored before it is set in MySQL, and a new account stays locked until the last
+ * statement.
  * @param fresh the password to use if none is stored
  */
 export async function ensureDatabase(
@@ -192,26 +210,28 @@ export async function ensureDatabase(
   }
   if (account.mark === fingerprint) return { ...result, outcome: 'unchanged' };
   if (!isStored) return { ...result, password: null, outcome: 'unchanged' };
-  // After a restore, or when the stored password was lost. Clients may use the current one.
+  // MySQL has a different password, after a restore or because the stored one was lost. Keep it
+  // valid, since clients may still use it.
   await setPassword('RETAIN CURRENT PASSWORD');
   return { ...result, outcome: account.hasOldPassword ? 'password replaced' : 'password added' };
 }
 
 /**
- * Creates what is missing of a database, its account and its stored login. It drops nothing.
+ * Creates a database, its account and its stored login, skipping any that exist. Never drops
+ * anything.
  * @throws Problem
  */
 export function createDatabase(
-  home: Databases,
+  adapter: Databases,
   wanted: Wanted,
   signal?: AbortSignal,
 ): Promise<Created> {
   const fresh = newSecret();
   const operation = `Creating the ${subjectOf(keyOf(wanted))}`;
-  return onPrimary(home, operation, (primary) => ensureDatabase(primary, wanted, fresh), signal);
+  return onPrimary(adapter, operation, (primary) => ensureDatabase(primary, wanted, fresh), signal);
 }
 
-/** What has changed, in one line without a password; undefined when nothing has. */
+/** Describes the changes in one line, without the password; undefined if nothing changed. */
 export function changeText(
   { database, user, role }: Wanted,
   { outcome, requirement, granted, revoked, adoption }: Created,

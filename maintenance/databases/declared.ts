@@ -7,7 +7,10 @@ import type { DatabasesRequest, Placed } from './next.ts';
 /** An entry of the setting `databases` or `accounts`. */
 export type Declared = Declaration | AccountDeclaration;
 
-/** What `holdfast account create` or an entry of `accounts` asks for. */
+/**
+ * Converts the arguments of `holdfast account create`, or an entry of `accounts`, to an account
+ * request.
+ */
 export const wantedAccount = (
   { name: user, role, databases, requireTls }: AccountDeclaration,
   isDeclared: boolean,

@@ -3,18 +3,22 @@ import { printable } from '../../common/terminal/printable.ts';
 import { serverOf, urlOf, type Address } from './home.ts';
 
 /*
- * Each form works for a first login, whether or not the address offers TLS: a driver that does not
- * use TLS then needs the server's RSA key, and some request it only when they are allowed to.
+ * Connection string formats for common drivers. Each works on the first login, with or without TLS.
+ * Without TLS, a driver needs the server's RSA public key, which some drivers request only if an
+ * option allows it.
  */
 
-/** Names must have passed common/mysql/database-names.ts. `database` is empty if there is none. */
+/**
+ * An address and login. Names must have been validated by common/mysql/database-names.ts.
+ * `database` is empty if there is none.
+ */
 export interface Target extends Address {
   readonly user: string;
   readonly password: string;
   readonly database: string;
 }
 
-/** Writes a login as one driver expects it. */
+/** Formats a login for a specific driver. */
 export type Form = (target: Target) => string;
 
 const RSA = 'allowPublicKeyRetrieval=true';
@@ -72,7 +76,7 @@ const FORMS: Readonly<Record<string, Form>> = {
   rails: url('mysql2'),
   sequelize: withRsa,
   sqlalchemy: url('mysql+pymysql'),
-  // It ignores the query of a URL.
+  // TypeORM ignores the query string of a URL.
   typeorm: (to) =>
     JSON.stringify({
       type: 'mysql',
@@ -81,7 +85,10 @@ const FORMS: Readonly<Record<string, Form>> = {
     }),
 };
 
-/** @throws UsageError with the list of drivers */
+/**
+ * Returns a driver's formatter.
+ * @throws UsageError for an unknown driver, listing the known ones
+ */
 export function formFor(driver: string): Form {
   const name = driver.trim().toLowerCase();
   const form = Object.hasOwn(FORMS, name) ? FORMS[name] : undefined;

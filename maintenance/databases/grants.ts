@@ -5,15 +5,18 @@ import type { Account } from './observe.ts';
 import type { Query } from './primary.ts';
 
 /*
- * No account gets SUPER or CONNECTION_ADMIN, which pass `read_only` and `offline_mode`, nor RELOAD,
- * ROLE_ADMIN, or a privilege that allows `SET sql_log_bin`. MySQL roles are not used, because tools
- * look for their privileges in the grant tables.
+ * Privileges of application accounts. None gets SUPER or CONNECTION_ADMIN (which bypass `read_only`
+ * and `offline_mode`), RELOAD, ROLE_ADMIN, or a privilege that allows `SET sql_log_bin`. MySQL
+ * roles are not used, because tools look up their privileges directly in the grant tables.
  */
 
 const WRITE = `INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES, TRIGGER, CREATE VIEW,
   CREATE ROUTINE, ALTER ROUTINE, EXECUTE`;
 
-/** The operator's account must have each of these with GRANT OPTION: see ../accounts.ts. */
+/**
+ * The privileges of the admin role. The operator's account must have each of them with GRANT
+ * OPTION: see servers/mysql/accounts.ts.
+ */
 const ADMIN = `${WRITE}, SELECT, SHOW VIEW, SHOW_ROUTINE, SHOW DATABASES, EVENT, LOCK TABLES,
   CREATE TEMPORARY TABLES, CREATE USER, CREATE ROLE, DROP ROLE, PROCESS, REPLICATION CLIENT,
   REPLICATION SLAVE, BACKUP_ADMIN, FLUSH_TABLES, FLUSH_PRIVILEGES, SET_ANY_DEFINER,
@@ -30,13 +33,19 @@ const GLOBAL: Readonly<Record<Role, readonly string[]>> = {
   ],
 };
 
-/** A reader lacks EXECUTE, because a routine writes with the privileges of its definer. */
+/**
+ * Returns a role's per-database privileges. Read-only roles do not get EXECUTE, because a routine
+ * can write with the privileges of its definer.
+ */
 function privilegesOf(role: Role | undefined): string {
   if (role === undefined) return 'ALL';
   return role === 'cdc' ? 'SELECT, SHOW VIEW, LOCK TABLES' : 'SELECT, SHOW VIEW';
 }
 
-/** Gives a new account, which is still locked, its database or the global privileges of its role. */
+/**
+ * Grants a new, still locked account all privileges on its database, or its role's global
+ * privileges.
+ */
 export async function grantInitial(query: Query, { database, user, role }: Wanted): Promise<void> {
   // With partial_revokes, _ is not a wildcard here, and escaping it would name another database.
   const all = role === undefined ? [`GRANT ALL ON \`${database}\`.* TO ?@'%'`] : GLOBAL[role];
@@ -48,7 +57,10 @@ export interface AccessChange {
   readonly revoked: readonly string[];
 }
 
-/** A command only adds databases. A declaration also removes those that holdfast has added. */
+/**
+ * Computes the databases to grant and revoke. A CLI command only grants. A declaration in the
+ * settings also revokes unlisted databases that holdfast granted earlier.
+ */
 export function accessChange(
   { access, database, role, isDeclared }: Wanted,
   account: Account | undefined,
@@ -61,7 +73,7 @@ export function accessChange(
   };
 }
 
-/** Applies {@link accessChange}. It can be repeated after any step. */
+/** Applies {@link accessChange}. Safe to retry after an interruption at any step. */
 export async function changeAccess(
   query: Query,
   wanted: Wanted,

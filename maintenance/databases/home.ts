@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'mysql2/promise';
 import { ownerOf, type Role } from '../../common/mysql/database-names.ts';
 
-/** Where an application connects. */
+/** The address that applications connect to. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -12,41 +12,47 @@ export interface Address {
 
 /** The login that holdfast stores for a database, or for an account with a role. */
 export interface Credentials {
-  /** Under which it is stored. Absent: the name of the database. */
+  /** The login's key in the credential store. Default: the database name. */
   readonly key?: string;
-  /** That of its URL. Empty for an administrator. */
+  /** The database in the connection URL. Empty for an administrator. */
   readonly database: string;
   readonly user: string;
   readonly password: string;
 }
 
-/** Under which key a login is stored. */
+/** Returns a login's key in the credential store. */
 export const keyOf = ({ key, database }: Pick<Credentials, 'key' | 'database'>): string =>
   key ?? database;
 
-/** Such as `database shop` or `account reports`. */
+/** Describes a store key for messages, for example as `database shop` or `account reports`. */
 export const subjectOf = (key: string): string => ownerOf(key).join(' ');
 
-/** An account to create. The names must have passed common/mysql/database-names.ts. */
+/** An account to create. Names must have been validated by common/mysql/database-names.ts. */
 export interface Wanted extends Omit<Credentials, 'password'> {
-  /** Absent: it owns `database`, which is created with it. */
+  /** If absent, the account owns `database`, and both are created together. */
   readonly role?: Role;
-  /** The databases of a role, or the further ones of an owner. Undefined leaves them as they are. */
+  /**
+   * The databases that the account may access, apart from one that it owns. Undefined means no
+   * change.
+   */
   readonly access?: readonly string[] | undefined;
-  /** A declared account replaces the login that is stored for its database. */
+  /**
+   * Whether the account is declared in the settings. If so, it replaces any login stored for its
+   * database.
+   */
   readonly isDeclared: boolean;
-  /** Undefined leaves the account's requirement as it is. */
+  /** Whether the account must use TLS. Undefined means no change. */
   readonly requireTls?: boolean | undefined;
 }
 
-/** Holds at most one login for each key. Callers hold the lock of primary.ts to write. */
+/** Stores at most one login per key. Writers must hold the lock that primary.ts takes. */
 export interface CredentialStore {
   readonly read: (key: string) => Promise<Credentials | undefined>;
-  /** Atomic, and changes nothing if the same values are stored. */
+  /** Writes atomically. Does nothing if the same values are already stored. */
   readonly write: (credentials: Credentials, address: Address) => Promise<void>;
 }
 
-/** The member that a platform reports as the primary. */
+/** Connection details for the member that the platform reports as the primary. */
 export interface PrimaryAccess {
   /** The address for applications. */
   readonly address: Address;
@@ -55,7 +61,7 @@ export interface PrimaryAccess {
   readonly connect: (signal: AbortSignal) => Socket;
 }
 
-/** The part of an installation that has the applications' databases of one shard. */
+/** The platform adapter for managing the application databases of one shard. */
 export interface Databases {
   /** @returns undefined while no primary can be reached */
   readonly primary: () => Promise<PrimaryAccess | undefined>;
@@ -66,7 +72,7 @@ export interface Databases {
 export const serverOf = ({ host, port }: Address): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
-/** A connection URL. User and database names must have passed common/mysql/database-names.ts. */
+/** Builds a connection URL. Names must have been validated by common/mysql/database-names.ts. */
 export function urlOf(
   address: Address,
   user: string,

@@ -1,7 +1,9 @@
 import { escapeId } from 'mysql2';
 import type { Query } from './primary.ts';
 
-/* Reads the stored objects that `holdfast import` has left with its locked definer account. */
+/*
+ * Reads the stored objects that are still owned by the locked definer account of `holdfast import`.
+ */
 
 export interface ImportedObject {
   readonly type: 'VIEW' | 'FUNCTION' | 'PROCEDURE' | 'TRIGGER' | 'EVENT';
@@ -24,10 +26,10 @@ const CATALOG = [
   "'EVENT' AS type, event_name AS name, on_completion AS detail FROM information_schema.events WHERE event_schema",
 ];
 
-/** A name in backticks, in which a dot is no separator. */
+/** Quotes an identifier with backticks, treating a dot as part of the name. */
 export const identifier = (name: string): string => escapeId(name, true);
 
-/** Those of one database. */
+/** Lists the objects in a database that are still owned by an import's definer account. */
 export async function importedObjects(
   query: Query,
   database: string,
@@ -43,7 +45,10 @@ export async function importedObjects(
   return all;
 }
 
-/** Of an object in the current database. @returns undefined if its bytes cannot be sent again as UTF-8 */
+/**
+ * Reads the definition of an object in the current database.
+ * @returns undefined if the definition cannot be resent as UTF-8 without changing it
+ */
 export async function definitionOf(
   query: Query,
   { type, name }: ImportedObject,
@@ -62,7 +67,7 @@ export async function definitionOf(
   return { sql, mode, collation };
 }
 
-/** The trigger that fires right after one of the current database. */
+/** Returns the trigger that fires right after the named trigger in the current database. */
 export async function nextTrigger(query: Query, name: string): Promise<string | undefined> {
   const [next] = await query<{ name: string }>(
     `SELECT b.trigger_name AS name FROM information_schema.triggers a JOIN information_schema.triggers b
@@ -74,7 +79,10 @@ export async function nextTrigger(query: Query, name: string): Promise<string | 
   return next?.name;
 }
 
-/** Whether an application's account has privileges on a routine itself, which a DROP would revoke. */
+/**
+ * Whether an application account has routine-level privileges on the object, which DROP would
+ * revoke.
+ */
 export async function hasOwnGrants(query: Query, { type, name }: ImportedObject): Promise<boolean> {
   const grants = await query(
     `SELECT 1 FROM mysql.procs_priv WHERE Db = DATABASE() AND Routine_name = ? AND Routine_type = ?

@@ -6,12 +6,15 @@ import { scryptSync } from 'node:crypto';
  * whether the statement was committed, and a stored password can be compared with restored data.
  */
 
-/** A slow hash, because an administrator may have chosen the password. */
+/**
+ * Uses a slow hash, because the password may have been chosen by an administrator rather than
+ * generated.
+ */
 export const fingerprintOf = (user: string, password: string): string =>
   scryptSync(password, `holdfast ${user}`, 16).toString('base64url');
 
 /**
- * The clause that sets the attributes. Those that are left out keep their values.
+ * Builds the ATTRIBUTE clause for an account. Omitted attributes keep their values.
  * @param storedWith the key under which the password is stored
  */
 export const marked = (mark: string, storedWith?: string, role?: string): string =>

@@ -3,23 +3,29 @@ import type { Decision } from '../operation.ts';
 import { keyOf, subjectOf, type Wanted } from './home.ts';
 
 export interface Placed extends Wanted {
-  /** Absent for an account with a role: the shard of its databases. */
+  /** The target shard. An account with a role may omit it, to use the shard of its databases. */
   readonly shard?: number | undefined;
 }
 
-/** It has no passwords: the reconciler generates them, and writes them only to the store. */
+/**
+ * A request to create databases and accounts. It contains no passwords: the reconciler generates
+ * them, and writes them only to the credential store.
+ */
 export interface DatabasesRequest {
   readonly kind: 'databases';
   readonly accounts: readonly Placed[];
 }
 
-/** What has changed, which may be nothing; or, with a code, what has failed. */
+/**
+ * The result for one account. `text` describes the changes (empty if none), or the failure if
+ * `code` is set.
+ */
 export interface Result {
   readonly text: string;
   readonly code?: ErrorCode;
 }
 
-/** By the key of each account that was attempted. */
+/** The results of the accounts attempted so far, by credential store key. */
 export type Results = Partial<Record<string, Result>>;
 
 export interface CreateAction {
@@ -29,8 +35,8 @@ export interface CreateAction {
 }
 
 /**
- * Creates the databases, one on each shard at a time, and then the accounts that read them. One that
- * fails does not hold back the others. The outcome has a line for each failure and each change.
+ * Creates the databases, one at a time per shard, and then the accounts with roles. A failure does
+ * not block the others. The outcome has one line for each failure and each change.
  */
 export function next({ accounts }: DatabasesRequest, results: Results): Decision<CreateAction> {
   const pending = accounts.filter((one) => !Object.hasOwn(results, keyOf(one)));

@@ -13,9 +13,9 @@ export interface Account {
   readonly storedWith: string | null;
   /** The `holdfast_role` attribute. */
   readonly role: string | null;
-  /** The databases of its `holdfast_access` attribute on which it still has privileges. */
+  /** The databases in the `holdfast_access` attribute on which the account still has privileges. */
   readonly access: readonly string[];
-  /** The databases on which it has all privileges. */
+  /** The databases on which the account has all privileges. */
   readonly databases: readonly string[];
 }
 
@@ -106,7 +106,9 @@ export interface ListedAccount {
   readonly host: string;
   /** `owner` for the account of a database; null for one that holdfast has not set up. */
   readonly role: string | null;
-  /** Those on which it has database-level privileges, whether or not they exist. */
+  /**
+   * The databases on which the account has database-level privileges, whether or not they exist.
+   */
   readonly databases: readonly string[];
   readonly hasOldPassword: boolean;
 }

@@ -13,8 +13,8 @@ import {
 import { createOnShard, shardForAccount } from './placement.ts';
 
 /**
- * Creates databases and accounts. Each is compared with MySQL within its action, because only an
- * observation under the lock of primary.ts remains true until the change.
+ * Creates databases and accounts. MySQL's state is read in `act` rather than `observe`, because it
+ * stays valid only while the lock in primary.ts is held.
  */
 export const databases: Operation<DatabasesRequest, Results, CreateAction, Results> = {
   timeoutMs: 60_000,

@@ -5,7 +5,9 @@ import { fingerprintOf, marked } from './marks.ts';
 import { accountsOf, type Account } from './observe.ts';
 import type { Primary, Query } from './primary.ts';
 
-/* Each function can be repeated after any of its steps. */
+/*
+ * Reads and rotates application passwords. Each function is safe to retry after any interruption.
+ */
 
 const findAccount = async (query: Query, user: string): Promise<Account | undefined> =>
   (await accountsOf(query, user)).find(({ host }) => host === '%');
@@ -23,8 +25,8 @@ const isCurrent = ({ user, password }: Credentials, account: Account | undefined
   account?.mark === fingerprintOf(user, password);
 
 /**
- * The stored login of a database. Its store is brought up to date with the address.
- * @throws Problem when there is none, or MySQL does not have it as the current password
+ * Returns the stored login of a database, and refreshes the address that is stored with it.
+ * @throws Problem when no login is stored, or its password is not the current one in MySQL
  */
 export async function currentCredentials(
   { query, read, store }: Primary,
@@ -45,7 +47,7 @@ export async function currentCredentials(
 }
 
 /**
- * {@link currentCredentials} by user name.
+ * Like {@link currentCredentials}, but looks up the login by user name.
  * @throws Problem
  */
 export async function credentialsOfUser(
@@ -70,14 +72,14 @@ export async function credentialsOfUser(
 export interface Rotated {
   /** The database of the account, if it has exactly one. */
   readonly database: string | null;
-  /** Under which the password was stored; null if it was not. */
+  /** The key under which the password was stored; null if it was not stored. */
   readonly key: string | null;
 }
 
 /**
- * Gives an account a new password, and keeps the old one valid. MySQL gets it before the store, so
- * an application never reads a password that does not work yet.
- * @param replaceNew during a rotation, replace the newer password instead of refusing
+ * Gives an account a new password, and keeps the old one valid. MySQL is updated before the store,
+ * so an application never reads a password that does not work yet.
+ * @param replaceNew if a rotation is unfinished, replace its new password instead of failing
  */
 export async function rotatePassword(
   { query, read, store }: Primary,
@@ -125,7 +127,10 @@ function checkRotation(user: string, account: Account, replaceNew: boolean): voi
   }
 }
 
-/** Revokes the password that a rotation retained, if there is one and it is not the stored one. */
+/**
+ * Revokes the old password that a rotation retained, if any. Fails if the new password was never
+ * stored.
+ */
 export async function discardOldPassword(
   { query, read, store }: Primary,
   user: string,

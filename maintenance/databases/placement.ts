@@ -8,11 +8,12 @@ import { accountsOf, hasDatabase } from './observe.ts';
 import { onPrimaries, onPrimary, type Query } from './primary.ts';
 
 /*
- * A database and its account exist on one shard, and the gateway routes by that fact. Nothing else
- * records it. `homes` has the home of each shard, by its number.
+ * Finds and chooses the shard of a database or account. A database and its account exist on exactly
+ * one shard, and the gateway routes by where they exist: there is no separate mapping. `adapters`
+ * is indexed by shard number.
  */
 
-/** How long a search that has a result still waits for the other shards. */
+/** How long a search waits for the remaining shards after the first match. */
 const GRACE_MS = 2000;
 
 const NEVER = new AbortController().signal;
@@ -21,9 +22,9 @@ export const hasAccount = async (query: Query, user: string): Promise<boolean> =
   (await accountsOf(query, user)).length > 0;
 
 /** @throws Problem when there is no such shard */
-export function homeAt<Home>(homes: readonly Home[], shard: number): Home {
-  const home = homes[shard];
-  if (home !== undefined) return home;
+export function homeAt<Adapter>(adapters: readonly Adapter[], shard: number): Adapter {
+  const adapter = adapters[shard];
+  if (adapter !== undefined) return adapter;
   throw new Problem(
     `There is no shard ${shard}. Add it with npx holdfast scale shards=${shard + 1}.`,
     { code: 'OPERATION_REFUSED' },
@@ -31,11 +32,12 @@ export function homeAt<Home>(homes: readonly Home[], shard: number): Home {
 }
 
 /**
- * The shards on which `test` holds. A shard that is down matters only if it holds on no other.
- * @throws Problem in that case, or the signal's reason
+ * Returns the shards on which `test` is true. An unavailable shard is ignored if another shard
+ * matches.
+ * @throws Problem if a shard is unavailable and no other matches; or the signal's reason
  */
 export async function shardsWith(
-  homes: readonly Databases[],
+  adapters: readonly Databases[],
   operation: string,
   test: (query: Query, shard: number) => Promise<boolean>,
   signal: AbortSignal = NEVER,
@@ -44,9 +46,9 @@ export async function shardsWith(
   const either = AbortSignal.any([signal, over.signal]);
   const found: number[] = [];
   const results = await Promise.allSettled(
-    homes.map(async (home, shard) => {
+    adapters.map(async (adapter, shard) => {
       const where = `${operation} (checking shard ${shard})`;
-      if (!(await onPrimary(home, where, ({ query }) => test(query, shard), either))) return;
+      if (!(await onPrimary(adapter, where, ({ query }) => test(query, shard), either))) return;
       found.push(shard);
       void sleep(GRACE_MS, undefined, { ref: false }).then(() => over.abort());
     }),
@@ -57,35 +59,43 @@ export async function shardsWith(
 }
 
 /**
- * The shard that has something; 0 if none has.
- * @param what such as `the database shop`
- * @throws Problem when several have it, or when it may be on a shard that is down
+ * Returns the shard that has a database or account, or 0 if none has it.
+ * @param what a description for messages, such as `the database shop`
+ * @throws Problem when several shards have it, or when it may be on a shard that is down
  */
 export async function shardOf(
-  homes: readonly Databases[],
+  adapters: readonly Databases[],
   what: string,
   test: (query: Query) => Promise<boolean>,
   signal: AbortSignal = NEVER,
 ): Promise<number> {
-  if (homes.length === 1) return 0;
-  const found = await shardsWith(homes, `Finding ${what}`, test, signal);
+  if (adapters.length === 1) return 0;
+  const found = await shardsWith(adapters, `Finding ${what}`, test, signal);
   if (found.length <= 1) return found[0] ?? 0;
   throw new Problem(`Found ${what} on the shards ${found.join(' and ')}. Add --shard.`, {
     code: 'OPERATION_REFUSED',
   });
 }
 
-/** The shard of a role's first database, or of an administrator that exists; otherwise 0. */
+/**
+ * Chooses the shard for an account with a role: the shard of its first database or, for an
+ * administrator, the shard where the account already exists. Default: 0.
+ */
 export const shardForAccount = (
-  homes: readonly Databases[],
+  adapters: readonly Databases[],
   { database, user }: Wanted,
   signal?: AbortSignal,
 ): Promise<number> =>
   database === ''
-    ? shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user), signal)
-    : shardOf(homes, `the database ${database}`, (query) => hasDatabase(query, database), signal);
+    ? shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user), signal)
+    : shardOf(
+        adapters,
+        `the database ${database}`,
+        (query) => hasDatabase(query, database),
+        signal,
+      );
 
-/** @returns why another shard prevents the creation on `shard`, if it does */
+/** Checks the shard `other` for a database or account that prevents the creation on `shard`. */
 async function conflictOn(
   query: Query,
   other: number,
@@ -118,17 +128,17 @@ async function conflictOn(
 }
 
 /**
- * {@link createDatabase} on a shard. Unless the database and its account exist there, every shard
- * must have a primary, because each could have the data.
+ * Runs {@link createDatabase} on a shard. Unless the database and its account already exist there,
+ * every shard must have a primary, so that all can be checked for the same names.
  * @throws Problem when another shard has the database or the user name
  */
 export async function createOnShard(
-  homes: readonly Databases[],
+  adapters: readonly Databases[],
   shard: number,
   wanted: Wanted,
   signal: AbortSignal = NEVER,
 ): Promise<Created> {
-  const home = homeAt(homes, shard);
+  const adapter = homeAt(adapters, shard);
   const { database, user, role } = wanted;
   const operation = `Creating the ${subjectOf(keyOf(wanted))}`;
   const exists = async ({ query }: { readonly query: Query }): Promise<boolean> => {
@@ -137,25 +147,26 @@ export async function createOnShard(
     return role !== undefined || hasDatabase(query, database);
   };
   if (
-    homes.length === 1 ||
-    (await onPrimary(home, `${operation} on shard ${shard}`, exists, signal))
+    adapters.length === 1 ||
+    (await onPrimary(adapter, `${operation} on shard ${shard}`, exists, signal))
   )
-    return createDatabase(home, wanted, signal);
+    return createDatabase(adapter, wanted, signal);
 
-  // First one by one, so that no shard stays locked while another is down.
+  // First check each shard separately, so that no shard stays locked while another is down.
   let conflict: Problem | undefined;
   const conflicts = async (query: Query, other: number): Promise<boolean> => {
     const found = await conflictOn(query, other, wanted, shard);
     conflict ??= found;
     return found !== undefined;
   };
-  await shardsWith(homes, operation, conflicts, signal);
+  await shardsWith(adapters, operation, conflicts, signal);
   if (conflict !== undefined) throw conflict;
 
-  // Then with all locks, so that two commands cannot create it on two shards.
+  // Then check again with all shards locked, so that concurrent commands cannot create the database
+  // on two shards.
   const fresh = newSecret();
   return onPrimaries(
-    homes,
+    adapters,
     operation,
     async (primaries) => {
       for (const [other, { query }] of primaries.entries()) {

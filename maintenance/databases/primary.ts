@@ -18,14 +18,16 @@ export interface Primary {
   readonly store: (credentials: Credentials) => Promise<void>;
 }
 
-/** Bounds an attempt on a primary that is frozen or has no replica to acknowledge a commit. */
+/**
+ * Timeout for one attempt, in case the primary is frozen or has no replica to acknowledge a commit.
+ */
 const ATTEMPT_MS = 25_000;
 const RETRY_FOR_MS = 60_000;
 const PAUSE_MS = 500;
 
 /**
- * Too many connections, shutdown, lock wait timeout, read-only (twice), interrupted, offline mode,
- * killed, closed.
+ * Retryable MySQL errors: too many connections, shutdown, lock wait timeout, read-only (two codes),
+ * query interrupted, offline mode, session killed, connection closed.
  */
 const TRANSIENT = new Set([1040, 1053, 1205, 1290, 1836, 1317, 3032, 3169, 4031]);
 
@@ -35,15 +37,19 @@ export const SETUP = `SET autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
 const LOCK = "SELECT GET_LOCK('holdfast.database', 10) AS ok";
 
 /**
- * A demotion does not disconnect the operator's account, which can then get an OK for a commit
- * that no replica has. It sets offline_mode first, so an OK counts if this holds afterwards.
+ * Checked after each statement. A demotion does not disconnect the operator's account, which can
+ * then get an OK for a commit that no replica has. A demotion sets offline_mode first, so an OK is
+ * reliable only if this check passes afterward.
  */
 const IS_OPEN = 'SELECT @@global.read_only = 0 AND @@global.offline_mode = 0 AS ok';
 
-/** The member cannot take the work now. */
+/** A retryable failure: the member cannot run the operation right now. */
 class NotReady extends Error {}
 
-/** The driver's error is not kept as a cause, because it holds the statement with its password. */
+/**
+ * Converts a driver error. It is not kept as the cause, because its SQL text can contain a
+ * password.
+ */
 function translated(error: unknown, operation: string): Error {
   const { errno = 0, code, sqlState, message } = error as DriverError;
   if (code === NO_TLS)
@@ -61,12 +67,12 @@ function translated(error: unknown, operation: string): Error {
 }
 
 async function attempt<T>(
-  home: Databases,
+  adapter: Databases,
   operation: string,
   work: (primary: Primary) => Promise<T>,
   signal: AbortSignal,
 ): Promise<T> {
-  const access = await home.primary();
+  const access = await adapter.primary();
   if (access === undefined) throw new NotReady('no member is the primary');
   const { address, login } = access;
   const fail = (error: unknown): never => {
@@ -96,9 +102,9 @@ async function attempt<T>(
       address,
       hasTls: login.ssl !== undefined,
       query: (sql, values) => confirmed(send(sql, values)),
-      read: home.store.read,
+      read: adapter.store.read,
       // If the lock was lost meanwhile, the next attempt makes MySQL and the store agree.
-      store: (credentials) => confirmed(home.store.write(credentials, address)),
+      store: (credentials) => confirmed(adapter.store.write(credentials, address)),
     });
   } finally {
     clearTimeout(timer);
@@ -107,28 +113,31 @@ async function attempt<T>(
 }
 
 /**
- * Runs `work` on the writable primary, and again from its start after a failover.
- * @param operation such as `Creating the database shop`
+ * Runs `work` on the writable primary, and retries it from the start after a failover.
+ * @param operation a description for errors, such as `Creating the database shop`
  * @throws Problem, or the signal's reason
  */
 export const onPrimary = <T>(
-  home: Databases,
+  adapter: Databases,
   operation: string,
   work: (primary: Primary) => Promise<T>,
   signal: AbortSignal = new AbortController().signal,
-): Promise<T> => retried(operation, () => attempt(home, operation, work, signal), signal);
+): Promise<T> => retried(operation, () => attempt(adapter, operation, work, signal), signal);
 
-/** Like {@link onPrimary}, with the locks of all shards. Their fixed order prevents a deadlock. */
+/**
+ * Like {@link onPrimary}, but holds the locks of all shards, taken in a fixed order to prevent
+ * deadlock.
+ */
 export function onPrimaries<T>(
-  homes: readonly Databases[],
+  adapters: readonly Databases[],
   operation: string,
   work: (primaries: readonly Primary[]) => Promise<T>,
   signal: AbortSignal,
 ): Promise<T> {
   const withRest = (primaries: readonly Primary[]): Promise<T> => {
-    const home = homes[primaries.length];
-    if (home === undefined) return work(primaries);
-    return attempt(home, operation, (primary) => withRest([...primaries, primary]), signal);
+    const adapter = adapters[primaries.length];
+    if (adapter === undefined) return work(primaries);
+    return attempt(adapter, operation, (primary) => withRest([...primaries, primary]), signal);
   };
   return retried(operation, () => withRest([]), signal);
 }

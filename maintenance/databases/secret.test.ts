@@ -26,7 +26,7 @@ test('the Secret of a database on shard 1 is refused for shard 0', () => {
   assert.throws(() => checkShard(secret, 0), /database-blog belongs to a database on shard 1/);
 });
 
-test('an account has a Secret of its own, which another user name cannot take', () => {
+test('stores an account in its own Secret, and rejects another user name that maps to the same Secret', () => {
   const login = { key: 'account/On_Call', database: '', user: 'On_Call', password: 'secret' };
   const secret = updatedSecret(undefined, login, serviceAddress('db', true, 0));
   assert.equal(secret?.metadata.name, 'account-on-call');

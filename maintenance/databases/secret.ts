@@ -41,9 +41,9 @@ export const shardAnnotations = (shard: number): Strings =>
   shard === 0 ? {} : { [SHARD]: String(shard) };
 
 /**
- * Manifests with too few shards hide the others from the reconciler, which would then create
- * an empty copy of a database.
- * @throws Problem when the Secret records another shard
+ * Checks the shard that a Secret records. If the manifests declare too few shards, the reconciler
+ * cannot see the others, and would create an empty duplicate of a database.
+ * @throws Problem when the Secret records a different shard
  */
 export function checkShard(secret: Secret | undefined, shard: number): void {
   const recorded = secret?.metadata.annotations?.[SHARD];
@@ -57,8 +57,9 @@ export function checkShard(secret: Secret | undefined, shard: number): void {
 }
 
 /**
- * @returns undefined without a Secret, or when it lacks the user or the password
- * @throws Problem when the Secret is not that of this database
+ * Reads the login from a Secret.
+ * @returns undefined if the Secret is missing, or lacks the user or the password
+ * @throws Problem when the Secret belongs to a different database or account
  */
 export function credentialsIn(secret: Secret | undefined, key: string): Credentials | undefined {
   if (secret === undefined) return undefined;

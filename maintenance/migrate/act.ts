@@ -24,12 +24,14 @@ import { clusterOf, shardsBesides, type Found } from './observe.ts';
 import type { StepRequest } from './request.ts';
 import { attach, checkAndStart, type MigrateContext } from './start.ts';
 
-/** For what may run while neither side accepts writes. */
+/** Timeout for steps that may run while neither side accepts writes. */
 const SHORT_MS = 20_000;
-/** For what takes longer with more tables. */
+/** Timeout for steps whose duration grows with the number of tables. */
 const LONG_MS = 600_000;
 
-/** A cutover pauses writes for at least as long as the lag. */
+/**
+ * The maximum replication lag for a cutover, which pauses writes for at least as long as the lag.
+ */
 const MAX_LAG_MS = 500;
 
 const within = (timeoutMs: number, context: MigrateContext): MigrateContext => ({
@@ -44,7 +46,7 @@ export async function act(action: MigrateAction, context: MigrateContext): Promi
     await perform(action, context);
   } catch (error) {
     if (!isRepair || signal.aborted || error instanceof Superseded) throw error;
-    // No error is a reason to leave a cutover incomplete.
+    // Make every error retryable, because a cutover must never be left incomplete.
     const { message } = error as Error;
     await save({ repairError: message });
     throw new Unavailable(message);
@@ -93,7 +95,10 @@ function directionOf(servers: Sides<Server>, { phase, databases }: Migration): D
   return { origin: servers[origin], destination: servers[destination], databases };
 }
 
-/** @throws Refused on a difference or on high lag */
+/**
+ * Verifies that both sides have the same data.
+ * @throws Refused if they differ, or if replication lag is too high
+ */
 async function compare(
   { row }: Found,
   context: MigrateContext,
@@ -127,7 +132,10 @@ async function compare(
   );
 }
 
-/** Refuses before the verification, which can take hours. The cutover checks them again. */
+/**
+ * Resolves and checks the source's replicas, to fail before the verification, which can take hours.
+ * The cutover checks them again.
+ */
 async function chosenReplicas(
   servers: Sides<Server>,
   context: MigrateContext,
@@ -151,7 +159,10 @@ async function chosenReplicas(
   return choice;
 }
 
-/** One action, so that no cutover relies on a verification from before an interruption. */
+/**
+ * Verifies and cuts over in a single action, so that a cutover never relies on a verification from
+ * before an interruption.
+ */
 async function verifyAndCutOver(found: Found, context: MigrateContext): Promise<void> {
   const { installation, report, save } = context;
   const servers = await serversOf(context);
@@ -196,7 +207,10 @@ async function withControl(
   });
 }
 
-/** After the end of a migration, or a start that did not get as far as its row. */
+/**
+ * Removes the stored login and leftover accounts after a migration has ended, or after a start that
+ * failed before it wrote the migration row.
+ */
 async function forget({ installation, signal }: MigrateContext): Promise<void> {
   const { assignment } = (await installation.migration.read()).value;
   if (assignment === undefined) return;

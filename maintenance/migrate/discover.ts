@@ -8,12 +8,12 @@ import { findMigration } from './observe.ts';
 import { isRecovery, type StepRequest } from './request.ts';
 
 const RECOVER: StepRequest = { kind: 'migrate', step: 'recover' };
-/** For what keeps no application waiting. */
-const PATIENCE_MS = 30_000;
+/** The delay before cleanup or retries that do not block any application. */
+const DELAY_MS = 30_000;
 
 let lastOffer = { id: '', seenAt: 0 };
 
-/** Finds a step that an operation has left incomplete. */
+/** Returns a `recover` request if an earlier operation left a migration step incomplete. */
 export async function discover(
   installation: Installation,
   last: OperationRecord | undefined,
@@ -29,14 +29,17 @@ export async function discover(
   const hasJustFailed =
     last?.outcome?.kind === 'failed' &&
     isRecovery(last) &&
-    Date.now() - Date.parse(last.requestedAt) < PATIENCE_MS;
+    Date.now() - Date.parse(last.requestedAt) < DELAY_MS;
   const isIncomplete = found === undefined || cutover !== undefined || ending !== undefined;
   return isIncomplete && !hasJustFailed ? RECOVER : undefined;
 }
 
-/** A command can be killed between storing its login and recording its request. */
+/**
+ * Removes a stale offered login, which a command leaves behind if it is killed between storing the
+ * login and recording its request.
+ */
 async function expireOffer(store: Store<Logins>, { offer }: Logins): Promise<void> {
   if (offer === undefined) return;
   if (offer.id !== lastOffer.id) lastOffer = { id: offer.id, seenAt: performance.now() };
-  if (performance.now() - lastOffer.seenAt > PATIENCE_MS) await withdraw(store, offer.id);
+  if (performance.now() - lastOffer.seenAt > DELAY_MS) await withdraw(store, offer.id);
 }

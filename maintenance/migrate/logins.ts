@@ -4,7 +4,7 @@ import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { serverOf } from '../databases/home.ts';
 
-/** `HOST:PORT`. */
+/** Formats the source's address as `HOST:PORT`. */
 export const sourceName = ({ host, port }: SourceLogin): string =>
   serverOf({ host, port, followsFailovers: false });
 
@@ -19,7 +19,7 @@ export async function updateLogins(
   }
 }
 
-/** Removes an offer, unless another has replaced it. */
+/** Removes the login that a command offered, unless a newer offer has replaced it. */
 export const withdraw = (store: Store<Logins>, id: string): Promise<void> =>
   updateLogins(store, (stored) => {
     const { offer, ...rest } = stored;

@@ -7,9 +7,12 @@ import type { Found } from './observe.ts';
 import type { MigrateRequest, StartRequest, StepRequest } from './request.ts';
 
 export interface Checkpoint {
-  /** The result, unless something remains to be cleaned up. */
+  /** The result message, which is reported once any remaining cleanup is done. */
   readonly summary: string;
-  /** A request fences at most once, so that no retry pauses writes unattended. */
+  /**
+   * Whether a cutover was attempted. A request fences at most once, so that automatic retries never
+   * pause writes.
+   */
   readonly hasAttempted: boolean;
   readonly pausedMs: number;
   readonly cutoverError: string;
@@ -20,11 +23,13 @@ export interface Observed extends Partial<Checkpoint> {
   readonly found?: Found | undefined;
   /** Why the cluster cannot be read. */
   readonly unavailable?: string;
-  /** The migration whose login is stored. */
+  /** The ID of the migration whose source login is stored. */
   readonly assigned: string | undefined;
-  /** This operation has stored it. */
+  /** Whether the current operation stored that login, and is thus starting the migration. */
   readonly isStarting: boolean;
-  /** The source may be fenced, and no promotion has been sent. */
+  /**
+   * Whether the source may be fenced, and is safe to unfence because no promotion has been sent.
+   */
   readonly canReopen: boolean;
   readonly hasReopened: boolean;
 }
@@ -50,14 +55,14 @@ const SETTLING = {
 export function next(request: MigrateRequest, observed: Observed): Next {
   const { step } = request;
   const { found, unavailable, summary, repairError } = observed;
-  // It is discovered again. Meanwhile other operations get their turn.
+  // Fail, so that other operations can run. discover() requests the recovery again later.
   if (step === 'recover' && repairError !== undefined)
     return {
       kind: 'failed',
       code: 'UNAVAILABLE',
       reason: `A step of the migration is incomplete, and will be retried. ${repairError}`,
     };
-  // These must work when the source is gone, or rejects the stored login.
+  // start and cancel must work even when the source is gone or rejects the stored login.
   const mayGoOn = ['start', 'cancel'].includes(step) && repairError !== undefined;
   if (observed.canReopen && !mayGoOn) return { kind: 'reopen', reason: 'reopening the source' };
   if (unavailable !== undefined)

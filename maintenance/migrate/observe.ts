@@ -23,7 +23,10 @@ export const shardsBesides = async (
     .filter((shard) => shard !== own)
     .map((shard) => clusterOf(installation, shard));
 
-/** Without an assignment it searches all shards, because a backup has the row but not the login. */
+/**
+ * Finds the migration row. Searches all shards if no assignment is stored, because a restored
+ * backup has the row but not the assignment.
+ */
 export async function findMigration(
   installation: Installation,
   { assignment }: Logins,

@@ -7,7 +7,10 @@ import { next, type Checkpoint, type MigrateAction, type Observed } from './next
 import { findMigration } from './observe.ts';
 import type { MigrateRequest } from './request.ts';
 
-/** The steps of a migration. The follower works between them, without the operation lock. */
+/**
+ * Runs one step of a migration. Between steps, the follower keeps working without the operation
+ * lock.
+ */
 export const migrate: Operation<MigrateRequest, Observed, MigrateAction, Checkpoint> = {
   timeoutMs: 60_000,
   async observe({ installation, id, checkpoint, signal }) {

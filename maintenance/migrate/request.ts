@@ -6,22 +6,25 @@ import type { OperationRecord, RecordStore } from '../record.ts';
 import { refusal, requestOperation } from '../request.ts';
 import { sourceName, updateLogins, withdraw } from './logins.ts';
 
-/** The steps that use the login of the command. */
+/** A request for a step that uses the source login supplied by the CLI command. */
 export interface StartRequest extends Selection {
   readonly kind: 'migrate';
   readonly step: 'check' | 'start';
   readonly shard: number;
-  /** `HOST:PORT`. */
+  /** The source's address, as `HOST:PORT`. */
   readonly source: string;
 }
 
-/** For a cutover: the source's replicas that must have the fence. */
+/** Cutover options that select the source's replicas on which the fence must be confirmed. */
 export interface ReplicaOptions {
   readonly replicas?: readonly Pick<SourceLogin, 'host' | 'port'>[];
   readonly ignoreOtherReplicas?: boolean;
 }
 
-/** The steps that use the login of the migration. Only the reconciler requests `recover`. */
+/**
+ * A request for a step that uses the migration's stored login. Only the reconciler requests
+ * `recover`.
+ */
 export interface StepRequest extends ReplicaOptions {
   readonly kind: 'migrate';
   readonly step: 'verify' | 'cutover' | 'back' | 'cancel' | 'finish' | 'recover';
@@ -29,15 +32,19 @@ export interface StepRequest extends ReplicaOptions {
 
 export type MigrateRequest = StartRequest | StepRequest;
 
-/** Any step replaces a recovery, which may be waiting for a new password or for a lost source. */
+/**
+ * Whether the operation is a recovery. Any other step may replace it, because it can be stuck
+ * waiting for a new password or an unreachable source.
+ */
 export const isRecovery = ({ request }: OperationRecord): boolean =>
   request.kind === 'migrate' && (request as MigrateRequest).step === 'recover';
 
 type Report = (line: string) => void;
 
 /**
- * Offers a login to the reconciler, which keeps it only if a migration starts or continues with it.
- * @returns the summary, with the findings of the check. The copy has only begun by then
+ * Requests a check or a start. The login is offered to the reconciler, which keeps it only if a
+ * migration starts or continues with it. Does not wait for the copy to finish.
+ * @returns the summary, including the findings of the check
  * @throws Problem
  */
 export async function requestStart(
@@ -60,12 +67,13 @@ export async function requestStart(
   try {
     return await requestOperation(records, request, { report, replaces: isRecovery });
   } finally {
-    // The reconciler also removes an offer that is left behind.
+    // Errors can be ignored, because the reconciler also expires leftover offers.
     await withdraw(logins, offer.id).catch(() => undefined);
   }
 }
 
 /**
+ * Requests a migration step and waits for it.
  * @returns the summary
  * @throws Problem
  */

@@ -17,7 +17,11 @@ import type { MigrateRequest, StartRequest } from './request.ts';
 
 export type MigrateContext = Context<MigrateRequest, Checkpoint>;
 
-/** Uses up the login of the command, unless the work will be retried. @param work returns the summary */
+/**
+ * Runs `work` with the login that the command offered, then removes the offer, unless the work will
+ * be retried.
+ * @param work returns the summary
+ */
 async function withOffer(
   { installation, save }: MigrateContext,
   source: string,
@@ -70,7 +74,10 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
 
 const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n');
 
-/** The row comes last. An assignment without one is cleaned up, with all that was created. */
+/**
+ * Starts a migration. The migration row is written last: if an assignment has no row, the
+ * reconciler removes it along with everything created so far.
+ */
 async function start(
   request: StartRequest,
   login: SourceLogin,

@@ -23,7 +23,8 @@ export async function act(
   }
   const stored = await own.secrets.read();
   await change(action.kind, own, stored, context).catch((error: Error) => {
-    // A server may quote the command in its error, which the record would then contain.
+    // Redact passwords. A server may echo the command in its error, which is saved in the operation
+    // record.
     for (const secret of Object.values(stored.value).filter((one) => one !== ''))
       if (error.message.includes(secret)) error.message = error.message.replaceAll(secret, '***');
     throw error;
@@ -50,9 +51,11 @@ async function change(
       return await addToMysql(installation, secrets, next);
     case 'publish':
       if (rotationIn(secrets) !== 'generated') throw new Error(CHANGED);
-      // Again, because a failover with accepted loss may have undone it.
+      // Add the passwords again, because a forced failover with data loss may have undone the `add`
+      // step.
       await addToMysql(installation, secrets, next);
-      // In this step, because a Redis server that restarts knows only the published passwords.
+      // Update Redis only now, because a Redis server that restarts loads only the published
+      // passwords.
       await addToRedis(installation, next);
       return await store(next);
     case 'switch over':

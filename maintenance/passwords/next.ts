@@ -7,9 +7,12 @@ import type { SwitchoverCheckpoint } from '../switchover.ts';
 import type { Rotation } from './secrets.ts';
 
 export interface Checkpoint extends SwitchoverCheckpoint {
-  /** Shards are rotated in order. */
+  /** The shard whose passwords are being rotated. Shards are processed in order. */
   readonly shard: number;
-  /** On that shard: the kinds of the completed actions, and the names of the restarted clients. */
+  /**
+   * The kinds of the completed actions and the names of the restarted clients, for the current
+   * shard.
+   */
   readonly completed: readonly string[];
 }
 
@@ -40,8 +43,9 @@ export type PasswordAction =
 const action = (kind: keyof typeof REASONS): PasswordAction => ({ kind, reason: REASONS[kind] });
 
 /**
- * The servers accept both passwords before the new ones are published, and until every client has
- * them. So the stored passwords work wherever a rotation stops.
+ * Decides the next rotation step. Servers accept both the old and new passwords from before the new
+ * ones are published until every client has them. The stored passwords therefore work even if the
+ * rotation stops midway.
  */
 export function next(_: Request, observed: Observed): Decision<PasswordAction> {
   const { shard, isUpgrading } = observed;
@@ -76,6 +80,7 @@ function nextOnShard(observed: Observed): Decision<PasswordAction> {
   const unhealthy = whyNotHealthy(status.operator);
   if (unhealthy !== undefined) return wait(unhealthy);
   if (rotation === 'generated') return action(completed.includes('add') ? 'publish' : 'add');
-  // A replica gets the new replication password with its next primary.
+  // Switch over before revoking, because a replica gets the new replication password only when its
+  // primary changes.
   return action(completed.includes('switch over') ? 'revoke' : 'switch over');
 }

@@ -5,7 +5,7 @@ import { act } from './act.ts';
 import { next, type Checkpoint, type Observed, type PasswordAction } from './next.ts';
 import { rotationIn } from './secrets.ts';
 
-/** Rotates all of holdfast's own passwords while clients are served. */
+/** Rotates all of holdfast's own passwords without downtime. */
 export const passwords: Operation<Request, Observed, PasswordAction, Checkpoint> = {
   async observe({ installation, checkpoint: { shard = 0, completed = [] } }) {
     const own = installation.shard(shard);
@@ -22,7 +22,7 @@ export const passwords: Operation<Request, Observed, PasswordAction, Checkpoint>
   },
   next,
   act,
-  /** A rotation that release 0.3.0 has left half done, or that had to give way to a repair. */
+  /** Resumes a rotation that release 0.3.0 left unfinished, or that was preempted by a repair. */
   async discover(installation, last) {
     if (last?.request.kind === 'passwords' || last?.outcome?.kind === 'failed') return undefined;
     const stored = await fromEachShard(installation, ({ secrets }) => secrets.read());
@@ -30,6 +30,6 @@ export const passwords: Operation<Request, Observed, PasswordAction, Checkpoint>
     return isBegun ? { kind: 'passwords' } : undefined;
   },
   timeoutMs: 600_000,
-  // One more poll, in which the operator's status catches up with the last step.
+  // Wait one extra poll, so that the operator's status reflects the previous step.
   settleMs: 400,
 };

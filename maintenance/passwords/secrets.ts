@@ -5,10 +5,10 @@ import type { Secrets } from '../installation.ts';
 
 const NEXT = 'next.';
 
-/** The cookie's secret is no password: with another one, clients would lose their cursors. */
+/** The cookie secret is not rotated, because that would invalidate clients' pagination cursors. */
 const ROTATED = SECRET_KEYS.filter((key) => key !== 'cookie');
 
-/** `published`: processes start with the new passwords. */
+/** The state of a rotation. Once it is `published`, processes start with the new passwords. */
 export type Rotation = 'none' | 'generated' | 'published';
 
 export function rotationIn(secrets: Secrets): Rotation {
@@ -17,7 +17,7 @@ export function rotationIn(secrets: Secrets): Rotation {
   return next === secrets['root'] ? 'published' : 'generated';
 }
 
-/** Keeps the new passwords that exist. */
+/** Generates the `next.` passwords, keeping any that already exist. */
 export const withGenerated = (secrets: Secrets): Secrets => ({
   ...Object.fromEntries(ROTATED.map((key) => [NEXT + key, newSecret()])),
   ...secrets,

@@ -14,7 +14,7 @@ const secrets = (prefix: string) =>
     ]),
   );
 
-test('every member accepts both passwords, however often they are added', async (t) => {
+test('every member accepts the old and new passwords after the new ones are added twice', async (t) => {
   const { members, stop } = await startMembers({ count: 3 });
   t.after(stop);
   await openReplication(members);

@@ -10,8 +10,8 @@ const ACCOUNTS = [
 ];
 
 /**
- * One transaction, after which each account has exactly both passwords. It sets the current one
- * first, because a repeated RETAIN CURRENT PASSWORD alone would discard it.
+ * Gives every account both its current and its new password, in one transaction. The current
+ * password is set first, because otherwise a retry of RETAIN CURRENT PASSWORD would discard it.
  */
 export async function addToMysql(
   installation: Pick<Installation, 'sql'>,
@@ -31,7 +31,10 @@ const setUsers = (next: Secrets, first = ''): readonly string[] => [
   `ACL SETUSER ${USERS.service} ${first}>${next['redis_service']}`,
 ];
 
-/** All servers accept the new passwords before any uses them. */
+/**
+ * Makes all Redis servers and Sentinels accept the new passwords, before any of them logs in with
+ * one.
+ */
 export async function addToRedis(installation: Installation, next: Secrets): Promise<void> {
   await installation.redis('redis', setUsers(next));
   await installation.redis('sentinel', setUsers(next));

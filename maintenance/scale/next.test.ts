@@ -7,7 +7,10 @@ import type { ObservedTier, Replica } from './tiers.ts';
 
 const refusal = { reason: 'No node has room.', code: 'OPERATION_REFUSED' } as const;
 
-/** One character each: the node of a ready replica, `?` for a starting one, `!` for a failed one. */
+/**
+ * Builds one replica per character: a letter is a ready replica on that node, `?` is starting, `!`
+ * has failed.
+ */
 const replicasOn = (nodes: string): Replica[] =>
   nodes
     .split('')
@@ -73,7 +76,7 @@ for (const [title, [tier, before, wanted, nodes, expected, more]] of Object.entr
     assert.match(`${step.kind} ${step.reason} ${why}`, expected);
   });
 
-test('a refusal fails the operation, after the other tiers', () => {
+test('a rejected tier fails the operation only after the other tiers are scaled', () => {
   const checkpoint = { edge: { before: 2, expected: [2], refusal, isFinished: true } };
   const current = { count: 2, replicas: [], isOrdered: false };
   const decide = (counts: object) => next({ kind: 'scale', counts }, { checkpoint, current });
@@ -83,7 +86,7 @@ test('a refusal fails the operation, after the other tiers', () => {
   assert.deepEqual(refusedSettings({ request, checkpoint }), { edge: 3 });
 });
 
-test('the replicas that remain are ready, and on different nodes', () => {
+test('scaling down keeps ready replicas on different nodes', () => {
   assert.deepEqual(surplusOf(replicasOn('c?aab'), 2), ['r0', 'r3', 'r1']);
   assert.deepEqual(surplusOf(replicasOn('c?aab'), 3), ['r3', 'r1']);
 });

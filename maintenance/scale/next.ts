@@ -8,16 +8,19 @@ import type { ObservedTier, Refusal, Replica } from './tiers.ts';
 export interface ScaleRequest {
   readonly kind: 'scale';
   readonly counts: Partial<Counts>;
-  /** The counts are those of changed settings. */
+  /** Whether the request comes from changed settings rather than from a command. */
   readonly isSetting?: boolean;
 }
 
-/** What the operation remembers about a tier. */
+/** The checkpointed progress of one tier. */
 export interface Progress {
   readonly before: number;
-  /** The counts that it can have unless someone else scales it: two while one is being set. */
+  /**
+   * The replica counts that the tier can have unless it is scaled externally. Holds both the old
+   * and the new count while a change is in flight.
+   */
   readonly expected: readonly number[];
-  /** The count for which its clients were last updated. */
+  /** The replica count for which the tier's clients were last updated. */
   readonly routed?: number;
   readonly refusal?: Refusal;
   readonly isFinished?: boolean;
@@ -34,20 +37,27 @@ export interface Observed {
 export type ScaleAction = {
   readonly tier: Tier;
   readonly reason: string;
-  /** To save after the action. */
+  /** The checkpoint to save after the action. */
   readonly progress: Progress;
 } & (
   | { readonly kind: 'begin' | 'route' | 'refuse' | 'finish' }
   | { readonly kind: 'set'; readonly count: number; readonly surplus: readonly string[] }
 );
 
-/** A change of web makes keep-alive clients reconnect, which spreads them over new nginx. */
+/**
+ * edge is scaled before web, because scaling web makes keep-alive clients reconnect, which spreads
+ * them over the new nginx replicas.
+ */
 const ORDER: readonly Tier[] = ['edge', 'web', 'redis', 'sentinel'];
 
 export const currentTier = ({ counts }: ScaleRequest, checkpoint: Checkpoint): Tier | undefined =>
   ORDER.find((tier) => counts[tier] !== undefined && checkpoint[tier]?.isFinished !== true);
 
-/** One apply can cause two requests. The second repeats these, so that the status keeps the refusal. */
+/**
+ * Returns the counts from settings that the last operation rejected. Applying the manifests once
+ * can cause two requests. The second one repeats these counts, so that the status still shows the
+ * rejection.
+ */
 export function refusedSettings(
   last?: Pick<OperationRecord, 'request' | 'checkpoint'>,
 ): Partial<Counts> {
@@ -65,7 +75,7 @@ interface Situation extends ObservedTier {
   readonly progress: Progress;
 }
 
-/** Scales one tier after the other. A tier that is refused does not hold back the others. */
+/** Scales one tier at a time. A rejected tier does not block the others. */
 export function next(
   desired: ScaleRequest,
   { checkpoint, current }: Observed,
@@ -103,7 +113,8 @@ function advance(situation: Situation): Decision<ScaleAction> {
   if (count < wanted) return set(situation, nextCount(situation));
   const draining = isFirstStep ? undefined : drain(situation);
   if (draining !== undefined) return draining;
-  // Even before the first step: the Sentinels may still count peers that were removed earlier.
+  // Wait even before the first step, because the Sentinels may still count peers that were removed
+  // earlier.
   if (pending !== undefined && ready >= count) return wait(`${tier}: ${pending}`);
   if (count === wanted) return finish(situation);
   const down = remaining(situation).find(({ state }) => state !== 'ready');
@@ -112,11 +123,14 @@ function advance(situation: Situation): Decision<ScaleAction> {
 }
 
 function nextCount({ tier, count, wanted, isSetting, maxSurge = Infinity }: Situation): number {
-  // Until they have forgotten the removed ones, the remaining Sentinels must be a majority of all.
+  // Sentinels count removed peers until they are reset, so each step must leave a majority of the
+  // current count.
   if (tier === 'sentinel') return Math.max(wanted, quorumOf(count));
-  // Nobody would repeat the request of a setting that times out between two steps.
+  // Apply a changed setting in one step, because nothing would retry it after a timeout between two
+  // steps.
   if (tier !== 'web' || isSetting) return wanted;
-  // Many starting processes would take the CPU from the few that serve.
+  // Scale up gradually, because many starting processes would take CPU from the few that are
+  // serving.
   return Math.min(wanted, count + maxSurge, count + Math.max(1, Math.floor(count / 2)));
 }
 
@@ -144,7 +158,8 @@ function restore(situation: Situation): Decision<ScaleAction> {
   const { tier, count, wanted, replicas, pending, progress } = situation;
   if (count <= progress.before) return drain(situation) ?? finish(situation);
   const step = set(situation, nextCount({ ...situation, wanted: progress.before }));
-  // Between two steps, the Sentinels forget the removed ones, which they can only if all run.
+  // Between steps, wait for the Sentinels to drop the removed peers. That is possible only if all
+  // Sentinels are running.
   const isReady = replicas.slice(0, count).every(({ state }) => state === 'ready');
   if (tier !== 'sentinel' || count === wanted || !isReady) return step;
   return drain(situation) ?? (pending === undefined ? step : wait(`${tier}: ${pending}`));

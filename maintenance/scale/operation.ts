@@ -23,7 +23,8 @@ export const scale: Operation<ScaleRequest, Observed, ScaleAction, Checkpoint> =
   async act(action, { installation: { tiers }, desired, checkpoint, save, report }) {
     const { tier, progress } = action;
     if (action.kind === 'begin' && desired.isSetting === true) {
-      // The record has the request now. A refusal must not make it repeat forever.
+      // The request is now in the operation record. Acknowledge the setting, so that a rejected
+      // count is not requested again forever.
       await tiers.settings?.acknowledge(tier, desired.counts[tier] ?? progress.before);
     } else if (action.kind === 'route') {
       await tiers.route?.(report);

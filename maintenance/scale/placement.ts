@@ -3,7 +3,9 @@ import type { Tier } from '../../config/sections/counts.ts';
 import { quorumOf } from '../../servers/redis/sentinel-group.ts';
 import type { ObservedTier, Replica } from './tiers.ts';
 
-/** Why this many Sentinels would lose their majority with one node; undefined when they would not. */
+/**
+ * Returns an error message if this many Sentinels would lose their majority when one node fails.
+ */
 export function whyNotSentinels(count: number, nodes: number): string | undefined {
   const together = Math.ceil(count / nodes);
   // With fewer than three nodes, no count survives the loss of one.
@@ -15,8 +17,9 @@ export function whyNotSentinels(count: number, nodes: number): string | undefine
 }
 
 /**
- * Why this many edge pods cannot run behind a NodePort; undefined when they can.
- * @param unlabeled the names of the nodes that could get the label, if they are known
+ * Returns an error message if too few nodes are labeled to run this many edge pods behind a
+ * NodePort.
+ * @param unlabeled the names of the nodes that could be labeled, if known
  */
 export function whyNotEdges(
   count: number,
@@ -38,8 +41,9 @@ export function whyNotEdges(
 }
 
 /**
- * Checks a count against the nodes that the scheduler has spread the replicas over, because listing
- * nodes needs a cluster-wide permission. A larger count is therefore checked after it was tried.
+ * Checks a replica count against the nodes on which the replicas were scheduled, because listing
+ * all nodes needs a cluster-wide permission. A scale-up can therefore be checked only after it is
+ * applied.
  */
 export function whyMisplaced(
   tier: Tier,
@@ -50,15 +54,15 @@ export function whyMisplaced(
   if (count < wanted || placed.length !== count) return undefined;
   const nodes = new Set(placed).size;
   if (tier === 'sentinel') return whyNotSentinels(wanted, nodes);
-  // In a rollout, old and new pods share nodes.
+  // Skip the check during a rollout, when old and new pods share nodes.
   const isChecked = isPerNode === true && wanted > before && pending === undefined;
   return isChecked ? whyNotEdges(wanted, nodes) : undefined;
 }
 
 /**
- * The replicas to remove so that the remaining ones are spread over the nodes. Kubernetes ranks the
- * pods only once, and so may leave all of them on one node. Among equals, the last node by name
- * loses its pod.
+ * Chooses the replicas to remove so that the remaining ones are spread over the nodes. Kubernetes
+ * ranks the pods only once, and so may leave all of them on one node. In a tie, the pod is removed
+ * from the node whose name sorts last.
  */
 export function surplusOf(replicas: readonly Replica[], count: number): readonly string[] {
   const { ready = [], starting = [] } = Object.groupBy(replicas, ({ state }) => state);

@@ -4,12 +4,15 @@ import { requestOperation } from '../request.ts';
 import type { ShardsRequest } from '../shards/next.ts';
 import type { ScaleRequest } from './next.ts';
 
-/** Another count is the way back from one that cannot be reached. */
+/**
+ * A new request may replace a stalled scale operation, so that users can back out of an unreachable
+ * count.
+ */
 const replaces = (running: OperationRecord): boolean =>
   running.request.kind === 'scale' && isStalled(running);
 
 /**
- * Requests the counts of the tiers, and then that of the shards.
+ * Scales the tiers, then adds shards, and waits for both operations.
  * @throws Problem
  */
 export async function requestCounts(

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../common/errors/codes.ts';
 import type { Counts, Tier } from '../../config/sections/counts.ts';
 
-/** Why a tier does not get its count. */
+/** The reason why a tier cannot be scaled to the requested count. */
 export interface Refusal {
   readonly reason: string;
   readonly code: ErrorCode;
@@ -11,27 +11,30 @@ export interface Refusal {
 export interface Replica {
   readonly name: string;
   readonly state: 'starting' | 'ready' | 'stopping';
-  /** Undefined on one machine, and until a pod is scheduled. */
+  /** The Kubernetes node. Undefined on a local stack, and until the pod is scheduled. */
   readonly node?: string | undefined;
-  /** Why waiting will not make it ready. */
+  /** Set if the replica has failed permanently and will not become ready. */
   readonly failure?: Refusal | undefined;
 }
 
 export interface ObservedTier {
-  /** How many replicas it is meant to have. */
+  /** The desired number of replicas. */
   readonly count: number;
   readonly replicas: readonly Replica[];
-  /** Its replicas are numbered, and the last ones are removed. Otherwise any can be chosen. */
+  /**
+   * If true, replicas are numbered, and scaling down removes the last ones. Otherwise any can be
+   * removed.
+   */
   readonly isOrdered: boolean;
-  /** Each replica serves the clients of its own node. */
+  /** Whether each replica serves only the clients of its own node. */
   readonly isPerNode?: boolean;
   /** How many replicas may start at once. */
   readonly maxSurge?: number;
-  /** What the platform has yet to do after the replicas are ready. */
+  /** Describes work that the platform must still finish after the replicas are ready. */
   readonly pending?: string | undefined;
 }
 
-/** The part of an installation that scaling changes. */
+/** The platform adapter for scaling. */
 export interface Tiers {
   /** @throws Problem when the installation cannot have these counts */
   readonly check: (counts: Partial<Counts>) => Promise<void>;
@@ -46,7 +49,10 @@ export interface Tiers {
   ) => Promise<void>;
   /** Points clients at the remaining replicas, and stops the others. Absent if that is automatic. */
   readonly route?: (report: (text: string) => void) => Promise<void>;
-  /** Absent where settings change only through a command. */
+  /**
+   * Detects changed replica count settings. Absent on a platform where only a command changes
+   * settings.
+   */
   readonly settings?: {
     /** The counts whose settings have changed since they were acknowledged. */
     readonly changed: () => Promise<Partial<Counts>>;

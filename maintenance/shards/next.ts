@@ -32,7 +32,10 @@ export function checkGrowth(count: number, installed: number): void {
   );
 }
 
-/** A shard gets rows only after it can be restored, and after every client knows it. */
+/**
+ * Decides the next step of adding shards. A shard receives rows only after it has a verified backup
+ * and every client is configured for it.
+ */
 export function next({ count }: ShardsRequest, observed: Observed): Decision<ShardsAction> {
   const { isJoined, shards, isPublished, outdated, rollout, health } = observed;
   if (isJoined) return { kind: 'done', reason: `All ${count} shards are in use.` };
@@ -51,7 +54,8 @@ function provision(shards: readonly ObservedShard[]): Decision<ShardsAction> | u
   );
   if (shard < 0) return undefined;
   const absent = shards.findIndex(({ state }) => state === 'absent');
-  // If shard 0 refuses its migration, nothing may be left that counts as a shard.
+  // Start new shards only after shard 0 is prepared, so that no partial shard is left behind if its
+  // schema migration fails.
   if (shard > 0 && absent > 0)
     return { kind: 'start', shard: absent, reason: `starting shard ${absent}` };
   const pending = shards[shard]?.pending;

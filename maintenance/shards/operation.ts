@@ -1,10 +1,13 @@
 import type { Operation } from '../operation.ts';
 import { next, type Observed, type ShardsAction, type ShardsRequest } from './next.ts';
 
-/** A first start may pull images and provision volumes. */
+/** The timeout is long because a shard's first start may pull images and provision volumes. */
 const TIMEOUT_MS = 600_000;
 
-/** Adds shards. It keeps no checkpoint, so it also completes what an earlier release has begun. */
+/**
+ * Adds shards. It needs no checkpoint, so it can also finish an addition that an earlier release
+ * began.
+ */
 export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
   timeoutMs: TIMEOUT_MS,
   next,
@@ -23,11 +26,15 @@ export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
     else await shards.join(count, report);
   },
 
-  /** Only once there is something to do: a shard that cannot start must not hold the lock. */
+  /**
+   * Requests the operation only when the declared shards are ready to join, so that a shard that
+   * cannot start does not hold the operation lock.
+   */
   async discover({ shards }, last) {
     const request = { kind: 'shards', count: shards.declared ?? 1 } as const;
     if (request.count === 1) return undefined;
-    // A handover that keeps failing leaves the lock free for as long as it has held it.
+    // Back off after a failed join, leaving the operation lock free for as long as a timed-out
+    // attempt held it.
     const hasFailed =
       last?.request.kind === 'shards' && last.outcome?.kind === 'failed' && last.step !== null;
     if (hasFailed && Date.now() - Date.parse(last.requestedAt) < 2 * TIMEOUT_MS) return undefined;

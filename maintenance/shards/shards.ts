@@ -1,7 +1,7 @@
 type Report = (text: string) => void;
 
 interface FirstBackup {
-  /** Remains until a later attempt has succeeded. */
+  /** The last backup error. It is cleared only when a later attempt succeeds. */
   readonly problem: string | null;
   readonly failingMs?: number;
   readonly isRunning?: boolean;
@@ -10,18 +10,18 @@ interface FirstBackup {
 export interface ObservedShard {
   /** A prepared shard has the service's schema and the gateway's procedures. */
   readonly state: 'absent' | 'started' | 'prepared';
-  /** Why it cannot be prepared or used yet. */
+  /** Why the shard cannot be prepared or used yet. */
   readonly pending?: string | undefined;
   /** Present while a new shard has no verified backup. */
   readonly backup?: FirstBackup | undefined;
 }
 
 export interface ObservedShards {
-  /** All of them are in use. The other fields may then be empty. */
+  /** Whether all requested shards are in use. If so, the other fields may be empty. */
   readonly isJoined: boolean;
-  /** By number. */
+  /** The state of each shard, indexed by shard number. */
   readonly shards: readonly ObservedShard[];
-  /** A client that starts now knows all shards. */
+  /** Whether a client that starts now is configured with all shards. */
   readonly isPublished: boolean;
   /** The clients that the reconciler must restart, in order. */
   readonly outdated: readonly { readonly name: string; readonly kind: string }[];
@@ -29,11 +29,11 @@ export interface ObservedShards {
   readonly rollout?: string | undefined;
 }
 
-/** The part of an installation that adding shards changes. */
+/** The platform adapter for adding shards. */
 export interface Shards {
   /** @throws Problem when the installation cannot have that many shards */
   readonly observe: (count: number) => Promise<ObservedShards>;
-  /** Absent where the manifests do these steps. */
+  /** The provisioning steps. Absent on Kubernetes, where the manifests perform them. */
   readonly provision?: {
     readonly start: (shard: number, report: Report) => Promise<void>;
     readonly prepare: (shard: number, report: Report) => Promise<void>;

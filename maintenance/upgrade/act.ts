@@ -9,7 +9,7 @@ import { QUERIES_MS, refuse } from './check.ts';
 import type { RollbackAction, RollbackCheckpoint, RollbackRequest } from './next-rollback.ts';
 import type { Checkpoint, UpgradeAction, UpgradeRequest } from './next.ts';
 
-/** A backup may fail because a member fails at that moment. */
+/** Backups are retried, because a member may fail while one is running. */
 const BACKUP_ATTEMPTS = 5;
 
 type Upgrading = Context<UpgradeRequest, Checkpoint>;
@@ -81,7 +81,8 @@ export async function actOnRollback(
     }
     case 'set aside':
       await own.releases.setDataAside(action.member);
-      // The member acts on that later, or never: this is a wait, which can time out.
+      // The member acts on the request later, or never. Throw a retryable error, so that this step
+      // counts as a wait and can time out.
       throw new Problem(`${action.member} still has its upgraded data`, { code: 'UNAVAILABLE' });
     case 'abandon':
       return await own.releases.abandon();

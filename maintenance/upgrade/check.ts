@@ -13,11 +13,14 @@ const POLL_MS = 500;
 const SETTLE_MS = 30_000;
 
 export interface Candidate extends Release {
-  /** What keeps the members from running it, a sentence each. */
+  /** Reasons why the members cannot run this release, one sentence each. */
   readonly problems: readonly string[];
 }
 
-/** What the checks read. They run in the command, with the administrator's PATH and permissions. */
+/**
+ * Dependencies of the upgrade checks, which run in the CLI with the administrator's PATH and
+ * permissions.
+ */
 export interface Checking {
   readonly observe: () => Promise<Observation>;
   /** Finds the release that `--to` names, and runs its mysqld without data. */
@@ -29,13 +32,13 @@ export interface Checking {
 
 /** An upgrade that has passed all checks. */
 export interface Checked {
-  /** The version of the members. */
+  /** The version that the members currently run. */
   readonly from: string;
   readonly to: Release;
   readonly hasBackups: boolean;
 }
 
-/** @throws Problem that lists them, if there are any */
+/** @throws Problem that lists the problems, unless there are none */
 export function refuse(problems: readonly string[]): void {
   if (problems.length === 0) return;
   const list = problems.map((text) => `  ${text}`);
@@ -44,7 +47,7 @@ export function refuse(problems: readonly string[]): void {
   });
 }
 
-/** @returns undefined when the members can be upgraded from the one version to the other */
+/** Explains why the upgrade path is unsupported; undefined if it is supported. */
 export function whyUnsupported(from: string, to: string): string | undefined {
   const older = seriesOf(from);
   const newer = seriesOf(to);
@@ -59,7 +62,10 @@ export function whyUnsupported(from: string, to: string): string | undefined {
   return `An upgrade from MySQL ${older} to ${newer} is not supported, only from ${paths.join(', ')}.`;
 }
 
-/** The first healthy status, or else the last one. One slow poll is no reason to refuse. */
+/**
+ * Polls until the cluster is healthy or the timeout expires, and returns the last status. A single
+ * slow poll should not block an upgrade.
+ */
 async function settledStatus({ observe, progress }: Checking): Promise<Observation> {
   for (const deadline = performance.now() + SETTLE_MS; ; await sleep(POLL_MS)) {
     const status = await observe();
@@ -71,9 +77,9 @@ async function settledStatus({ observe, progress }: Checking): Promise<Observati
 }
 
 /**
- * Checks an upgrade that has not begun. Changes nothing.
- * @returns undefined when the members already run that series
- * @throws Problem with everything that is in the way
+ * Runs the read-only checks before an upgrade.
+ * @returns undefined when the members already run the target series
+ * @throws Problem that lists everything that blocks the upgrade
  */
 export async function check(checking: Checking): Promise<Checked | undefined> {
   const { inspect, incompatible, progress } = checking;

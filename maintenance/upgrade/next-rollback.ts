@@ -14,7 +14,10 @@ export interface RollbackRequest {
 }
 
 export interface RollbackCheckpoint {
-  /** By member: the primary's transactions, as read after that member had refused its data. */
+  /**
+   * For each member, the primary's executed GTID set, read after that member refused to start on
+   * its upgraded data.
+   */
   readonly required: Readonly<Record<string, string | undefined>>;
 }
 
@@ -28,13 +31,15 @@ export type RollbackAction = { readonly reason: string } & (
   | { readonly kind: 'abandon' }
 );
 
-/** The problem of a member whose mysqld is not of the series of its data. */
+/** Matches the startup error of a member whose data belongs to a different MySQL series. */
 const REFUSES = /holds data of MySQL/;
 
 export const NOTHING_TO_UNDO =
   'No upgrade is in progress. A finished one cannot be rolled back: restore a backup from before it.';
 
-/** @returns undefined before the point of no return */
+/**
+ * Explains why the upgrade can no longer be rolled back; undefined before the point of no return.
+ */
 export function whyIrreversible(
   operator: OperatorView | null,
   { to, assigned }: Upgrade,
@@ -87,7 +92,10 @@ function ending(operator: OperatorView | null, series: string): Decision<never> 
     : { kind: 'failed', reason: NOTHING_TO_UNDO, code: 'OPERATION_REFUSED' };
 }
 
-/** Upgraded data is set aside only when both other members have all that it may hold. */
+/**
+ * Sets a member's upgraded data aside, but only once both other members have every transaction that
+ * it may contain.
+ */
 function discardData(
   operator: OperatorView | null,
   member: string,

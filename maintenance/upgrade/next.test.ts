@@ -24,7 +24,7 @@ for (const [members, until, step] of [
   ['8.4 replica, 9.7 primary, 9.7 closed', 'end', 'wait'],
   ['8.4 fenced, 8.4 fenced, 9.7 fenced', 'end', 'wait'],
 ] as const)
-  test(`upgrading ${members} until the ${until}: ${step}`, () => {
+  test(`the next step is "${step}" when upgrading [${members}] until the ${until}`, () => {
     const observed = { status: observation(members), upgrade: UPGRADE, backedUp: [], followUp: '' };
     assert.equal(brief(next({ ...DESIRED, until }, observed)), step);
   });
@@ -35,7 +35,7 @@ for (const [series, backedUp, step] of [
   ['9.7', ['8.4.2'], 'back up'],
   ['9.7', ['8.4.2', '9.7.4'], 'done'],
 ] as const)
-  test(`on ${series} with ${backedUp.length} backups: ${step}`, () => {
+  test(`the next step is "${step}" on MySQL ${series} after ${backedUp.length} backups`, () => {
     const status = { ...observation(`${series} primary`), backup: {} };
     assert.equal(next(DESIRED, { status, upgrade: undefined, backedUp, followUp: '' }).kind, step);
   });
@@ -51,7 +51,7 @@ for (const [members, assigned, step] of [
   ['8.4 primary, 8.4 replica, 8.4 replica', [], 'abandon'],
   ['8.4 closed, 9.7 primary, 9.7 replica', ['mysql-1', 'mysql-2'], 'failed'],
 ] as const)
-  test(`rolling back ${members}: ${step}`, () => {
+  test(`the next step is "${step}" when rolling back [${members}]`, () => {
     const status = observation(members, 'holds data of MySQL 9.7');
     const observed = {
       status,

@@ -18,10 +18,10 @@ export interface UpgradeRequest {
 }
 
 export interface Checkpoint extends SwitchoverCheckpoint {
-  /** The versions of which a backup was taken. */
+  /** The MySQL versions on which this operation has taken a backup. */
   readonly backedUp: readonly string[];
   readonly failedBackups: number;
-  /** Those of {@link milestones} that were reported. */
+  /** The {@link milestones} lines that have already been reported. */
   readonly reported: readonly string[];
 }
 
@@ -33,7 +33,10 @@ export interface Observed extends Pick<Checkpoint, 'backedUp'> {
 
 export type UpgradeAction = { readonly reason: string } & (
   | { readonly kind: 'back up'; readonly version: string }
-  /** `move primary`: to a member of the old series, so that the primary is upgraded as a replica. */
+  /**
+   * `move primary` switches over to another member on the old series, so that the current primary
+   * can be upgraded as a replica.
+   */
   | { readonly kind: 'upgrade' | 'move primary'; readonly member: string }
   | { readonly kind: 'begin' | 'switch over' | 'finish' }
 );
@@ -41,7 +44,10 @@ export type UpgradeAction = { readonly reason: string } & (
 export const runs = (member: MemberView | undefined, version: string): boolean =>
   typeof member?.version === 'string' && compareSeries(member.version, version) === 0;
 
-/** Each step follows from the state of the cluster, so a failover only changes the next one. */
+/**
+ * Derives the next step from the cluster's current state, so the upgrade can continue after a
+ * failover.
+ */
 export function next(desired: UpgradeRequest, observed: Observed): Decision<UpgradeAction> {
   const { status, upgrade, backedUp, followUp } = observed;
   if (upgrade !== undefined) return nextMember(desired, status, upgrade);
@@ -59,8 +65,8 @@ export function next(desired: UpgradeRequest, observed: Observed): Decision<Upgr
 }
 
 /**
- * Members are upgraded from the last to the first, as a StatefulSet's partition requires, and each
- * as a replica, while the other two can acknowledge writes.
+ * Upgrades members in descending order, as a StatefulSet partition requires. Each is upgraded as a
+ * replica, while the other two can acknowledge writes.
  */
 function nextMember(
   { until }: UpgradeRequest,
@@ -72,8 +78,9 @@ function nextMember(
   const old = (operator?.members ?? []).filter((member) => !runs(member, series));
   const first = old[0];
   const last = old.at(-1);
-  // It does not replicate from a newer primary, and may have errant transactions. Those are dealt
-  // with after its upgrade, when there is a donor for it.
+  // A member on the old series does not replicate from a newer primary, and may have errant
+  // transactions, so it need not be healthy. It is repaired after its upgrade, when a clone donor
+  // of its version exists.
   const isDetached =
     runs(primaryIn(operator), series) && !['unreachable', 'reseeding'].includes(last?.role ?? '');
   const unhealthy = whyNotHealthy(operator, isDetached ? last?.name : undefined);
@@ -110,7 +117,10 @@ function failedStart(
   return { kind: 'failed', reason, code: 'START_FAILED' };
 }
 
-/** Lines for the point of no return and each upgraded member, whatever has caused them. */
+/**
+ * Returns progress lines for the point of no return and for each upgraded member. They come from
+ * the observed state, so they also cover the effect of a failover.
+ */
 export function milestones({ operator }: Observation, version: string): readonly string[] {
   const upgraded = (operator?.members ?? []).filter(
     (member) => runs(member, version) && whyNotReady(member) === undefined,

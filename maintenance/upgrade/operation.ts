@@ -18,7 +18,10 @@ import {
   type UpgradeRequest,
 } from './next.ts';
 
-/** Large schemas upgrade slowly, and clients need a moment to find a member again. */
+/**
+ * The timeout allows for large schemas, which upgrade slowly. The settle time lets clients
+ * reconnect to a restarted member.
+ */
 const TIMING = { timeoutMs: 1_800_000, settleMs: 1500 };
 
 /** Upgrades the members of one shard to another series of MySQL. */
@@ -36,8 +39,8 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
   next,
   act,
   /**
-   * An upgrade that release 0.3.0 has left past the point of no return. Before that point, it may
-   * have been stopped on purpose or half rolled back, so it waits for a command.
+   * Resumes an upgrade that release 0.3.0 left past the point of no return. Before that point, the
+   * upgrade may have been stopped on purpose or partly rolled back, so only a command resumes it.
    */
   async discover(installation, last) {
     if (last?.outcome?.kind === 'failed' || last?.request.kind === 'upgrade') return undefined;

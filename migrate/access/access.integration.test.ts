@@ -4,7 +4,7 @@ import { startPlainServer } from '../../proof/harness/stock-server.ts';
 import { MigrationSession } from '../session.ts';
 import { testRoundTrip } from './testing/round-trip.ts';
 
-test('accounts and events move there and back', async (t) => {
+test('migrates accounts and events to the cluster and back to the source', async (t) => {
   const servers = await Promise.all([
     startPlainServer(),
     startPlainServer({ options: ['--partial-revokes'] }),
@@ -13,7 +13,7 @@ test('accounts and events move there and back', async (t) => {
   await using cluster = servers[1];
   await testRoundTrip(t, source, { ...cluster, server: cluster.as('cluster') });
 
-  await t.test('closing a session rejects its statement', async () => {
+  await t.test('closing a session rejects its pending and later queries', async () => {
     const session = await MigrationSession.open(source.as('source'), t.signal);
     const pending = session.query('DO SLEEP(600)');
     session[Symbol.dispose]();

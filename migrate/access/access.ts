@@ -18,14 +18,20 @@ import {
   unclosableOnSource,
 } from './unclosable.ts';
 
-/* Which side applications can use. The steps are in the order of a migration, and each can be repeated. */
+/*
+ * Controls which side of a migration applications can use: they can write to an open side, but not
+ * to a closed one. The steps appear in the order in which they run, and each is safe to retry.
+ */
 
 export interface Sides extends Selection {
   readonly source: Server;
-  /** With the operator's account. */
+  /** The cluster, accessed with the operator's account. */
   readonly cluster: Server;
   readonly otherShards?: readonly Server[] | undefined;
-  /** Replace new sessions, so that killing them stops the caller. No source: it is unreachable. */
+  /**
+   * Sessions to use instead of new ones, so that killing them stops the caller. `source` is absent
+   * if the source is unreachable.
+   */
   readonly held?: {
     readonly cluster: MigrationSession;
     readonly source?: MigrationSession | undefined;
@@ -34,7 +40,7 @@ export interface Sides extends Selection {
 
 type Kind = Server['kind'];
 
-/** Connects to a side when it is first needed: the cluster must open even if the source is down. */
+/** Connects to a side lazily, because opening the cluster must work even if the source is down. */
 type On = (kind: Kind) => Promise<Target>;
 
 const ER_CANT_CREATE_USER_WITH_GRANT = 1410;
@@ -65,7 +71,10 @@ async function step(
   await cluster.confirm();
 }
 
-/** Closes the cluster's side, and creates the accounts there. It changes nothing on the source. */
+/**
+ * Blocks application writes to the cluster's copy, and creates the migrated accounts there. Does
+ * not change the source.
+ */
 export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<void> {
   {
     using stack = new DisposableStack();
@@ -88,20 +97,30 @@ export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<vo
   });
 }
 
-/** From the open side to the closed one, if there is one of each. @throws Refused */
+/**
+ * Copies account changes from the open side to the closed side. Does nothing unless exactly one
+ * side is closed.
+ * @throws Refused
+ */
 export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =>
   step(
     { ...sides, postponesNewUsers: true },
     signal,
     async ({ entries: { source, cluster } }, on) => {
       if (Boolean(source) === Boolean(cluster)) return;
-      // A replica that has become the source still has the sessions from before the locks.
+      // If the source failed over, the promoted replica still has sessions from before the accounts
+      // were locked.
       if (source) await disconnect(await on('source'), source.locked);
       await synchronize(on, source ? 'cluster' : 'source', false);
     },
   );
 
-/** Before the fence, under which events cannot be disabled. After a failure, open the origin. @throws Refused */
+/**
+ * Synchronizes accounts and, with a way back, pauses the origin's events. Call this before fencing,
+ * because the fence prevents disabling events. After a failure, call {@link openSide} for the
+ * origin.
+ * @throws Refused
+ */
 export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
     await synchronize(on, origin, sides.wayBack);
@@ -113,13 +132,18 @@ export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
       const last = ledger.entries.rootWrites;
       const rootWrites = await countRootWrites(target.session);
       await ledger.record({ rootWrites });
-      // A restart resets the count.
+      // A server restart resets the count, so any change to a nonzero value means that root has
+      // written.
       if (rootWrites !== last && rootWrites > 0) refuse([ROOT_HAS_WRITTEN]);
     }
     await pauseEvents(target);
   });
 
-/** Under the fence, when the destination has caught up. @throws Refused */
+/**
+ * Synchronizes accounts and checks events a final time. Call this while the origin is fenced, once
+ * the destination has caught up.
+ * @throws Refused
+ */
 export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
     await synchronize(on, origin, sides.wayBack);
@@ -131,7 +155,10 @@ export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
       );
   });
 
-/** The destination after the decision, or the unfenced origin after an abort. */
+/**
+ * Unlocks a side's accounts and resumes its events. Call this for the destination after the cutover
+ * decision, or for the unfenced origin after an abort.
+ */
 export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
     const { logins, events, [kind]: closure } = ledger.entries;
@@ -150,13 +177,19 @@ export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise
     await ledger.record({ [kind]: undefined, events: [] });
   });
 
-/** The old origin, while it is still fenced. If this throws, the fence must stay. */
+/**
+ * Locks applications out of the old origin while it is still fenced. If this throws, the fence must
+ * stay.
+ */
 export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (_, on) =>
     (kind === 'source' ? closeSource : closeCluster)(await on(kind)),
   );
 
-/** Removes what the migration has left among the cluster's accounts. */
+/**
+ * Drops the follower's account and, optionally, the migrated accounts from the cluster, and
+ * restores revoked grants.
+ */
 export async function endAccess(
   cluster: Server,
   { dropAccounts, held }: { readonly dropAccounts: boolean } & Pick<Sides, 'held'>,

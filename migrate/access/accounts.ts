@@ -3,7 +3,9 @@ import { isProtected, literals, qualified, quoted } from '../../import/names.ts'
 import type { MigrationSession } from '../session.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from './privileges.ts';
 
-/* Reads a server's accounts from its grant tables, as far as they concern some databases. */
+/*
+ * Reads a server's accounts, and their privileges on the selected databases, from the grant tables.
+ */
 
 export interface AccountName {
   readonly user: string;
@@ -13,7 +15,7 @@ export interface AccountName {
 export interface Grant {
   /** Identifies the database, table, column or routine on both sides. */
   readonly key: string;
-  /** What follows ON. */
+  /** The text after ON in the GRANT statement. */
   readonly on: string;
   readonly privileges: readonly string[];
 }
@@ -21,13 +23,17 @@ export interface Grant {
 export interface Account extends AccountName {
   readonly isLocked: boolean;
   readonly plugin: string;
-  /** In hexadecimal: that of its password, and that of a retained one. */
+  /**
+   * The hex-encoded hashes of the current password and of the retained secondary password, if any.
+   */
   readonly hashes: readonly string[];
-  /** Empty, `ANY`, `X509` or `SPECIFIED`. */
+  /** The `ssl_type` column: empty, `ANY`, `X509` or `SPECIFIED`. */
   readonly tls: string;
-  /** Clauses of ALTER USER. */
+  /** Resource limits and password policies, as ALTER USER clauses. */
   readonly options: readonly string[];
-  /** On the databases. Global and wildcard grants appear as grants on each database. */
+  /**
+   * Grants on the selected databases. Global and wildcard grants appear as grants on each database.
+   */
   readonly grants: readonly Grant[];
   readonly hasGlobalPrivileges: boolean;
   readonly otherDatabases: readonly string[];
@@ -36,9 +42,9 @@ export interface Account extends AccountName {
 
 export interface Catalog {
   readonly accounts: readonly Account[];
-  /** Of the stored objects in the databases. */
+  /** The definers of the stored objects in the selected databases. */
   readonly definers: readonly AccountName[];
-  /** The user name of the session that has read it. */
+  /** The user name of the session that read this catalog. */
   readonly ownUser: string;
 }
 
@@ -116,7 +122,10 @@ const split = (list = ''): readonly string[] =>
     .filter(Boolean)
     .map((name) => (name === 'GRANT' ? 'GRANT OPTION' : name));
 
-/** A session also gets what is granted to its user name at `%`, and to the anonymous user. */
+/**
+ * Finds the `mysql.db` row that applies to an account. A session also gets the privileges of its
+ * user name at `%`, and of the anonymous user.
+ */
 function databaseRow(
   account: AccountName,
   database: string,

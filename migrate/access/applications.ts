@@ -3,13 +3,14 @@ import { isSame, nameOf, type Account, type Catalog } from './accounts.ts';
 import { allowsWrites } from './privileges.ts';
 
 /*
- * Decides which accounts move. The gateway admits only `USER@'%'`, so all accounts of a user name become
- * that one. MySQL resolves a definer like a login, so `app@localhost` then finds `app@'%'`. Pure.
+ * Pure functions that decide which accounts are migrated. The gateway accepts only `USER@'%'`, so
+ * all accounts with the same user name are merged into that account. MySQL resolves a definer like
+ * a login, so the definer `app@localhost` then matches `app@'%'`.
  */
 
 export const PLUGIN = 'caching_sha2_password';
 
-/** Of MySQL, holdfast, Debian and managed services. */
+/** The administrative user names of MySQL, holdfast, Debian and managed services. */
 const RESERVED =
   /^(?:root$|mysql\.|holdfast_|debian-sys-maint$|rdsadmin$|cloudsql(?!superuser)|azure_superuser$)/;
 
@@ -33,11 +34,13 @@ export const canWrite = (account: Account, catalog: Catalog): boolean =>
     grants.some(({ privileges }) => privileges.some(allowsWrites)),
   );
 
-/** One user name, as it is on the cluster. */
+/** The merged account that represents one user name on the cluster. */
 export interface Application extends Omit<Account, 'otherDatabases'> {
-  /** The accounts that it replaces. */
+  /** The original accounts that are merged into this one. */
   readonly accounts: readonly Account[];
-  /** It replaces an administrator as a definer, and never logs in. */
+  /**
+   * Whether this is a locked placeholder for an administrator account, needed only as a definer.
+   */
   readonly isStandIn: boolean;
 }
 
@@ -126,7 +129,10 @@ function loginFindings(account: Account, hasTls: boolean): readonly Finding[] {
   );
 }
 
-/** What keeps an application from working on the cluster as it does on the source. */
+/**
+ * Reports anything that would make an application's account behave differently on the cluster than
+ * on the source.
+ */
 export function findingsFor(
   { accounts, hashes, isStandIn }: Application,
   hasTls: boolean,
@@ -148,7 +154,10 @@ export function findingsFor(
   );
 }
 
-/** @param where such as `the cluster` */
+/**
+ * Reports user names that already exist on a server.
+ * @param where the server's name in messages, such as `the cluster`
+ */
 export const collisions = (
   wanted: readonly Application[],
   { accounts }: Catalog,
@@ -169,7 +178,10 @@ export const collisions = (
 
 const REDEFINE = "Recreate them with the application's account as their definer.";
 
-/** @param foreign the cluster's own accounts */
+/**
+ * Reports definers that are reserved, missing or root.
+ * @param foreign the cluster's accounts that are not part of the migration
+ */
 export const definerFindings = (
   { definers, accounts: all }: Catalog,
   foreign: readonly Account[],

@@ -5,11 +5,17 @@ import { Unavailable } from '../errors.ts';
 import { clusterServer, type Server } from '../server.ts';
 import { lockAccounts, openBounded } from './ledger.ts';
 
-/** None of these passes `read_only` or `offline_mode`. SYSTEM_USER is for objects that root defines. */
+/**
+ * The applier's global privileges. None bypasses `read_only` or `offline_mode`. SYSTEM_USER is
+ * needed for objects whose definer is root.
+ */
 const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
   ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT, SYSTEM_USER`;
 
-/** Creates the account that writes the copy. A demotion stops it like any application. */
+/**
+ * Creates the account with which the follower writes to the cluster. Demoting the primary blocks
+ * this account like any application account.
+ */
 export async function applierOn(
   cluster: Server,
   databases: readonly string[],
@@ -17,7 +23,8 @@ export async function applierOn(
 ): Promise<Server> {
   const operator = (await cluster.access())?.login;
   if (operator === undefined) throw new Unavailable('The cluster has no primary');
-  // Derived, so that all processes agree on it without another secret.
+  // Derive the password from the operator's, so that all processes agree on it without another
+  // secret.
   const password = createHmac('sha256', operator.password ?? '')
     .update(FOLLOWER_USER)
     .digest('base64');

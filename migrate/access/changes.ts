@@ -1,7 +1,10 @@
 import { nameOf, type Account, type AccountName, type Grant } from './accounts.ts';
 import { PLUGIN, type Application } from './applications.ts';
 
-/* The statements that make an existing account like an application's. None locks or unlocks it. Pure. */
+/*
+ * Pure functions that generate the statements to make an existing account match a migrated one.
+ * They never lock or unlock the account.
+ */
 
 const without = (all: readonly string[], some: readonly string[] = []): readonly string[] =>
   all.filter((one) => !some.includes(one));
@@ -39,7 +42,8 @@ export function grantChanges(present: Account, wanted: readonly Grant[]): readon
   });
   const grants = wanted.flatMap(({ key, on, privileges }) => {
     const had = matching(present.grants, key);
-    // A REVOKE on a table also affects its columns.
+    // After any REVOKE, repeat all grants, because revoking on a table also affects its column
+    // privileges.
     if (revokes.length === 0 && without(privileges, had?.privileges).length === 0) return [];
     return `GRANT ${privileges.join(', ')} ON ${had?.on ?? on} TO ${name}`;
   });

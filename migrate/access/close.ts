@@ -17,7 +17,10 @@ import { allowsWrites } from './privileges.ts';
 import { sharedAmong, unclosableOnSource, writersIn } from './unclosable.ts';
 
 const ER_NO_SUCH_THREAD = 1094;
-/** Longer than the default `connect_timeout`. */
+/**
+ * Timeout for sessions to end. It exceeds the default `connect_timeout`, which bounds pending
+ * logins.
+ */
 const DISCONNECT_TIMEOUT_MS = 15_000;
 
 export async function closeSource(target: Target): Promise<void> {
@@ -28,7 +31,10 @@ export async function closeSource(target: Target): Promise<void> {
   await lockOut(target, catalog, writersIn(catalog));
 }
 
-/** On the source. An account that is already locked can still have sessions. */
+/**
+ * Locks accounts on the source and kills their sessions, including those of accounts that were
+ * already locked.
+ */
 export async function lockOut(
   target: Target,
   catalog: Catalog,
@@ -42,14 +48,18 @@ export async function lockOut(
   await disconnect(target, accounts);
 }
 
-/** The cluster's own accounts stay usable for other databases. */
+/**
+ * Locks the migrated accounts on the cluster. Other application accounts only lose their write
+ * privileges on the migrated databases, so they stay usable elsewhere.
+ */
 export async function closeCluster(target: Target): Promise<void> {
   const { ledger, session, databases } = target;
   const { users } = ledger.entries;
   const migrated = users.filter((user) => user !== 'root').map((user) => ({ user, host: '%' }));
   await ledger.close('cluster', {});
   await setLock(target, migrated, 'LOCK');
-  // Twice: a REVOKE removes a database-level privilege, or else restricts a global one.
+  // Two passes are needed: a REVOKE removes a database-level privilege if there is one, and only
+  // otherwise restricts a global privilege.
   for (let pass = 0; pass < 2; pass += 1) {
     const catalog = await readCatalog(session, databases);
     const revoked = catalog.accounts
@@ -79,8 +89,8 @@ export async function setLock(
 }
 
 /**
- * Ends the accounts' sessions, which outlive a lock or a REVOKE, and running events. A login in
- * progress may already have passed the lock, so it is watched until it has a name.
+ * Kills running events and the accounts' sessions, which survive ACCOUNT LOCK and REVOKE. A login
+ * in progress may already have passed the lock check, so it is polled until its user name is known.
  */
 export async function disconnect(
   { ledger, session, databases, signal }: Target,

@@ -8,7 +8,7 @@ import type { Target } from './ledger.ts';
 /* Scheduled events are always disabled on the destination. A cutover carries over the origin's status. */
 
 interface ScheduledEvent {
-  /** Qualified and quoted. */
+  /** The event's name, qualified and quoted. */
   readonly name: string;
   readonly status: string;
   readonly definer: string;
@@ -29,7 +29,10 @@ export async function readEvents(
   return rows.map((row) => ({ ...row, name: qualified(row.db, row.name) }));
 }
 
-/** After a failover, the operator restores each event's status, and could overwrite a change made meanwhile. */
+/**
+ * Whether the operator has yet to restore the event's status after a failover. Doing so could
+ * overwrite a change made in the meantime.
+ */
 const awaitsOperator = ({ status }: ScheduledEvent, { server }: MigrationSession): boolean =>
   server.kind === 'cluster' && status === 'REPLICA_SIDE_DISABLED';
 
@@ -71,7 +74,10 @@ export async function resumeEvents(target: Target): Promise<void> {
   await setStatus(target, paused, 'ENABLE');
 }
 
-/** ALTER EVENT also stores a definer and the session's character set, so both are repeated. */
+/**
+ * Enables or disables events. ALTER EVENT also overwrites the definer and the character set, so the
+ * original values are passed again.
+ */
 async function setStatus(
   { ledger, session }: Target,
   events: readonly ScheduledEvent[],

@@ -7,19 +7,26 @@ import { nameOf, parseName, readCatalog, type AccountName, type Catalog } from '
 import { canWrite, isAdministrator } from './applications.ts';
 import { writersIn } from './unclosable.ts';
 
-/* A lock stops only logins. Stored objects and proxy users still have the account's privileges. */
+/*
+ * Finds ways to write despite locked accounts. ACCOUNT LOCK only prevents logins: stored objects
+ * and proxy users keep the account's privileges.
+ */
 
 type Program = Readonly<Record<'kind' | 'db' | 'name' | 'text' | 'definer' | 'security', string>>;
 
 const COMMENT = /\/\*.*?\*\/|(?:#|--)[^\n]*/gs;
 const DYNAMIC_SQL = /\bprepare\s+\S+\s+from\b|execute_prepared_stmt/;
-/** Administrators add their own objects to these. The vendor's use dynamic SQL, so only names count. */
+/**
+ * System databases to which administrators may add objects. Built-in routines there use dynamic
+ * SQL, so only explicit references to a migrated database are reported.
+ */
 const SYSTEM = new Set(['mysql', 'sys']);
-/** Statements, not the string functions INSERT() and REPLACE(). */
+/** Matches write statements, but not the string functions INSERT() and REPLACE(). */
 const WRITE = /\b(?:insert|replace|delete)\s+[\w`"]|\bupdate\b.*\bset\b/s;
 /**
- * A view that is not updatable can still call a stored function. Only quotes tell that from a
- * built-in one, so a view that was created without sql_quote_show_create counts too.
+ * SQL conditions under which a view or event may write. A non-updatable view can still call a
+ * stored function. Only quoting distinguishes that from a built-in function, so views created
+ * without sql_quote_show_create are included too.
  */
 const MAY_WRITE: Readonly<Record<string, string>> = {
   view: "is_updatable = 'YES' OR view_definition REGEXP '`[(]| AS [^`]'",
@@ -27,8 +34,9 @@ const MAY_WRITE: Readonly<Record<string, string>> = {
 };
 
 /**
- * What would let others write to a side whose accounts are closed.
- * @param migrated on the cluster, the user names that are locked. Other applications lose their privileges
+ * Finds stored objects and proxy users that could write to a side after its accounts are locked.
+ * @param migrated on the cluster, the user names that get locked; other application accounts lose
+ * their privileges instead
  */
 export async function indirectWriters(
   session: MigrationSession,
@@ -78,7 +86,10 @@ async function programsOn(session: MigrationSession): Promise<readonly Program[]
   return programs;
 }
 
-/** Those that may name the databases, and those that lend their privileges to one that does. */
+/**
+ * Returns the programs that may reference the databases, directly or by calling a SQL SECURITY
+ * INVOKER program that does.
+ */
 function reaching(programs: readonly Program[], databases: readonly string[]): readonly Program[] {
   const names = databases.map((name) => word(name, '[`"]?\\s*\\.'));
   const mayName = (one: Program): boolean =>
@@ -110,7 +121,10 @@ const mayCall = (caller: Program, routine: Program): boolean =>
 const word = (name: string, next = '(?!\\w)'): RegExp =>
   new RegExp(`(?<!\\w)${name.toLowerCase().replaceAll(/\W/g, '\\$&')}${next}`);
 
-/** information_schema shows 'it''s' as 'it's', so no tokenizer can tell code from strings and comments. */
+/**
+ * Tests a program's text both with and without comments. The text cannot be tokenized reliably,
+ * because information_schema unescapes strings: 'it''s' appears as 'it's'.
+ */
 const mayContain = ({ text }: Program, pattern: RegExp): boolean =>
   pattern.test(text) || pattern.test(text.replaceAll(COMMENT, ' '));
 

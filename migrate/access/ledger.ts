@@ -4,25 +4,27 @@ import { MigrationSession } from '../session.ts';
 import { StoredRow, type Sequenced } from '../stored-row.ts';
 import type { AccountName } from './accounts.ts';
 
-/** What opening a side must undo. */
+/** The account changes that closed a side to applications. Opening the side reverts them. */
 export interface Closure {
   readonly locked: readonly AccountName[];
-  /** Privileges of the cluster's own accounts. `what` is `PRIVILEGES ON OBJECT`. */
+  /**
+   * Privileges revoked from the cluster's non-migrated accounts. `what` is `PRIVILEGES ON OBJECT`.
+   */
   readonly revoked: readonly (AccountName & { readonly what: string })[];
 }
 
 interface Entries {
-  /** For import/migrating.ts. */
+  /** The migrated databases. import/migrating.ts reads this field. */
   readonly databases: readonly string[];
   /** The user names that are synchronized. */
   readonly users: readonly string[];
-  /** Those of them that are not locked on the open side. */
+  /** The subset of `users` that is unlocked on the side that applications use. */
   readonly logins: readonly string[];
   /** The events to enable on the side that opens next. */
   readonly events: readonly string[];
-  /** How often root had written on the source when that was last reported. */
+  /** The number of write statements that root had run on the source at the last check. */
   readonly rootWrites?: number;
-  /** Present while that side is closed. */
+  /** `source` and `cluster` are each set while that side is closed to applications. */
   readonly source?: Closure | undefined;
   readonly cluster?: Closure | undefined;
 }
@@ -33,14 +35,20 @@ export interface Target {
   readonly session: MigrationSession;
   readonly databases: readonly string[];
   readonly otherShards?: readonly Server[] | undefined;
-  /** The follower cannot see the other shards' user names, so it adds accounts only for a new definer. */
+  /**
+   * If set, new accounts are added only when one is needed as a definer. The follower sets this,
+   * because it cannot check other shards for user name conflicts.
+   */
   readonly postponesNewUsers?: boolean;
   readonly signal: AbortSignal;
 }
 
 export const ACCESS = new StoredRow<Entries>('access');
 
-/** A session whose locks a frozen process loses after `wait_timeout`. */
+/**
+ * Opens a session with a short `wait_timeout`, so that its locks are released if this process
+ * freezes.
+ */
 export async function openBounded(
   server: Server,
   stack: DisposableStack,
@@ -51,7 +59,10 @@ export async function openBounded(
   return session;
 }
 
-/** Excludes other account changes, also those of `holdfast database`, until the session ends. */
+/**
+ * Takes the lock that serializes account changes, including those of `holdfast database`. It is
+ * held until the session ends.
+ */
 export async function lockAccounts(cluster: MigrationSession): Promise<MigrationSession> {
   if ((await cluster.value("SELECT GET_LOCK('holdfast.database', 10)")) !== '1')
     throw new Unavailable('Another session is changing accounts on the cluster');
@@ -64,7 +75,7 @@ export class Ledger {
   readonly cluster: MigrationSession;
   #row: Sequenced<Entries>;
 
-  /** @param cluster from {@link lockAccounts} */
+  /** @param cluster a session returned by {@link lockAccounts} */
   constructor(cluster: MigrationSession, row: Sequenced<Entries>) {
     this.cluster = cluster;
     this.#row = row;
@@ -82,7 +93,7 @@ export class Ledger {
     await this.cluster.confirm();
   }
 
-  /** Marks a side as closed, and adds to what opening it must undo. */
+  /** Marks a side as closed, and records further changes to revert when it is opened. */
   close(kind: Server['kind'], { locked = [], revoked = [] }: Partial<Closure>): Promise<void> {
     const last = this.entries[kind] ?? { locked: [], revoked: [] };
     const names = locked.map(({ user, host }) => ({ user, host }));
@@ -91,7 +102,10 @@ export class Ledger {
     });
   }
 
-  /** Changes either side, while the lock is still held on a writable primary. */
+  /**
+   * Runs a statement on either side, after checking that the account lock is still held on a
+   * writable primary.
+   */
   async change(
     session: MigrationSession,
     sql: string | Buffer,

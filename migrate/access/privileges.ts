@@ -1,6 +1,6 @@
 import { quoted } from '../../import/names.ts';
 
-/** The privileges that exist for a database, by their names in the grant tables. */
+/** The database-level privileges, keyed by their column name prefix in the grant tables. */
 export const PRIVILEGES: Readonly<Record<string, string>> = {
   Select: 'SELECT',
   Insert: 'INSERT',
@@ -23,13 +23,14 @@ export const PRIVILEGES: Readonly<Record<string, string>> = {
   Grant: 'GRANT OPTION',
 };
 
-/** EXECUTE counts, because a routine writes with the privileges of its definer. */
+/** Whether a privilege allows writes. EXECUTE does, because a routine can write as its definer. */
 export const allowsWrites = (privilege: string): boolean =>
   !/^(?:SELECT|SHOW VIEW|LOCK TABLES|CREATE TEMPORARY|GRANT)/.test(privilege);
 
 /**
- * Of an account's database-level grants, MySQL applies only the most specific one that matches.
- * @param isLiteral `partial_revokes`, which disables wildcards and escapes
+ * Returns the most specific grant pattern that matches the database, which is the only one that
+ * MySQL applies.
+ * @param isLiteral whether `partial_revokes` is on, which disables wildcards and escapes
  */
 export function bestPattern(
   patterns: readonly string[],
@@ -52,6 +53,8 @@ function expressionFor(pattern: string): RegExp {
 
 const specificity = (pattern: string): number => /(?<!\\)[%_]/.exec(pattern)?.index ?? 128;
 
-/** What follows ON in a grant for one database. `_` stays unescaped, as in most existing grants. */
+/**
+ * Formats the ON target of a database-level grant. `_` stays unescaped, as in most existing grants.
+ */
 export const wholeDatabase = (database: string, isLiteral: boolean): string =>
   `${quoted(isLiteral ? database : database.replaceAll(/[\\%]/g, '\\$&'))}.*`;

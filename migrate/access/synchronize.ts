@@ -23,7 +23,10 @@ import { grantChanges, loginChanges, roleChanges } from './changes.ts';
 import { lockOut } from './close.ts';
 import type { Ledger, Target } from './ledger.ts';
 
-/** No such database, table, column or routine. It is not copied yet, or its grant has outlived it. */
+/**
+ * MySQL errors for an unknown database, table, column or routine. A grant can refer to an object
+ * that is not copied yet or was dropped.
+ */
 export const NO_SUCH_OBJECT = [1049, 1146, 1054, 1305];
 
 export const hasTls = async (cluster: MigrationSession): Promise<boolean> =>
@@ -43,7 +46,9 @@ export async function shardCollisions(
   return (await Promise.all(each)).flat();
 }
 
-/** Gives the cluster the applications' accounts of the source. */
+/**
+ * Creates, updates and drops accounts on the cluster to match the source's application accounts.
+ */
 export async function synchronizeCluster(source: Catalog, target: Target): Promise<void> {
   const { ledger, session, databases, otherShards = [], signal } = target;
   const isEncrypted = await hasTls(session);
@@ -71,7 +76,8 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
       await ledger.change(session, `DROP USER ${nameOf(account)}`);
   const missing = wanted.filter((one) => !before.accounts.some((account) => isSame(account, one)));
   await ledger.record({
-    // A stand-in that an earlier migration has created is not this one's to drop.
+    // Exclude placeholder definer accounts from an earlier migration, which this migration must not
+    // drop.
     users: wanted
       .filter((one) => users.includes(one.user) || missing.includes(one))
       .map(({ user }) => user),
@@ -97,7 +103,10 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
       ]);
 }
 
-/** Repeats on the source what has changed on the cluster. An account that was dropped stays locked. */
+/**
+ * Applies the cluster's account changes to the source. An account that was dropped on the cluster
+ * stays locked on the source.
+ */
 export async function synchronizeSource(cluster: Catalog, target: Target): Promise<void> {
   const { ledger, session, databases } = target;
   const isEncrypted = await hasTls(ledger.cluster);
@@ -121,7 +130,8 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
     users: [...users, ...added.map(({ user }) => user)],
     logins: loginsOf(wanted),
   });
-  // Readers stay unlocked on the source, until they are to get a write privilege.
+  // Read-only accounts stay unlocked on the source, so lock any that is about to get a write
+  // privilege.
   const writers = wanted.filter(({ accounts }) => accounts.some((one) => canWrite(one, cluster)));
   await lockOut(
     target,
@@ -130,7 +140,8 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
   );
   const fresh = wanted.filter(({ user }) => !before.accounts.some((one) => one.user === user));
   await ledger.close('source', { locked: fresh });
-  // What `app@'%'` has defined on the cluster needs that account, where the source has only `app@localhost`.
+  // Objects created on the cluster with the definer `app@'%'` need that account, but the source may
+  // have only `app@localhost`.
   const definers = wanted.filter(
     (one) =>
       cluster.definers.some((name) => isSame(name, one)) &&
@@ -167,7 +178,7 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
 const loginsOf = (all: readonly Application[]): readonly string[] =>
   all.filter(({ isLocked }) => !isLocked).map(({ user }) => user);
 
-/** The source's accounts, without the locks that closed it. */
+/** Returns the source's accounts as they would be if the migration had not locked them. */
 const asOpened = (catalog: Catalog, { entries }: Ledger): Catalog => ({
   ...catalog,
   accounts: catalog.accounts.map((account) =>
@@ -177,7 +188,7 @@ const asOpened = (catalog: Catalog, { entries }: Ledger): Catalog => ({
   ),
 });
 
-/** No password has this hash. Unlike an empty password, it also passes `validate_password`. */
+/** A hash that matches no password. Unlike an empty password, it passes `validate_password`. */
 const NO_PASSWORD = `$A$005$${'x'.repeat(63)}`;
 
 async function create(names: readonly AccountName[], { ledger, session }: Target): Promise<void> {

@@ -4,7 +4,10 @@ import { OWN_SESSION_LOCK, type MigrationSession } from '../session.ts';
 import { nameOf, type Account, type Catalog } from './accounts.ts';
 import { canWrite, isAdministrator, withRoles } from './applications.ts';
 
-/* While the old side follows, only account locks keep applications out. This finds whom they would miss. */
+/*
+ * While the old side follows the new one, only account locks keep applications from writing to it.
+ * These checks find writers that the locks would miss.
+ */
 
 const OR_ONE_WAY = 'or migrate without a way back.';
 const OWN_ACCOUNT = `Give the application an account of its own, ${OR_ONE_WAY}`;
@@ -74,7 +77,10 @@ export async function unclosableOnSource(
   );
 }
 
-/** Reveals an application whose sessions are too short to be seen. The follower's own writes do not count. */
+/**
+ * Counts root's write statements, to detect an application whose sessions are too short to appear
+ * in the process list. The follower's own writes are excluded.
+ */
 export const countRootWrites = async (source: MigrationSession): Promise<number> =>
   Number(
     await source.value(`SELECT IFNULL(SUM(count_star), 0) FROM performance_schema.${STATEMENT_COUNTS}

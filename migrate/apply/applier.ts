@@ -10,9 +10,12 @@ import type { StreamedPart } from '../stream/stream.ts';
 import { Progress } from './progress.ts';
 import { RowWriter } from './row-writer.ts';
 
-/** A batch takes no further transaction after so long, or so many bytes. */
+/** A batch accepts no more transactions once it reaches this duration or size. */
 const BATCH = { ms: 200, bytes: 1024 * 1024 };
-/** The server releases the locks of a follower that has been silent for so long. */
+/**
+ * The session's `wait_timeout`. The server releases the locks of a follower that is idle for this
+ * long.
+ */
 const SILENCE_SECONDS = 60;
 const KEEPALIVE_MS = 5000;
 
@@ -23,13 +26,19 @@ const nameOf = ({ transaction, end }: StreamedPart): string =>
     ? gtidOf(transaction)
     : `${end?.file}:${end?.offset}`;
 
-/** The lag is the age of a batch's first part, so transactions join only another transaction. */
+/**
+ * Whether `next` may join the batch that starts with `first`. Lag is measured from the first part,
+ * so a transaction may only join a batch that starts with a transaction.
+ */
 const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
   next.format === first.format &&
   next.changes[0]?.kind !== 'ddl' &&
   (first.transaction !== undefined || next.transaction === undefined);
 
-/** Commits the transactions of a stream together with the cursor. Discard it after an error. */
+/**
+ * Commits streamed transactions atomically with the cursor update. Discard the instance after an
+ * error.
+ */
 export class Applier {
   readonly #session: MigrationSession;
   readonly #parts: ReadAhead<StreamedPart>;
@@ -52,14 +61,16 @@ export class Applier {
   }
 
   /**
-   * Applies a batch of the transactions that have arrived, up to `stopAt`. Only the first has DDL.
+   * Applies a batch of buffered transactions, up to `stopAt`. Only the first transaction of a batch
+   * may contain DDL.
    * @returns whether the destination still has a cursor
    */
   async applyNext(): Promise<boolean> {
     const first = await this.#parts.peek();
     if (first.isIdle) {
       await this.#parts.take();
-      // Heartbeats pile up during long DDL, and must not delay what follows them.
+      // Skip the cursor query while more parts are buffered. Heartbeats pile up during long DDL,
+      // and must not delay later changes.
       return !this.#parts.isEmpty || (await CURSOR.read(this.#session)) !== undefined;
     }
     await this.#session.query(`SET wait_timeout = ${SILENCE_SECONDS}`);
@@ -126,7 +137,8 @@ export class Applier {
       }
     }
     this.#progress.add(part);
-    // A large transaction in another database causes no statement.
+    // Keep the session alive, because skipping a large transaction of an unrelated database sends
+    // no statements.
     if (performance.now() - this.#keptAliveAt < KEEPALIVE_MS) return;
     this.#keptAliveAt = performance.now();
     await this.#session.query('DO 0');

@@ -25,8 +25,11 @@ const untilSessions = (server: typeof origin, state: string, count = 1) =>
         .length === count,
   );
 
-test('applies from a stock server', (t) => rowCases(t, origin, destination));
-slowTest('applies to a stock server', {}, (t) => rowCases(t, destination, origin));
+test('applies row changes from a server with stock settings', (t) =>
+  rowCases(t, origin, destination));
+slowTest('applies row changes to a server with stock settings', {}, (t) =>
+  rowCases(t, destination, origin),
+);
 
 test('commits a backlog in batches, and resumes after a tagged GTID', async () => {
   using pair = await link(origin, destination);
@@ -40,7 +43,7 @@ test('commits a backlog in batches, and resumes after a tagged GTID', async () =
   await pair.assertEqual('TABLE app.t');
 });
 
-test('pauses exactly at stopAt while a verification runs, and ends without a cursor', async () => {
+test('pauses exactly at stopAt during a verification, and exits when the cursor is removed', async () => {
   using pair = await link(origin, destination);
   const position = await pair.position();
   await origin.sql(insert(1, 2));
@@ -67,7 +70,7 @@ test('reports lag while the first transaction is blocked', async () => {
   await waitFor('a lag', () => lags.some((lag) => lag > 0));
 });
 
-test('two followers apply a transaction once', async () => {
+test('a transaction is applied only once when two followers run concurrently', async () => {
   using pair = await link(origin, destination, 'ALTER TABLE t DROP PRIMARY KEY');
   await pair.session.query(`DO GET_LOCK(${APPLY_LOCK}, 10)`);
   await origin.sql(insert(1));
@@ -93,7 +96,7 @@ test('stops when a failover of the source has lost an applied transaction', asyn
   assert.equal(await pair.ids(), '1,2');
 });
 
-test('stops when the source has assigned an applied GTID again', async () => {
+test('stops when the source reuses a GTID that was already applied', async () => {
   using pair = await link(origin, destination);
   const [kept] = await origin.sql<{ gtids: string }>('SELECT @@gtid_executed AS gtids');
   await pair.apply(insert(1));
@@ -101,7 +104,7 @@ test('stops when the source has assigned an applied GTID again', async () => {
   await assert.rejects(pair.apply(insert(2, 3)), /Broken: .*is now another transaction/);
 });
 
-test('stops at purged logs', async () => {
+test('stops when binary logs that it needs have been purged', async () => {
   using pair = await link(origin, destination);
   const purge =
     'SET @all = @@gtid_executed; RESET BINARY LOGS AND GTIDS; SET GLOBAL gtid_purged = @all';
@@ -111,7 +114,7 @@ test('stops at purged logs', async () => {
   );
 });
 
-test('applies no hung commit, even when a demotion releases it', async (t) => {
+test('does not apply a commit that lacks a semisync acknowledgment, even when a demotion releases it', async (t) => {
   using pair = await link(origin, destination);
   t.after(() =>
     origin.sql('SET GLOBAL rpl_semi_sync_source_enabled = OFF, GLOBAL offline_mode = OFF'),
@@ -147,7 +150,7 @@ for (const [what, sabotage, sql, message] of [
     await assert.rejects(pair.apply(sql), message);
   });
 
-test('stops at an incident', async (t) => {
+test('stops at an Incident event in the binary log', async (t) => {
   using pair = await link(origin, destination, 'CREATE TABLE other.m (id INT) ENGINE = MyISAM');
   t.after(() =>
     origin.sql(
@@ -196,7 +199,7 @@ slowTest(
   },
 );
 
-slowTest('gives up on a silent origin', {}, async (t) => {
+slowTest('fails when the origin stops sending heartbeats', {}, async (t) => {
   using pair = await link(origin, destination);
   const { ended, lags } = pair.start();
   await waitFor('no lag', () => lags.at(-1) === 0);

@@ -7,7 +7,7 @@ import { stream } from '../stream/stream.ts';
 import { Applier } from './applier.ts';
 
 const READ_AHEAD_BYTES = 2 * 1024 * 1024;
-/** The least time from one batch to the next, since each syncs the disks of all members. */
+/** The minimum interval between batches, because each commit causes an fsync on every member. */
 const BATCH_INTERVAL_MS = 20;
 const LAG_INTERVAL_MS = 250;
 
@@ -61,7 +61,10 @@ async function apply(direction: Direction, backlog: Backlog, signal: AbortSignal
   }
 }
 
-/** Uses only the origin's clock. */
+/**
+ * Reports the replication lag periodically. Uses only the origin's clock, so clock skew has no
+ * effect.
+ */
 async function reportLag(
   origin: Server,
   backlog: Backlog,

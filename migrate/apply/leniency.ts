@@ -1,6 +1,9 @@
 import type { MigrationSession } from '../session.ts';
 
-/** A setting with which BINLOG statements skip or truncate rows. `replica_exec_mode` is not one. */
+/**
+ * Returns the name of a setting that makes BINLOG statements skip or truncate rows, if one is
+ * enabled. `replica_exec_mode` has no such effect.
+ */
 export async function lenientSetting(destination: MigrationSession): Promise<string | undefined> {
   return await destination.value(`SHOW GLOBAL VARIABLES
     WHERE Variable_name IN ('replica_skip_errors', 'slave_skip_errors') AND Value NOT IN ('OFF', '')

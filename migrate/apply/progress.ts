@@ -9,7 +9,7 @@ import type { StreamedPart } from '../stream/stream.ts';
 export class Progress {
   readonly #tally: GtidTally;
   #position: MigrationPosition;
-  /** The last transaction, while `#position` lacks it. */
+  /** The last transaction added, if `#position` has not been updated for it yet. */
   #latest: GtidEvent | undefined;
 
   constructor(from: MigrationPosition) {
@@ -39,7 +39,10 @@ export class Progress {
     return hasReached(this.position, other) && hasReached(other, this.position);
   }
 
-  /** Whether the next part may be applied. The result is the same for all of one transaction. */
+  /**
+   * Whether the next part may be applied without passing `stopAt`. All parts of a transaction get
+   * the same result.
+   */
   admits({ transaction, changes }: StreamedPart, stopAt: MigrationPosition | undefined): boolean {
     if (stopAt === undefined || transaction === undefined) return true;
     if (stopAt.kind === 'gtid' && holds(parseGtidSet(stopAt.executed), transaction)) return true;

@@ -5,16 +5,16 @@ import type { Rows } from '../stream/rows.ts';
 import { lenientSetting } from './leniency.ts';
 
 const STATEMENT_BYTES = 512 * 1024;
-/** Its Base64 form must fit into a string. */
+/** The maximum event size, chosen so that its Base64 encoding fits in a JavaScript string. */
 const MAX_EVENT_BYTES = 380_000_000;
 const ER_UNKNOWN_ERROR = 1105;
-/** A full disk (four), a lock wait timeout, a read-only database. */
+/** Retryable MySQL errors: disk full (four codes), lock wait timeout, read-only database. */
 const TEMPORARY = new Set([3, 1021, 1026, 1114, 1205, 3989]);
 
 const binlog = (events: Buffer): string => `BINLOG '${events.toString('base64')}'`;
 const packetBytes = (eventBytes: number): number => Math.ceil(eventBytes / 3) * 4 + 16;
 
-/** Applies row events with BINLOG statements, many in each. */
+/** Applies row events by batching them into BINLOG statements. */
 export class RowWriter {
   readonly #session: MigrationSession;
   readonly #pending: Rows[] = [];
@@ -35,15 +35,16 @@ export class RowWriter {
           `Cannot apply changes exactly. Remove the setting ${setting} on the ${this.#session.server.kind}`,
         );
       await this.#session.execute(binlog(format));
-      // That event makes the session expect a GTID.
+      // Reset gtid_next, because the Format_description event makes the session expect an explicit
+      // GTID.
       await this.#session.query("SET gtid_next = 'AUTOMATIC'");
-      // The server would log the whole statement for each event in it.
+      // Otherwise the server would log the whole BINLOG statement once for each event in it.
       await this.#session.query('SET binlog_rows_query_log_events = OFF');
       this.#maxPacket = Number(await this.#session.value('SELECT @@max_allowed_packet'));
       this.#format = format;
     }
-    // Without it, MySQL guesses which side has a generated invisible primary key, and can shift all
-    // columns by one. Each commit resets it.
+    // Without immediate_server_version, MySQL guesses which side has a generated invisible primary
+    // key, and can shift all columns by one. Each commit resets the variable.
     await this.#session.query(`SET immediate_server_version = ${versionIn(format)}`);
     await this.#session.query('BEGIN');
   }
@@ -77,16 +78,18 @@ export class RowWriter {
   }
 
   async commit(): Promise<void> {
-    // Row events set the session's clock, which would also date a new binary log.
+    // Reset the session timestamp that row events set. A new binary log file would otherwise be
+    // dated with it.
     await this.#session.query('SET timestamp = DEFAULT');
     await this.#session.query('COMMIT').catch((cause: unknown) => {
-      // The rows were accepted, so the fault is the server's. The cursor tells the outcome.
+      // The rows were accepted, so this is a retryable server failure. The cursor shows whether the
+      // commit succeeded.
       throw new Unavailable(`Committing changes failed. ${(cause as Error).message}`, { cause });
     });
   }
 
   async #explained(cause: Rejected, rows: readonly Rows[]): Promise<Error> {
-    // A demotion can hide behind any error number.
+    // Check for a demotion first, because it can surface as any error number.
     await this.#session.confirm();
     const tables = [...new Set(rows.map(({ table }) => table))].join(', ');
     const failure = `Applying changes to ${tables} failed. ${cause.message}`;

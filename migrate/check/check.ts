@@ -24,9 +24,9 @@ import {
 import type { Inspection, Subject, Variables } from './subject.ts';
 
 export interface Report {
-  /** Errors come first. */
+  /** The findings, with errors before warnings. */
   readonly findings: readonly Finding[];
-  /** All that the source's account needs, as statements. */
+  /** GRANT statements for all privileges that the source's account needs. */
   readonly grants: readonly string[];
   readonly missingGrants: readonly string[];
 }
@@ -61,11 +61,16 @@ const INSPECTIONS: Readonly<Record<string, Inspection>> = {
   accounts,
 };
 
-/** The first with ALTER DATABASE … READ ONLY, which is the fence. */
+/**
+ * 8.0.22 is the first version with ALTER DATABASE … READ ONLY, which the cutover uses as its fence.
+ */
 const OLDEST_VERSION = 80_022;
 const TIMEOUT_MS = 120_000;
 
-/** Reports what would stop a migration, and changes nothing. @throws Refused if the source cannot be read */
+/**
+ * Runs read-only checks for problems that would block a migration.
+ * @throws Refused if the source cannot be read
+ */
 export async function check(
   servers: Servers,
   selection: Selection,
@@ -141,7 +146,7 @@ async function report(
   };
 }
 
-/** One inspection that MySQL rejects does not hold back the others. */
+/** Runs all inspections. A MySQL error in one does not prevent the others from running. */
 async function inspect(subject: Subject): Promise<readonly Finding[]> {
   const { missingGrants } = subject;
   const findings: Finding[] = [];

@@ -19,11 +19,11 @@ const finding =
 export const blocker = finding('error');
 export const warning = finding('warning');
 
-/** For lists of `condition && finding`. */
+/** Drops the false entries from a list of `condition && finding` expressions. */
 export const found = (...all: readonly (Finding | false)[]): readonly Finding[] =>
   all.filter((one) => one !== false);
 
-/** @throws Refused if there is an error among them */
+/** @throws Refused if any finding is an error */
 export function refuse(findings: readonly Finding[]): void {
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (errors.length > 0)

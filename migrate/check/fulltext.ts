@@ -9,10 +9,10 @@ type Sides = Pick<Subject, 'source' | 'cluster' | 'databases'>;
 
 interface Index {
   readonly table: string;
-  /** Quoted, like the columns. */
+  /** The quoted index name. The names in `columns` are quoted too. */
   readonly name: string;
   readonly columns: string;
-  /** Empty for the built-in one. */
+  /** The full-text parser's name; empty for the built-in parser. */
   readonly parser: string;
 }
 
@@ -21,12 +21,15 @@ const SHOWN = new RegExp(
   `^  FULLTEXT (?:KEY (${NAME}) \\((${NAME}(?:,${NAME})*)\\)(?:.*? WITH PARSER \`(\\w+))?)?`,
   'gm',
 );
-/** By parser. Members have no other. */
+/** The token size variables of each full-text parser. Members support no other parsers. */
 const TOKEN_SIZES: Readonly<Record<string, readonly string[]>> = {
   '': ['innodb_ft_min_token_size', 'innodb_ft_max_token_size'],
   ngram: ['ngram_token_size'],
 };
-/** No such database, column, table or index: it is not copied yet, or has just been dropped. */
+/**
+ * MySQL errors for an unknown database, column, table or index, which is not copied yet or was just
+ * dropped.
+ */
 const MISSING = new Set([1049, 1054, 1146, 1191]);
 const DROP = 'Drop the FULLTEXT indexes that use it until the migration has ended.';
 
@@ -72,7 +75,8 @@ async function settings(sides: Sides, parsers: readonly string[]): Promise<reado
       ),
     );
   }
-  // Equal names prove nothing: an index would be filled before the stopwords are copied.
+  // Reject a stopword table even if both sides name the same one, because an index would be built
+  // before its rows are copied.
   for (const name of ['innodb_ft_server_stopword_table', 'innodb_ft_user_stopword_table']) {
     const [there, here] = await onBoth(sides, `SELECT @@global.${name}`);
     if (!there && !here) continue;
@@ -86,13 +90,17 @@ async function settings(sides: Sides, parsers: readonly string[]): Promise<reado
   return findings;
 }
 
-/** A table keeps the stopword settings of the session that has indexed it. Only a search shows them. */
+/**
+ * Whether the index uses different stopwords on the two sides. A table keeps the stopword settings
+ * of the session that indexed it, and only a search reveals them.
+ */
 async function hasOtherStopwords(sides: Sides, { table, columns }: Index): Promise<boolean> {
-  // The ngram parser splits a long word into tokens that are no stopwords.
+  // Try short words first, because the ngram parser splits long ones into tokens that are not
+  // stopwords.
   const words = await sides.cluster.query<{ value: string }>(
     'SELECT value FROM information_schema.INNODB_FT_DEFAULT_STOPWORD ORDER BY LENGTH(value)',
   );
-  // The first hit decides, because InnoDB collects all matches in memory.
+  // Stop at the first word that matches, because InnoDB collects all matches in memory.
   for (const { value } of words) {
     const results = await onBoth(
       sides,

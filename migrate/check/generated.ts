@@ -6,10 +6,16 @@ type Row = Readonly<Record<'db' | 'owner' | 'name' | 'type' | 'expression', stri
 
 /** Uses of a column that have the same result in every time zone. */
 const NEUTRAL = /`[^`]+` is (?:not )?null|unix_timestamp\(`[^`]+`\)|str_to_date\(`[^`]+`/g;
-/** The members' system time zone need not be that of the source. */
+/**
+ * Matches functions that use the session or system time zone. The members' system time zone may
+ * differ from the source's.
+ */
 const ZONED = /from_unixtime\(|convert_tz\(.*system/s;
 const TEXT_TYPE = /char|text|binary|blob|json/;
-/** Conversions to a time. Text with a UTC offset is converted to the session's time zone. */
+/**
+ * Matches conversions to a temporal type. Text with a UTC offset is converted to the session's time
+ * zone.
+ */
 const TO_TIME =
   / (?:as|returning) (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
 
@@ -18,7 +24,8 @@ function dependsOnZone({ type, expression }: Row, columns: readonly Row[]): bool
   const text = expression.replaceAll(NEUTRAL, '').toLowerCase();
   if (ZONED.test(text) || (type === 'timestamp' && text !== '')) return true;
   const convertsToTime = TO_TIME.test(`${text} as ${type}`);
-  // information_schema can encode an expression twice.
+  // Also match the double-encoded name, because information_schema can UTF-8-encode an expression
+  // twice.
   const isUsed = ({ name }: Row): boolean =>
     [name, bytesOf(name)].some((one) => text.includes(quoted(one).toLowerCase()));
   return columns.some(
@@ -55,9 +62,10 @@ async function zonedValues({ source, databases }: Schema): Promise<readonly stri
 }
 
 /**
- * MySQL computes a value such as DATE(timestamp) in the writer's time zone, even from a row event,
- * and the migration writes in UTC. Lookups in such an index miss rows, although all rows are equal.
- * A server in UTC is no exception, because any session can set its own zone.
+ * Reports stored values that depend on the time zone. MySQL computes a value such as
+ * DATE(timestamp) in the writer's time zone, even from a row event, and the migration writes in
+ * UTC. Lookups in such an index then miss rows, although all rows are equal. This also affects a
+ * server in UTC, because any session can set its own zone.
  */
 export async function generatedValues(schema: Schema): Promise<readonly Finding[]> {
   return (await zonedValues(schema)).map((what) =>

@@ -6,7 +6,7 @@ import { GROUP_MEMBERS, isInGroup } from '../cutover/replicas.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
 
-/** Global without a database. */
+/** Required privileges. They are global if `database` is absent. */
 interface Need {
   readonly privileges: readonly string[];
   readonly database?: string;
@@ -24,9 +24,15 @@ const GLOBAL = [
 /** MySQL shows triggers and events only to accounts that may change them. ALTER is for the fence. */
 const TO_READ = ['SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'LOCK TABLES', 'ALTER'];
 const TO_APPLY = ['REPLICATION_APPLIER', 'SESSION_VARIABLES_ADMIN'];
-/** SYSTEM_USER is for what root has defined, and for accounts with all global privileges. */
+/**
+ * Privileges for locking accounts. SYSTEM_USER is needed for objects defined by root, and for
+ * accounts with all global privileges.
+ */
 const TO_CLOSE = ['CREATE USER', 'ROLE_ADMIN', 'CONNECTION_ADMIN', 'SYSTEM_USER'];
-/** The stored objects of other databases could write to the chosen ones. */
+/**
+ * Privileges for inspecting stored objects in other databases, which could write to the migrated
+ * ones.
+ */
 const TO_INSPECT = ['SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT'];
 const ALL = Object.values(PRIVILEGES).filter((name) => name !== 'GRANT OPTION');
 
@@ -55,7 +61,10 @@ const SHOWN = new RegExp(
   's',
 );
 
-/** SHOW GRANTS includes the active roles. @returns the privileges of a need that the session lacks */
+/**
+ * Returns the required privileges that the session lacks.
+ * @param shown the output of SHOW GRANTS, which includes the active roles
+ */
 function lacking(
   shown: readonly string[],
   { privileges, database, table }: Need,

@@ -14,7 +14,10 @@ function remedyFor(error: Rejected | Unavailable): string {
   return 'Check the host, the firewall, and that MySQL serves its classic protocol on that port.';
 }
 
-/** @throws Refused */
+/**
+ * Connects to the source.
+ * @throws Refused with troubleshooting advice if the login fails
+ */
 export async function logIn(source: Server, signal: AbortSignal): Promise<MigrationSession> {
   try {
     return await MigrationSession.open(source, signal);
@@ -22,7 +25,7 @@ export async function logIn(source: Server, signal: AbortSignal): Promise<Migrat
     signal.throwIfAborted();
     if (!(cause instanceof Rejected || cause instanceof Unavailable)) throw cause;
     const { host, port, user } = (await source.access())?.login ?? {};
-    // It may be a replica of the source.
+    // Say "server", because this function also logs in to the source's replicas.
     const reason = cause.message.replace(/^The source/, 'The server').replace(/[.: ]*$/, '.');
     throw new Refused(
       `Cannot log in to ${host}:${port} as ${user}. ${reason}\n${remedyFor(cause)}`,

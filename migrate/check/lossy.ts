@@ -4,8 +4,8 @@ import { blocker, type Finding } from './finding.ts';
 import type { Schema } from './subject.ts';
 
 /*
- * Definitions that SHOW CREATE TABLE does not show exactly. Neither does information_schema, so a
- * changed copy would compare as equal.
+ * Finds definitions that SHOW CREATE TABLE does not reproduce exactly. information_schema has the
+ * same flaw, so verification would not notice that the copy differs.
  */
 
 type Row = Readonly<Record<'db' | 'owner' | 'name' | 'shown', string>>;
@@ -19,7 +19,9 @@ const columnsWhere = ({ source, databases }: Schema, condition: string): Promise
     FROM information_schema.COLUMNS JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME)
     WHERE TABLE_SCHEMA IN ${literals(databases)} AND TABLE_TYPE = 'BASE TABLE' AND ${condition}`);
 
-/** A character beyond utf8mb3 is shown as a question mark. */
+/**
+ * Finds ENUM and SET labels that may contain a character outside utf8mb3, which MySQL shows as `?`.
+ */
 export async function lossyLabels(schema: Schema): Promise<readonly Finding[]> {
   const columns = await columnsWhere(
     schema,
@@ -33,7 +35,7 @@ export async function lossyLabels(schema: Schema): Promise<readonly Finding[]> {
   );
 }
 
-/** A FLOAT is shown with six digits. */
+/** Finds FLOAT defaults that lose precision, because MySQL shows only six digits. */
 export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]> {
   const columns = await columnsWhere(
     schema,
@@ -53,7 +55,7 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
     findings.push(
       blocker(
         `MySQL exports the default of the column ${column} of ${table} rounded to ${shown}.`,
-        // ALTER would store a lone literal as a constant again.
+        // Without `+ 0`, ALTER would store the literal as a constant default again.
         `Run ALTER TABLE ${table} ALTER ${column} SET DEFAULT (${exact} + 0).`,
       ),
     );

@@ -21,7 +21,10 @@ export const removedFeatures: Inspection = async ({ source, databases, here }) =
   });
 };
 
-/** A qualifier that can only be a database: that of a table in a statement, or of a routine. */
+/**
+ * Matches qualifiers that must be database names: before a table in a statement, or before a
+ * routine call.
+ */
 const QUALIFIED =
   /\b(?:from|join|into|update|table|call)[\s(]+(`[^`]+`|[\w$]+)\.|(`[^`]+`|\b[\w$]+)\.(?:`[^`]+`|[\w$]+)\(/gi;
 
@@ -46,7 +49,8 @@ export const references = async ({ source, databases }: Schema): Promise<readonl
     const certain = new Set(
       text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
     );
-    // information_schema unescapes strings, so what looks like a comment may be code.
+    // Warn if only one method finds the name. information_schema unescapes strings, so the
+    // tokenizer can mistake code for a comment.
     return others
       .filter((name) => possible.has(name) || certain.has(name))
       .map((name) =>

@@ -66,7 +66,7 @@ export const tables: Inspection = async ({ source, databases }) => {
   for (const { db, name, engine, size } of rows) {
     const table = qualified(db, name);
     const [shown] = await source.query(`SHOW CREATE TABLE ${table}`);
-    // Without the names and strings, except those that are tested below.
+    // Mask identifiers and strings with `?`, except those that the checks below need.
     const sql = (shown?.['Create Table'] ?? '').replaceAll(/`[^`]*`|'(?:[^'\\]|\\.)*'/gs, (text) =>
       /^(?:'y'|`innodb_(?:system|file_per_table)`)$/i.test(text) ? text : '?',
     );
@@ -107,7 +107,10 @@ export const tables: Inspection = async ({ source, databases }) => {
   return findings;
 };
 
-/** InnoDB's list also has the tables that the account cannot see. */
+/**
+ * Finds foreign keys between migrated and other databases. INNODB_FOREIGN also lists tables that
+ * the account cannot access.
+ */
 export const foreignKeys: Inspection = async ({ source, databases }) => {
   const rows = await source.query<Record<'child' | 'parent', string>>(
     'SELECT DISTINCT for_name AS child, ref_name AS parent FROM information_schema.innodb_foreign',

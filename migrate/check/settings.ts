@@ -35,7 +35,10 @@ export const binaryLog: Inspection = ({ there, wayBack }) => {
   );
 };
 
-/** Any filter can lose DDL, because MySQL applies it to the session's default database. */
+/**
+ * Rejects every binary log filter. Any filter can drop DDL, because MySQL matches it against the
+ * session's default database.
+ */
 export const filters: Inspection = async ({ source, version }) => {
   const [status] = await source.query(
     version < 80_200 ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS',
@@ -79,12 +82,15 @@ export const role: Inspection = ({ there, here }) =>
       ),
   );
 
-/** READ ONLY does not stop a replication applier. */
+/**
+ * Rejects a source that receives replicated writes, because the READ ONLY fence does not stop a
+ * replication applier.
+ */
 export async function replication({
   source,
 }: Pick<Subject, 'source'>): Promise<readonly Finding[]> {
   const channels = (await source.query('SHOW REPLICA STATUS'))
-    // holdfast stores its epoch in a channel that never runs.
+    // Ignore the dummy channel in which a holdfast member stores its epoch. It never runs.
     .filter((channel) => !channel['Source_Host']?.endsWith('.invalid'));
   return found(
     ...channels.map((channel) =>
@@ -113,7 +119,7 @@ export const preparedTransactions = async ({
       ),
   );
 
-/** Applications notice these. */
+/** Global variables whose values affect application behavior. */
 const BEHAVIOR = [
   'sql_mode',
   'collation_server',

@@ -5,21 +5,21 @@ import type { Finding } from './finding.ts';
 
 export type Variables = Readonly<Partial<Record<string, string>>>;
 
-/** What is checked. */
+/** The servers and databases that the inspections examine. */
 export interface Subject extends Selection {
   readonly source: MigrationSession;
   readonly cluster: MigrationSession;
   readonly otherShards: readonly Server[];
-  /** The source's, such as 80033. */
+  /** The source's MySQL version as a number, such as 80033. */
   readonly version: number;
-  /** The global variables of the source and of the cluster. */
+  /** The global variables of the source (`there`) and of the cluster (`here`). */
   readonly there: Variables;
   readonly here: Variables;
   readonly missingGrants: readonly string[];
   readonly signal: AbortSignal;
 }
 
-/** Enough for the inspections that a verification repeats. */
+/** The subset of {@link Subject} needed by the inspections that also run during verification. */
 export type Schema = Pick<Subject, 'source' | 'databases'>;
 
 export type Inspection = (subject: Subject) => readonly Finding[] | Promise<readonly Finding[]>;

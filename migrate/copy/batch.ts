@@ -5,11 +5,14 @@ import type { Column, Table } from '../snapshot/tables.ts';
 import { escaped } from './escaped.ts';
 import { jsonExpression } from './json.ts';
 
-/** The results of `exactValue` for each column, with one character for each byte. */
+/** The results of `exactValue` for each column, as latin1 strings (one character per byte). */
 export type Row = readonly (string | null)[];
 
 const BATCH_BYTES = 2 ** 20;
-/** The protocol counts warnings in 16 bits. */
+/**
+ * The maximum number of values per INSERT, so that the protocol's 16-bit warning count cannot
+ * overflow.
+ */
 const BATCH_VALUES = 50_000;
 /** A longer value is sent in pieces, because escaping can double it beyond `max_allowed_packet`. */
 const PIECE_BYTES = 4 * 2 ** 20;
@@ -21,7 +24,7 @@ export class Batch {
   readonly #columns: readonly Column[];
   readonly #tuples: string[] = [];
   readonly #large: string[] = [];
-  /** Each is stored with a warning. */
+  /** The number of ENUM error values (index 0) in the batch. Each causes one expected warning. */
   #enumErrors = 0;
 
   constructor(table: Table, columns: readonly Column[]) {

@@ -41,7 +41,7 @@ async function copiesEverything(origin: PlainServer): Promise<void> {
   await using run = await migration(origin, cluster, EVERYTHING);
   await run.copy();
   assert.deepEqual(await run.differences(), []);
-  // Independent of how the copy and the verification read values.
+  // CHECKSUM TABLE is an independent check of how the copy and the verification read values.
   const checksums = 'USE shop; CHECKSUM TABLE numbers, times, `té?xt ``表`, shapes, parts, aux';
   assert.deepEqual((await cluster.sql(checksums))[1], (await origin.sql(checksums))[1]);
   await cluster.sql('INSERT INTO shop.numbers () VALUES (); INSERT INTO shop.aux VALUES (4)');
@@ -62,7 +62,7 @@ for (const series of ['8.0', '8.4'] as const) {
   });
 }
 
-slowTest('copies a value that escaping takes beyond max_allowed_packet', {}, async () => {
+slowTest('copies a value that exceeds max_allowed_packet once it is escaped', {}, async () => {
   const seed = `CREATE TABLE a (v LONGBLOB, j JSON);
     INSERT INTO a VALUES (CONCAT(0xff, REPEAT('''', 34e6)), JSON_ARRAY(REPEAT('表', 2e6)))`;
   await using run = await migration(source, cluster, seed);
@@ -70,7 +70,7 @@ slowTest('copies a value that escaping takes beyond max_allowed_packet', {}, asy
   assert.deepEqual(await run.differences(), []);
 });
 
-test('stops at a warning', async () => {
+test('fails when inserting a row causes a warning', async () => {
   const seed = `CREATE TABLE a (x INT, y TINYINT AS (x) STORED); INSERT IGNORE INTO a (x) VALUES (999)`;
   await using run = await migration(source, cluster, seed);
   await assert.rejects(run.copy(), /Broken: Cannot copy a row of `shop`.`a` exactly. Out of range/);
@@ -84,7 +84,7 @@ for (const ddl of [
   'ALTER TABLE a DROP y, ALGORITHM = INSTANT; ALTER TABLE a ADD y INT, ALGORITHM = INSTANT',
   'ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE a',
 ]) {
-  test(`copies again after ${ddl}`, async () => {
+  test(`restarts the copy after concurrent DDL: ${ddl}`, async () => {
     await using run = await migration(source, cluster, TWINS);
     const copying = run.copyAround(HAS_DATABASE, () => source.sql(`USE shop; ${ddl}`));
     await assert.rejects(copying, /starts again, because DDL changed `shop`.`a`/);
@@ -101,21 +101,25 @@ test('continues after DDL that leaves the snapshot valid', async () => {
   assert.deepEqual(await run.differences(), []);
 });
 
-test('releases the tables that it has read', async () => {
+test('releases the metadata locks of tables that have been copied', async () => {
   await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
   await run.copyAround(HAS_ROWS, () => source.sql('SET lock_wait_timeout = 5; TRUNCATE shop.a'));
   assert.deepEqual(await run.differences(), []);
 });
 
-slowTest('gives way when the application waits behind DDL', {}, async () => {
-  await using run = await migration(source, cluster, BIG);
-  const copying = run.copyAround(HAS_ROWS, async () => {
-    const altering = source.sql('ALTER TABLE shop.big ADD z INT');
-    await untilWaiting('ALTER');
-    await Promise.all([altering, source.sql(HAS_ROWS)]);
-  });
-  await assert.rejects(copying, /Stopped reading `shop`.`big`/);
-});
+slowTest(
+  'aborts the copy when application queries queue behind DDL that it blocks',
+  {},
+  async () => {
+    await using run = await migration(source, cluster, BIG);
+    const copying = run.copyAround(HAS_ROWS, async () => {
+      const altering = source.sql('ALTER TABLE shop.big ADD z INT');
+      await untilWaiting('ALTER');
+      await Promise.all([altering, source.sql(HAS_ROWS)]);
+    });
+    await assert.rejects(copying, /Stopped reading `shop`.`big`/);
+  },
+);
 
 test('does not repeat a batch whose commit was not acknowledged', async () => {
   await using run = await migration(source, cluster, BIG);
@@ -138,7 +142,7 @@ test('a copier writes nothing after a cancel', async () => {
   assert.equal(await CURSOR.read(run.session), undefined);
 });
 
-test('a copier drops nothing after another has finished', async () => {
+test('a stale copier cannot drop databases after another copier has finished', async () => {
   await using run = await migration(source, cluster, TWINS);
   using stale = new Writer(run.direction.destination, 'first', run.signal);
   await stale.claim();
@@ -160,7 +164,7 @@ test('never drops a database that it has not created', async () => {
   assert.equal((await cluster.sql(HAS_DATABASE)).length, 1);
 });
 
-test('verification names what differs', async () => {
+test('verification lists the tables and objects that differ', async () => {
   await using run = await migration(
     source,
     cluster,
@@ -193,7 +197,7 @@ test('verification names what differs', async () => {
   ]);
 });
 
-test('verification compares a table again that DDL has changed', async () => {
+test('verification compares a table again after concurrent DDL changes it', async () => {
   await using run = await migration(source, cluster, TWINS);
   await run.copy();
   const once = (ddl: string) => {
@@ -207,10 +211,10 @@ test('verification compares a table again that DDL has changed', async () => {
   ]);
 });
 
-test('verification raises no alarm at a swap that the follower has yet to apply', async () => {
+test('verification reports no difference for a table swap that the follower has not applied yet', async () => {
   await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
   await run.copy();
-  // Before the small tables, and before the large one.
+  // The first step runs before the small tables are compared, and the second before the large one.
   const steps = [
     async () => {
       await run.session.query("DO GET_LOCK('holdfast.follow', 60)");
@@ -221,7 +225,7 @@ test('verification raises no alarm at a swap that the follower has yet to apply'
   assert.deepEqual(await run.differences(() => steps.shift()?.()), []);
 });
 
-test('does not deadlock with DDL that waits for a table that it holds', async () => {
+test('does not deadlock with DDL that is waiting for a table locked by the copy', async () => {
   await using run = await migration(source, cluster, `${TWINS}; CREATE TABLE z LIKE a`);
   using blocker = await source.connect();
   const copying = run.copyAround(HAS_DATABASE, () => blocker.query('LOCK TABLES shop.z WRITE'));

@@ -11,7 +11,7 @@ import { copySchema, createObjects, SchemaNotCopied } from './schema.ts';
 import { Writer } from './writer.ts';
 
 interface CopyOptions {
-  /** That of the migration, which must be in the phase `copying`. */
+  /** The ID of the migration, which must be in the `copying` phase. */
   readonly id: string;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: CopyProgress) => void;
@@ -20,9 +20,9 @@ interface CopyOptions {
 const SCHEMA_ATTEMPTS = 5;
 
 /**
- * Replaces any partial copy with a snapshot of the origin, and sets CURSOR to its position.
- * It does nothing if CURSOR has a value.
- * @throws Unavailable if it must start again
+ * Replaces any partial copy with a snapshot of the origin, and sets CURSOR to the snapshot's
+ * position. Does nothing if CURSOR is already set.
+ * @throws Unavailable if the copy must be restarted
  */
 export async function copy(direction: Direction, options: CopyOptions): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {

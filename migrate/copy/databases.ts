@@ -7,10 +7,10 @@ import { StoredRow } from '../stored-row.ts';
 /* Records which databases a migration has created. Callers hold the apply lock. */
 
 interface Copied {
-  /** That of the migration. */
+  /** The migration's ID. */
   readonly id: string;
   readonly databases: readonly string[];
-  /** An interrupted copy may or may not have created it. */
+  /** The database being created. After an interruption, it may or may not exist. */
   readonly creating?: string;
 }
 
@@ -21,7 +21,10 @@ async function copiedBy(session: MigrationSession, id: string): Promise<Copied> 
   return copied?.id === id ? copied : { id, databases: [] };
 }
 
-/** @throws Broken if it exists */
+/**
+ * Creates a database and records it.
+ * @throws Broken if the database already exists
+ */
 export async function createDatabase(
   session: MigrationSession,
   id: string,

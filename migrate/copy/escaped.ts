@@ -1,7 +1,10 @@
 const QUOTE = 0x27;
 const BACKSLASH = 0x5c;
 
-/** A string literal. `replaceAll` would allocate for each match. @param bytes one character each */
+/**
+ * Escapes a value as an SQL string literal. Avoids `replaceAll`, which allocates for each match.
+ * @param bytes a latin1 string, one character per byte
+ */
 export function escaped(bytes: string): string {
   if (!bytes.includes("'") && !bytes.includes('\\')) return `'${bytes}'`;
   const result = Buffer.allocUnsafe(2 * bytes.length);

@@ -1,13 +1,16 @@
 import { escaped } from './escaped.ts';
 
-/* Rebuilds a JSON document with the types of its values. Text has one character for each byte. */
+/*
+ * Builds SQL that recreates a JSON document with the exact types of its values. Strings are latin1,
+ * one character per byte.
+ */
 
 interface Value {
-  /** Of a container, only its opening bracket. */
+  /** The value's text; for an array or object, only the opening bracket. */
   readonly token: string;
   readonly start: number;
   end: number;
-  /** Of an object, keys and values in turn. */
+  /** An array's elements, or an object's alternating keys and values. */
   readonly children: Value[];
   type?: string;
 }
@@ -15,7 +18,7 @@ interface Value {
 /** @returns all values and keys in document order */
 function parse(text: string): readonly Value[] {
   const [values, open]: [Value[], Value[]] = [[], []];
-  // Without escapes, the pattern for a string needs no stack.
+  // Mask escape sequences, so that the regular expression for strings needs no backtracking stack.
   const plain = text.replaceAll(/\\./g, '__');
   for (const { 0: token, index: start } of plain.matchAll(/"[^"]*"|[[\]{}]|[\w.+-]+/g)) {
     const end = start + token.length;
@@ -32,11 +35,16 @@ function parse(text: string): readonly Value[] {
   return values;
 }
 
-/** Only a column gives a value one of these types. */
+/**
+ * Passes a value through a JSON_TABLE column, the only way to give a JSON value certain SQL types.
+ */
 const fromColumn = (type: string, value: string): string => `(SELECT CAST(v AS JSON)
   FROM JSON_TABLE(JSON_ARRAY(${value}), '$[0]' COLUMNS (v ${type} PATH '$' ERROR ON ERROR)) AS j)`;
 
-/** @param token such as `"base64:type252:YQ=="`, with the protocol's number of a column type */
+/**
+ * Builds the SQL for an opaque JSON value.
+ * @param token such as `"base64:type252:YQ=="`, where 252 is the protocol's column type code
+ */
 function opaque(token: string): string {
   const [, code = '', base64 = ''] = (JSON.parse(token) as string).split(':');
   const bytes = Buffer.from(base64, 'base64');
@@ -55,7 +63,7 @@ function opaque(token: string): string {
   return fromColumn(type, value);
 }
 
-/** @returns undefined if parsing the text gives the same value */
+/** Builds the SQL for a typed scalar; undefined if parsing its JSON text gives the same value. */
 function scalar({ token, type = '' }: Value): string | undefined {
   switch (type) {
     case 'i':
@@ -63,7 +71,8 @@ function scalar({ token, type = '' }: Value): string | undefined {
     case 'u':
       return Number(token) < 2 ** 32 ? `CAST(${token} AS UNSIGNED)` : undefined;
     case 'f':
-      // The JSON parser can miss the last bit of a long number. The SQL parser does not.
+      // Use an SQL literal for long numbers, because MySQL's JSON parser can get the last bit
+      // wrong.
       if (token.includes('e')) return token;
       return token.length > 16 ? `${token}e0` : undefined;
     case 'n':
@@ -86,8 +95,8 @@ function scalar({ token, type = '' }: Value): string | undefined {
 }
 
 /**
- * @param types see snapshot/values.ts
- * @returns an expression for the document, or undefined if its text is exact
+ * @param types one type code per value: see snapshot/values.ts
+ * @returns an SQL expression for the document, or undefined if its JSON text is already lossless
  */
 export function jsonExpression(text: string, types: string): string | undefined {
   if (/^[-if]*$/.test(types) && !/[\d.]{10}|\de/.test(text)) return undefined;

@@ -10,15 +10,21 @@ export interface SchemaObject {
   readonly type: string;
   readonly database: string;
   readonly path: string;
-  /** The CREATE statement, with one character for each byte. */
+  /** The CREATE statement as latin1, one character per byte. */
   readonly sql: string;
-  /** Assignments that restore the session in which it was created. */
+  /** SET assignments that restore the session settings under which the object was created. */
   readonly settings: readonly string[];
-  /** The default of its database at that time, which its variables inherit. */
+  /**
+   * The database's default collation when the object was created. The object's variables inherit
+   * it.
+   */
   readonly collation: string | undefined;
 }
 
-/** In the order of creation: its view in information_schema, its type, and a sort key. */
+/**
+ * The object kinds in creation order, each with its information_schema view, type expression and
+ * sort key.
+ */
 const KINDS = [
   ['TABLE', "IF(TABLE_TYPE = 'VIEW', NULL, 'TABLE')", 'name'],
   ['ROUTINE', 'ROUTINE_TYPE', 'name'],
@@ -43,7 +49,10 @@ function adapted(type: string, sql: string, mode = ''): string {
   return edited(sql, removal(options));
 }
 
-/** A stored program is in the character set of the client that created it. */
+/**
+ * Runs SHOW CREATE and returns raw bytes, because a stored program uses the character set of the
+ * client that created it.
+ */
 async function showCreate(reader: MigrationSession, what: string): Promise<Record<string, string>> {
   const [rows] = await reader.connection
     .query({ sql: bytesOf(`SHOW CREATE ${what}`), typeCast: (field) => field.string('latin1') })
@@ -58,7 +67,10 @@ function refuseZone(path: string): never {
   );
 }
 
-/** The objects of the reader's snapshot, but with their current definitions. */
+/**
+ * Reads the objects that exist in the reader's snapshot. Their definitions are the current ones,
+ * not the snapshot's.
+ */
 export async function readObjects(
   reader: MigrationSession,
   databases: readonly string[],
@@ -74,7 +86,7 @@ export async function readObjects(
     for (const { db, name, type } of rows) {
       const path = qualified(db, name);
       const shown = await showCreate(reader, `${type} ${path}`);
-      // Releases its metadata lock.
+      // Release the metadata lock that SHOW CREATE took.
       await reader.query('ROLLBACK TO SAVEPOINT objects');
       if (shown['time_zone'] === 'SYSTEM') shown['time_zone'] = systemZone ?? refuseZone(path);
       const sql = Object.entries(shown).find(([key]) => /^(?:Create|SQL) /.test(key))?.[1] ?? '';
@@ -84,7 +96,8 @@ export async function readObjects(
         path,
         sql: adapted(type, sql, shown['sql_mode']),
         settings: [
-          // MySQL discards a new event whose time has passed.
+          // Backdate the session for events, because MySQL discards a new event whose scheduled
+          // time has passed.
           `timestamp = ${type === 'EVENT' ? 1 : 'DEFAULT'}`,
           ...SETTINGS.flatMap((key) =>
             key in shown ? `${key} = ${literal(shown[key] ?? '')}` : [],

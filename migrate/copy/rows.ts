@@ -7,7 +7,10 @@ import { columnsOf, type Table } from '../snapshot/tables.ts';
 import { exactValue } from '../snapshot/values.ts';
 import { Batch, type Row } from './batch.ts';
 
-/** Streams a table, one batch ahead of the caller. Close the session unless it was read to its end. */
+/**
+ * Streams a table's rows, reading one batch ahead. If iteration stops early, the caller must close
+ * the session.
+ */
 export async function batchesOf(
   reader: MigrationSession,
   table: Table,
@@ -22,7 +25,7 @@ export async function batchesOf(
     read: () => connection.resume(),
   });
   const fail = (error: unknown): void => void batches.destroy(translated(reader.server, error));
-  // The driver does not tell a streamed query that its connection is lost.
+  // The driver emits no error on a streamed query when the connection is lost.
   const onClose = (): void => fail(new Error('the connection was closed'));
   connection.stream.once('close', onClose);
 

@@ -8,14 +8,20 @@ import { createObject, readObjects, type SchemaObject } from './objects.ts';
 import { systemZoneOn } from './time-zone.ts';
 import type { Writer } from './writer.ts';
 
-/** The cause is either DDL just after the snapshot, or permanent. */
+/**
+ * Copying a definition failed. The cause is either DDL just after the snapshot, which a retry
+ * fixes, or permanent.
+ */
 export class SchemaNotCopied extends Broken {
   constructor(what: string, reason: string) {
     super(`Cannot copy ${what}. ${reason} Change or drop it on the source.`);
   }
 }
 
-/** Keeps their order, except that a view waits for the views that it selects from. */
+/**
+ * Creates the objects in order, but retries a view later if it depends on a view that does not
+ * exist yet.
+ */
 export async function createObjects(
   writer: Writer,
   objects: readonly SchemaObject[],
@@ -34,8 +40,9 @@ export async function createObjects(
 }
 
 /**
- * Creates all objects and compares them with the snapshot, so that problems show before the rows.
- * @returns the triggers, which it has dropped again because the rows must not fire them
+ * Creates all objects and compares them with the snapshot, to detect problems before rows are
+ * copied.
+ * @returns the triggers, which are dropped again so that copied rows do not fire them
  */
 export async function copySchema(
   reader: MigrationSession,

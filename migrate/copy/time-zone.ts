@@ -9,7 +9,10 @@ async function offsetsOf(session: MigrationSession): Promise<readonly string[]> 
   return rows.map(({ hours }) => hours.replace(/^(?!-)/, '+'));
 }
 
-/** What the destination calls the origin's SYSTEM time zone, if it has an equivalent. */
+/**
+ * Returns the destination's equivalent of the origin's SYSTEM time zone, or undefined if there is
+ * none.
+ */
 export async function systemZoneOn(
   destination: MigrationSession,
   origin: MigrationSession,

@@ -9,13 +9,19 @@ import { MIGRATION } from '../state.ts';
 import { type Sequenced, StoredRow } from '../stored-row.ts';
 import type { Batch } from './batch.ts';
 
-/** Accepts whatever a table of the source can hold. Warnings take the place of strict mode. */
+/**
+ * Session settings that accept any value that a source table can hold. Warnings are checked instead
+ * of using strict mode.
+ */
 export const LOAD_SETTINGS = `${SHOW_ALL_COLUMNS}, NAMES utf8mb4, time_zone = '+00:00', timestamp = DEFAULT,
   sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION',
   foreign_key_checks = OFF, restrict_fk_on_non_standard_key = OFF, sql_require_primary_key = OFF,
   sql_generate_invisible_primary_key = OFF, explicit_defaults_for_timestamp = ON`;
 
-/** Written in the transaction of each batch, which tells after a failover whether it committed. */
+/**
+ * The copy's owner and batch count. It is updated in each batch's transaction, so it shows after a
+ * failover whether the batch committed.
+ */
 interface Copier {
   readonly owner: string;
   readonly batches: number;
@@ -23,15 +29,18 @@ interface Copier {
 
 const COPIER = new StoredRow<Copier>('copier');
 
-/** How long the snapshot is kept for a cluster that accepts no writes. */
+/** How long to retry a batch, keeping the snapshot open, while the cluster accepts no writes. */
 const RESUME_TIMEOUT_MS = 300_000;
 
-/** A frozen primary closes no connection. */
+/** Timeout for each write, needed because a frozen primary never closes its connections. */
 const STEP_TIMEOUT_MS = 60_000;
 
 class Superseded extends Unavailable {}
 
-/** Makes every change of a copy, and none once that copy was replaced, finished or canceled. */
+/**
+ * Performs all writes of the initial copy. Rejects them once the copy is taken over, finished or
+ * canceled.
+ */
 export class Writer {
   readonly #server: Server;
   readonly #id: string;

@@ -7,14 +7,17 @@ import { takeControl } from './control.ts';
 import { unfence } from './fence.ts';
 
 /*
- * The platform's store tells whether a promotion may have been sent. If none has, a reconciler that
- * knows nothing else can reopen the source while the cluster is down.
+ * Records in the platform's secret store whether a promotion may have been sent. If none was, a
+ * reconciler can unfence the source based on this record alone, even while the cluster is down.
  */
 
 export const isUndecided = (attempt: Attempt | undefined): attempt is Attempt =>
   attempt?.stage === 'fencing' || attempt?.stage === 'reopening';
 
-/** @param source holds the control lock */
+/**
+ * Records the stage of a cutover attempt.
+ * @param source a session that holds the control lock
+ */
 export async function noteAttempt(
   logins: Store<Logins>,
   source: MigrationSession,
@@ -22,7 +25,8 @@ export async function noteAttempt(
 ): Promise<void> {
   for (;;) {
     const { value, version } = await logins.read();
-    // The lock is still held, so any write of a successor comes later and fails this one.
+    // Check that the session still holds the lock. Any write by a successor then comes after the
+    // read above, and makes the compare-and-set below fail.
     await source.query('DO 0');
     const { attempt: last } = value;
     const isOwn = last?.id === attempt.id && last.stage !== 'deciding';
@@ -37,7 +41,7 @@ export async function noteAttempt(
   }
 }
 
-/** Needs no cluster. */
+/** Unfences the source after an undecided cutover attempt. Works even if the cluster is down. */
 export async function reopenUndecided(
   logins: Store<Logins>,
   server: Server,

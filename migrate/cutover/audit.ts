@@ -17,29 +17,29 @@ import { RowFilter } from '../stream/rows.ts';
 import type { Control } from './control.ts';
 
 /*
- * An administrator can write to the side that follows. The follower may overwrite that row, after
- * which no comparison shows the write. That side's binary log still does.
+ * Scans the destination's binary log for writes by other sessions, such as an administrator's. The
+ * follower may overwrite such a row, so comparing the tables would not reveal the write.
  */
 
-/** A part of a side's binary log from while it followed, which has not been read yet. */
+/** A binary log range, not yet audited, that a side wrote while it was the destination. */
 interface Period {
   readonly kind: Server['kind'];
   readonly from: MigrationPosition;
-  /** Undefined while it still follows. */
+  /** The end of the range; undefined while the side is still the destination. */
   readonly until?: MigrationPosition;
 }
 
 export const AUDIT = new StoredRow<{
   readonly periods: readonly Period[];
-  /** The first for each side and object. */
+  /** The first warning for each combination of side and object. */
   readonly warnings: Readonly<Record<string, string>>;
 }>('audit');
 
 const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.delete]);
-/** See ddl/attempt.ts. */
+/** The follower runs DDL under thread IDs of at least this value: see ddl/attempt.ts. */
 const FIRST_OWN_THREAD = 2 ** 31;
 
-/** Call it before a side begins to follow. It can be repeated. */
+/** Starts an audit period. Call this before a side becomes the destination. Idempotent. */
 export async function beginPeriod(
   cluster: MigrationSession,
   side: MigrationSession,
@@ -62,7 +62,10 @@ export async function endPeriod(
   await AUDIT.replace(cluster, row, { ...row.value, periods });
 }
 
-/** Reads what was logged since the last call. @returns the warnings of the whole migration */
+/**
+ * Scans the events logged since the last call.
+ * @returns all warnings since the migration started
+ */
 export async function audit(sides: Control, databases: readonly string[]): Promise<string[]> {
   const { cluster, signal } = sides;
   const row = await AUDIT.read(cluster);
@@ -96,7 +99,10 @@ export async function audit(sides: Control, databases: readonly string[]): Promi
   return Object.values(warnings).map((text) => `Warning: ${printable(text)}`);
 }
 
-/** A side loses its cursor before it opens. */
+/**
+ * Returns the side's position, or undefined if it no longer follows. Its cursor is cleared before
+ * applications can write to it.
+ */
 async function positionWhileFollowing(
   side: MigrationSession,
 ): Promise<MigrationPosition | undefined> {
@@ -104,7 +110,10 @@ async function positionWhileFollowing(
   return (await CURSOR.read(side)) && position;
 }
 
-/** The follower's own transactions end with a change of the cursor. */
+/**
+ * Yields the writes of other sessions. The follower's own transactions are recognized by their
+ * final cursor update.
+ */
 async function* foreignWrites(
   side: MigrationSession,
   events: AsyncIterable<Buffer>,
@@ -134,7 +143,7 @@ function changedBy(event: Buffer, scope: Scope): string | undefined {
   if (query.threadId >= FIRST_OWN_THREAD) return undefined;
   try {
     const statement = classify(query, scope);
-    // The operator restores the status of events after a failover.
+    // Ignore ALTER EVENT, which the operator runs to restore event statuses after a failover.
     if (statement.kind !== 'ddl' || statement.action === 'ALTER EVENT') return undefined;
     return [statement.target.database, statement.target.name].filter(Boolean).join('.');
   } catch (error) {

@@ -8,9 +8,9 @@ import type { Sequenced } from '../stored-row.ts';
 import { requireDistinct } from './watch.ts';
 
 /*
- * Whoever fences, opens or closes a side does so in a session that holds the control lock there. A
- * successor kills that session, and gets the lock only when its last statement has ended. So neither
- * a queued statement nor a frozen process can take effect later.
+ * A side may be fenced, opened or closed only by a session that holds the control lock on it. A
+ * successor kills that session, and gets the lock only after the session's last statement has
+ * ended. Neither a queued statement nor a frozen process can therefore take effect later.
  */
 
 export type Sides<T> = Readonly<Record<Server['kind'], T>>;
@@ -19,7 +19,7 @@ export type Row = Sequenced<Migration>;
 /** Sessions that hold the control lock. */
 export interface Control {
   readonly cluster: MigrationSession;
-  /** Undefined if it is unreachable. */
+  /** Undefined if the source is unreachable. */
   readonly source: MigrationSession | undefined;
   readonly signal: AbortSignal;
 }
@@ -29,7 +29,10 @@ const UNREACHABLE: Server = {
   access: () => Promise.reject(new Unavailable('The source is unreachable')),
 };
 
-/** Has accounts and events changed under the control lock. */
+/**
+ * Builds the arguments for access/access.ts, so that accounts and events are changed in the
+ * sessions that hold the control lock.
+ */
 export const accessOf = (held: Control, { databases, wayBack }: Selection): AccessSides => ({
   databases,
   wayBack,
@@ -56,12 +59,17 @@ async function seize(session: MigrationSession, lock: string): Promise<void> {
     throw new Unavailable(`An earlier statement on the ${session.server.kind} has not ended`);
 }
 
-/** Excludes every follower from a side, until the session ends. */
+/**
+ * Takes the apply lock, killing its holder if necessary. No follower can write to this side until
+ * the session ends.
+ */
 export const seizeApplyLock = (session: MigrationSession): Promise<void> =>
   seize(session, APPLY_LOCK);
 
 /**
- * @param cluster for the source, the caller's other session, which this must not kill
+ * Opens a session and takes the control lock, killing its holder if necessary.
+ * @param cluster when connecting to the source, the caller's cluster session, which must not be
+ * killed if both addresses reach the same server
  * @returns a session that holds the control lock
  */
 export async function takeControl(
@@ -77,7 +85,10 @@ export async function takeControl(
   return session;
 }
 
-/** @returns undefined after any failure, since the cluster must open whatever the source does */
+/**
+ * Like {@link takeControl}, but returns undefined on failure, because opening the cluster must not
+ * depend on the source.
+ */
 export async function controlIfReachable(
   source: Server,
   signal: AbortSignal,
@@ -88,7 +99,10 @@ export async function controlIfReachable(
   return session;
 }
 
-/** Resolves when the change survives a failover, and no other change of `last` can commit. */
+/**
+ * Updates the migration row by compare-and-set. Once this resolves, the change survives a failover,
+ * and no other update based on `last` can commit.
+ */
 export async function record(
   cluster: MigrationSession,
   last: Row,

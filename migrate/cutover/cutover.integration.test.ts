@@ -7,7 +7,7 @@ import { Rig, startServers } from './testing/rig.ts';
 const servers = await startServers();
 const { source, cluster } = servers;
 
-test('refuses a cutover on a difference, aborts a blocked one, cuts over, and goes back', async (t) => {
+test('rejects a cutover when data differs, aborts one that is blocked, then cuts over and switches back', async (t) => {
   await using rig = await Rig.create(servers, 'shop', true);
   await rig.follow();
 
@@ -77,7 +77,7 @@ slowTest('repeating start replaces the password and retries a broken follower', 
 });
 
 slowTest(
-  'refuses a cutover while the lag stays high; cancel keeps the copy of a lost source',
+  'rejects a cutover while lag stays high, and cancel keeps the copy if the source is unreachable',
   {},
   async () => {
     await using rig = await Rig.create(servers, 'lost');
@@ -93,7 +93,7 @@ slowTest(
   },
 );
 
-slowTest('finish fences the old server, and forgets the login', {}, async () => {
+slowTest('finish fences the old server and deletes the stored login', {}, async () => {
   await using rig = await Rig.create(servers, 'ended', true);
   await rig.follow();
   assert.match(await rig.step('finish'), /^failed: Cannot finish/);

@@ -20,23 +20,23 @@ import { Replicas, type ReplicaChoice } from './replicas.ts';
 import { openNewSide } from './settle.ts';
 import { uuidOf } from './watch.ts';
 
-/** The longest pause of writes before a cutover gives up. */
+/** The maximum time for which writes are paused before a cutover aborts. */
 const TIMEOUT_MS = 5000;
 
 interface Options {
   readonly logins: Store<Logins>;
   readonly otherShards: readonly Server[];
   readonly replicas: ReplicaChoice;
-  /** From the verification. */
+  /** Identifies the last DDL statement that the verification covered. */
   readonly lastDdl: string;
   readonly signal: AbortSignal;
 }
 
 /**
- * Moves writes to the side that follows, in either direction. Call `settle` afterwards, whatever
- * the result: after an error the cutover may or may not be decided.
- * @param verified the row as it was before the verification
- * @returns for how many milliseconds neither side accepted writes
+ * Moves writes from the origin to the destination, in either direction. Always call `settle`
+ * afterward: after an error, the cutover may or may not be decided.
+ * @param verified the migration row as it was before the verification
+ * @returns how long neither side accepted writes, in milliseconds
  */
 export async function cutOver(
   servers: Sides<Server>,
@@ -47,7 +47,7 @@ export async function cutOver(
   const roles = rolesIn(phase);
   const timeout = new AbortController();
   const inTime = AbortSignal.any([signal, timeout.signal]);
-  // The origin's session outlasts the timeout, to lift the fence.
+  // The timeout does not close the origin's session, which is still needed to lift the fence.
   using origin = await takeControl(servers[roles.origin], signal);
   using destination = await takeControl(servers[roles.destination], inTime);
   const isForward = roles.origin === 'source';
@@ -55,7 +55,8 @@ export async function cutOver(
   const control = { source, cluster, signal: inTime };
   const access = { ...accessOf(control, verified.value), otherShards };
 
-  // The cluster's own fence survives a failover, because the decision is committed after it.
+  // Only the source's replicas need checking. The cluster's fence survives a failover, because the
+  // decision is committed after it.
   using replicas = isForward ? new Replicas(source, choice) : undefined;
   await replicas?.connect(cluster, inTime);
   if (isForward) refuse(await replication({ source }));
@@ -84,7 +85,8 @@ export async function cutOver(
     equalAt = await currentPosition(destination);
   } catch (error) {
     const cause = timeout.signal.aborted ? tooSlow(roles.destination) : error;
-    // No decision has been sent. If unfencing fails, the note lets it be repeated without the cluster.
+    // No decision has been sent, so unfence. If that fails, the recorded attempt allows a retry
+    // without the cluster.
     await unfence(origin, writable).catch(() => undefined);
     if (isForward) await note('fencing').catch(() => undefined);
     throw cause;
@@ -102,7 +104,10 @@ export async function cutOver(
 const tooSlow = (kind: Server['kind']): Unavailable =>
   new Unavailable(`The ${kind} did not catch up within ${TIMEOUT_MS / 1000} s.`);
 
-/** After a failover, the origin's address can lead to a server that never received the fence. */
+/**
+ * Rechecks the fence on a new connection. After a failover, the origin's address can point to a
+ * server that never received the fence.
+ */
 async function requireFenced(
   origin: MigrationSession,
   destination: MigrationSession,
@@ -115,7 +120,8 @@ async function requireFenced(
     throw new Refused(`The ${kind} has failed over to another server.`);
   if ((await writableOf(current, databases)).length > 0)
     throw new Refused(`Another session has lifted READ ONLY on the ${kind}.`);
-  // A follower that still reads a former primary may have applied what this one lacks.
+  // A follower still connected to a former primary may have applied transactions that the current
+  // primary lacks.
   const cursor = await CURSOR.read(destination);
   if (cursor === undefined) throw new Refused(`The ${destination.server.kind} is not following.`);
   while (!hasReached(await currentPosition(current), cursor.value.position))

@@ -12,7 +12,8 @@ import { keepFenced, settle, sideToSettle } from './settle.ts';
 
 /**
  * Cancels a migration, or finishes one that is promoted.
- * @param onSummary called before the row is removed, after which a repetition would know nothing
+ * @param onSummary called before the migration row is removed, because a retry could not rebuild
+ * the summary afterward
  */
 export async function endMigration(
   control: Control,
@@ -52,7 +53,7 @@ export async function endMigration(
 function canSettle(control: Control, migration: Migration): boolean {
   const { phase, cutover, ending } = migration;
   if (cutover === undefined || ending !== undefined) return false;
-  // All that is left is to set up the way back.
+  // The only remaining stage would set up the way back, which is no longer needed.
   if (phase === 'promoted' && cutover.stage === 'retiring') return false;
   return control[sideToSettle(migration)] !== undefined;
 }

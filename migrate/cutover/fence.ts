@@ -4,7 +4,7 @@ import type { MigrationSession } from '../session.ts';
 
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 
-/** @returns whether each of the databases that exist is read-only */
+/** Returns whether each database is read-only. Databases that do not exist are omitted. */
 export async function fencesOf(
   session: MigrationSession,
   databases: readonly string[],
@@ -31,7 +31,7 @@ export async function fence(
   for (const name of await writableOf(session, databases)) await setReadOnly(session, name, 1);
 }
 
-/** A database that is blocked does not keep the others fenced. */
+/** Makes the databases writable again. If one fails, the others are still unfenced. */
 export async function unfence(
   session: MigrationSession,
   databases: readonly string[],
@@ -48,7 +48,8 @@ async function setReadOnly(
   value: 0 | 1,
 ): Promise<void> {
   const statement = `ALTER DATABASE ${quoted(database)} READ ONLY = ${value}`;
-  // While it waits for open transactions, the application's statements wait behind it.
+  // Keep the timeout short: while the ALTER waits for open transactions, application statements
+  // queue behind it.
   await session.query('SET lock_wait_timeout = 1');
   try {
     await session.query(statement);
@@ -62,7 +63,10 @@ async function setReadOnly(
   await session.query('SET lock_wait_timeout = DEFAULT');
 }
 
-/** Without access to the metadata locks, the oldest transactions are the best guess. */
+/**
+ * Describes the sessions that block the fence. Falls back to the oldest transactions if the
+ * metadata locks are not readable.
+ */
 async function blockersOf(session: MigrationSession, database: string): Promise<string> {
   const candidates = [
     `WHERE ID IN (SELECT PROCESSLIST_ID FROM performance_schema.metadata_locks

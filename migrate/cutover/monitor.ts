@@ -10,10 +10,16 @@ import { rememberTopology } from './replicas.ts';
 import { requireDistinct, watched } from './watch.ts';
 
 const INTERVAL_MS = 5000;
-/** With GTIDs, each audit makes the server search a log file from its start. */
+/**
+ * Audits are infrequent, because with GTIDs each one makes the server scan a binary log file from
+ * its start.
+ */
 const POLLS_PER_AUDIT = 60;
 
-/** Watches between commands for what could let both sides accept writes. Resolves when aborted. */
+/**
+ * Polls between commands for conditions that could let both sides accept writes. Resolves when
+ * aborted.
+ */
 export async function monitor(
   servers: Sides<Server>,
   id: string,
@@ -42,7 +48,8 @@ export async function monitor(
       );
       lastReason = undefined;
     } catch (error) {
-      // An old source may be shut down. The commands repeat these checks, and report their errors.
+      // Only log the error: the old source may have been shut down. The commands repeat these
+      // checks and report their errors.
       const { message } = error as Error;
       if (!stop.aborted && message !== lastReason) log(`cannot monitor the migration: ${message}`);
       lastReason = message;
@@ -56,7 +63,8 @@ async function inspect({ source, cluster }: Sides<MigrationSession>, row: Row): 
   await rememberTopology(source, cluster);
   if (phase !== 'promoted' || wayBack || broken !== undefined) return;
   if ((await writableOf(source, databases)).length === 0) return;
-  // The reconciler repeats this stage, which restores the fence and reports its loss.
+  // Return to the `retiring` stage, in which the reconciler restores the fence and reports that it
+  // was lost.
   const equalAt = await currentPosition(cluster);
   await record(cluster, row, { cutover: { stage: 'retiring', equalAt } });
 }

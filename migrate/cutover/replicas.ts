@@ -9,17 +9,18 @@ import { fencesOf } from './fence.ts';
 import { uuidOf } from './watch.ts';
 
 /*
- * A replica of the source that lacks the fence accepts writes once it is promoted. A replica can
- * report any address, so the password goes only to those that the administrator names.
+ * Checks that the source's replicas have applied the fence, since an unfenced replica accepts
+ * writes once it is promoted. A replica can report any address, so the password is sent only to
+ * replicas that the administrator names.
  */
 
 export interface ReplicaChoice {
-  /** By `HOST:PORT`. */
+  /** The replicas that the administrator named, keyed by `HOST:PORT`. */
   readonly named: ReadonlyMap<string, Server>;
   readonly ignoresOthers: boolean;
 }
 
-/** Descriptions by `server_uuid`. */
+/** Server descriptions, keyed by `server_uuid`. */
 type Topology = Readonly<Record<string, string>>;
 
 /** All servers seen during the migration, because MySQL lists only replicas that are connected. */
@@ -38,7 +39,10 @@ export const isInGroup = async (session: MigrationSession): Promise<boolean> =>
     ({ Value }) => Boolean(Value),
   );
 
-/** Every MySQL replica registers, even without `report_host`. The follower does not. */
+/**
+ * Lists a server's replicas and group members. Every MySQL replica registers with its source, even
+ * without `report_host`. The follower does not.
+ */
 export async function replicasOf(session: MigrationSession): Promise<Topology> {
   const found: Record<string, string> = {};
   for (const { Server_Id, Host, Port, Replica_UUID = '' } of await session.query('SHOW REPLICAS'))
@@ -52,7 +56,10 @@ export async function replicasOf(session: MigrationSession): Promise<Topology> {
   return found;
 }
 
-/** Includes the source itself, which can return as a candidate after a failover. */
+/**
+ * Adds the currently visible servers to TOPOLOGY. This includes the source, which can rejoin as a
+ * promotion candidate after a failover.
+ */
 export async function rememberTopology(
   source: MigrationSession,
   cluster: MigrationSession,
@@ -79,7 +86,10 @@ export class Replicas implements Disposable {
     this.#choice = choice;
   }
 
-  /** Before the fence. A replica that has caught up cannot show that of an aborted attempt. */
+  /**
+   * Connects to the replicas and waits for them to catch up. Call this before fencing, so that a
+   * stale fence from an aborted attempt is not mistaken for the new one.
+   */
   async connect(cluster: MigrationSession, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#choice.named)
       this.#sessions.set(name, await logIn(server, signal).catch(suggestOmitting));
@@ -88,7 +98,10 @@ export class Replicas implements Disposable {
     await this.#untilAll('caught up with the source', CATCH_UP_MS, (one) => hasApplied(one, goal));
   }
 
-  /** A position would not do: a replication filter can skip the fence. */
+  /**
+   * Waits until every replica shows READ ONLY. Comparing positions is not enough, because a
+   * replication filter can skip the fence.
+   */
   async untilFenced(cluster: MigrationSession, databases: readonly string[]): Promise<void> {
     await this.#untilAll('applied READ ONLY', FENCE_MS, async (replica) => {
       const fences = await fencesOf(replica, databases);

@@ -13,7 +13,7 @@ import { fence, unfence, writableOf } from './fence.ts';
 export const sideToSettle = ({ phase, cutover }: Migration): Server['kind'] =>
   rolesIn(phase)[cutover?.stage === 'retiring' ? 'destination' : 'origin'];
 
-/** Aborts a cutover that is not decided, or takes one that is to its next stage. */
+/** Aborts an undecided cutover, or advances a decided one to its next stage. */
 export async function settle(control: Control, last: Row): Promise<Row> {
   const { cutover, phase, source } = last.value;
   if (cutover === undefined) return last;
@@ -22,7 +22,8 @@ export async function settle(control: Control, last: Row): Promise<Row> {
     throw new Unavailable(
       `The source ${source} is unreachable, rejects the login, or is stuck in a statement`,
     );
-  // A decision can be a hung commit, which reads do not show. This write fails, or defeats it.
+  // The decision may be a commit that is still waiting for an acknowledgment, which reads do not
+  // show. This write either fails or prevents that commit from taking effect.
   let row = await record(control.cluster, last, {});
   if (cutover.stage === 'fencing') {
     await unfence(session, cutover.writable);
@@ -35,14 +36,17 @@ export async function settle(control: Control, last: Row): Promise<Row> {
   return await next(control, session, row, cutover.equalAt);
 }
 
-/** A failover of the old side can lose the fence even after the decision. */
+/**
+ * Fences the old side again if necessary. A failover there can lose the fence even after the
+ * decision.
+ */
 export async function keepFenced(
   { cluster }: Control,
   old: MigrationSession,
   row: Row,
 ): Promise<Row> {
   const writable = await writableOf(old, row.value.databases);
-  // With a cursor, it was closed and then unfenced on purpose.
+  // If the old side has a cursor, its accounts are locked and it was unfenced on purpose.
   if (writable.length === 0 || (row.value.wayBack && (await CURSOR.read(old)))) return row;
   const broken =
     `The ${old.server.kind} lost its fence after the cutover, and was fenced again. Check its ` +
@@ -58,7 +62,8 @@ export async function openNewSide(
   row: Row,
   equalAt: MigrationPosition,
 ): Promise<Row> {
-  // A follower needs the lock and the cursor for every change, also one that wakes up much later.
+  // This stops every follower, even a frozen one that resumes much later, since each change needs
+  // the lock and the cursor.
   await seizeApplyLock(session);
   await CURSOR.clear(session);
   await openSide(accessOf(control, row.value), session.server.kind, control.signal);

@@ -7,7 +7,10 @@ const POLL_MS = { cluster: 1000, source: 5000 };
 const QUERY_TIMEOUT_MS = 5000;
 const SILENCE_MS = 60_000;
 
-/** Runs short queries in a new session. @throws Unavailable if they take long */
+/**
+ * Runs short queries in a new session.
+ * @throws Unavailable if they time out
+ */
 export async function briefly<T>(
   server: Server,
   stop: AbortSignal,
@@ -17,7 +20,7 @@ export async function briefly<T>(
   try {
     using session = await MigrationSession.open(server, AbortSignal.any([stop, timeout]));
     const result = await work(session);
-    // Otherwise the server counts an aborted client.
+    // Close the connection cleanly, so that the server does not count an aborted client.
     await session.connection.end();
     return result;
   } catch (error) {
@@ -28,7 +31,10 @@ export async function briefly<T>(
 export const uuidOf = (session: MigrationSession): Promise<string | undefined> =>
   session.value('SELECT @@server_uuid');
 
-/** Applications may have been redirected by changing where the source's address leads. */
+/**
+ * Fails if the source's address reaches the cluster itself, which happens if applications were
+ * redirected by repointing that address.
+ */
 export async function requireDistinct(
   source: MigrationSession,
   cluster: MigrationSession,
@@ -39,12 +45,12 @@ export async function requireDistinct(
 
 interface Watch {
   readonly servers: readonly Server[];
-  /** Polled. Whether the work is still wanted. */
+  /** Polled to check whether the work is still needed. */
   readonly isCurrent?: (cluster: MigrationSession) => Promise<boolean>;
   readonly signal: AbortSignal;
 }
 
-/** The state of the migration no longer calls for some work. */
+/** The migration's state has changed, so the work in progress is no longer needed. */
 export class Superseded extends Unavailable {
   constructor() {
     super('The state of the migration has changed');
@@ -52,8 +58,8 @@ export class Superseded extends Unavailable {
 }
 
 /**
- * Runs work of unknown duration. A frozen server closes no connection, so this aborts the work when
- * new connections reach another server, or none for a minute.
+ * Runs work of unknown duration. A frozen server never closes its connections, so the work is
+ * aborted when new connections reach a different server, or fail for a minute.
  * @throws Unavailable in those cases
  */
 export async function watched<T>(

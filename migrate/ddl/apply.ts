@@ -14,7 +14,9 @@ import { wordsOf } from './statement.ts';
 import { timeZoneFor } from './time-zone.ts';
 
 export interface DdlContext {
-  /** It must be past every earlier transaction that has changed the destination. */
+  /**
+   * The stored cursor, which must include every earlier transaction that changed the destination.
+   */
   readonly cursor: Sequenced<Cursor>;
   /** Identifies the statement's transaction in the origin's log. */
   readonly transaction: string;
@@ -25,10 +27,14 @@ export interface DdlContext {
 const UNKNOWN_DATABASE = 1049;
 const LOCK_WAIT_TIMEOUT = 1205;
 
-/** The destination must neither add to a definition, nor refuse one that the origin has accepted. */
+/**
+ * Session settings that keep the destination from adding to a definition, or rejecting one that the
+ * origin accepted.
+ */
 const NEUTRAL = {
   default_storage_engine: 'InnoDB',
-  // Not logged, and it may have changed since this session began.
+  // This variable is not in the binary log. Use its global value, which may have changed since the
+  // session began.
   innodb_ft_enable_stopword: 'DEFAULT',
   innodb_strict_mode: 'OFF',
   restrict_fk_on_non_standard_key: 'OFF',
@@ -36,14 +42,17 @@ const NEUTRAL = {
   sql_require_primary_key: 'OFF',
   unique_checks: 'ON',
 };
-/** The first versions that have these variables. */
+/** The first MySQL version that supports each variable. */
 const SINCE: Readonly<Record<string, number>> = {
   default_table_encryption: 80_016,
   restrict_fk_on_non_standard_key: 80_400,
   sql_generate_invisible_primary_key: 80_030,
 };
 
-/** Outside the selection, an unqualified name must not find a table of the destination's own. */
+/**
+ * Selects the statement's default database. If that is not migrated, selects the follower's
+ * database, so that unqualified names cannot match unrelated tables on the destination.
+ */
 async function useDatabase(session: MigrationSession, { statement }: Ddl): Promise<void> {
   await session.query(`USE ${FOLLOW_DATABASE}`);
   if (!statement.isSelected(statement.database)) return;
@@ -72,9 +81,9 @@ async function execute(
 }
 
 /**
- * Applies a statement, unless an earlier call for its transaction has. Call it under the apply lock
- * and outside a transaction, and close the session after an error.
- * @returns the cursor, at the same position. Its `pendingDdl` must be kept
+ * Applies a DDL statement, unless an earlier attempt already committed it. Call this with the apply
+ * lock held and outside a transaction, and close the session after an error.
+ * @returns the cursor, at the same position. The caller must preserve its `pendingDdl`
  * @throws Broken, Unavailable
  */
 export async function applyDdl(
@@ -86,7 +95,8 @@ export async function applyDdl(
   if (await hasCommitted(session, cursor.value, transaction, signal)) return cursor;
   try {
     const stored = await storedColumns(session, ddl);
-    // The origin has logged it without checking the definition.
+    // Skip the statement if the table exists, because the origin then logged it without validating
+    // the definition.
     if (wordsOf(ddl.head) === 'CREATE TABLE IF NOT EXISTS' && stored.length > 0) return cursor;
     await refuseForeignDefiner(session, ddl);
     const hazard = await hazardOf(session, ddl, stored);

@@ -11,19 +11,23 @@ import { parseQueryEvent } from './query-event.ts';
 import { wordsOf } from './statement.ts';
 
 /*
- * DDL commits by itself, so it cannot move the cursor. Instead it runs under a random thread ID,
- * which the destination's binary log has exactly if the statement has committed. A GTID tag would
- * be easier to look up, but MySQL 8.0 and many log readers fail on a server that has ever had one.
+ * DDL commits implicitly, so it cannot update the cursor atomically. Instead it runs under a random
+ * thread ID, which appears in the destination's binary log if and only if the statement committed.
+ * A GTID tag would be easier to look up, but MySQL 8.0 and many binary log readers fail on a server
+ * that has ever used one.
  */
 
 interface Attempt {
   readonly transaction: string;
   readonly threadId: number;
-  /** In the destination's own log, before the statement. */
+  /** The destination's own binary log position before the statement. */
   readonly position: MigrationPosition;
 }
 
-/** @returns the new cursor, and the `pseudo_thread_id` for the statement and nothing else */
+/**
+ * Records in the cursor that a DDL statement is about to run.
+ * @returns the new cursor, and a `pseudo_thread_id` to use for this statement only
+ */
 export async function recordAttempt(
   session: MigrationSession,
   cursor: Sequenced<Cursor>,
@@ -32,14 +36,18 @@ export async function recordAttempt(
 ): Promise<{ readonly cursor: Sequenced<Cursor>; readonly threadId: number }> {
   const threadId = randomInt(2 ** 31, 2 ** 32);
   const attempt: Attempt = { transaction, threadId, position: await currentPosition(session) };
-  // A cutover itself disables events, after its verification.
+  // Disabling an event does not count as new DDL, because the cutover itself does that after the
+  // verification.
   const isPause = action === 'ALTER EVENT' && wordsOf(tail) === 'DISABLE';
   const lastDdl = isPause ? cursor.value.lastDdl : transaction;
   const value = { ...cursor.value, lastDdl, pendingDdl: JSON.stringify(attempt) };
   return { cursor: await CURSOR.replace(session, cursor, value), threadId };
 }
 
-/** The result is final under the apply lock, which a session holds until its statement ends. */
+/**
+ * Whether an earlier attempt committed the DDL. The result is final while the apply lock is held,
+ * because a session keeps that lock until its statement ends.
+ */
 export async function hasCommitted(
   session: MigrationSession,
   { pendingDdl }: Cursor,

@@ -8,23 +8,26 @@ import { type Scope, Statement, wordsOf } from './statement.ts';
 export interface Ddl {
   readonly kind: 'ddl';
   readonly statement: Statement;
-  /** Its verb and its type of object, such as `ALTER TABLE`. */
+  /** The statement's verb and object type, such as `ALTER TABLE`. */
   readonly action: string;
-  /** The first object that it names. For an index, that is the table. */
+  /** The first object that the statement names. For an index, this is its table. */
   readonly target: Named;
-  /** The tokens before the target's name, and after it. */
+  /** The tokens before (`head`) and after (`tail`) the target's name. */
   readonly head: readonly Token[];
   readonly tail: readonly Token[];
 }
 
 export type Classified =
   | { readonly kind: 'begin' | 'xa' | 'commit' | 'rollback' | 'skip' }
-  /** SAVEPOINT or ROLLBACK TO, with one character for each byte. */
+  /** A SAVEPOINT or ROLLBACK TO statement. `sql` is latin1, one character per byte. */
   | { readonly kind: 'savepoint'; readonly sql: string }
   | Ddl;
 
 const SKIP = { kind: 'skip' } as const;
-/** Accounts are synchronized by their definitions. The rest changes no database's content. */
+/**
+ * Statements to skip. Accounts are synchronized separately, and the other statements change no
+ * database content.
+ */
 const IRRELEVANT = [
   'GRANT',
   'REVOKE',
@@ -51,7 +54,10 @@ const DATABASE_OPTIONS = /^(?:DEFAULT|CHARACTER|CHAR|CHARSET|COLLATE|ENCRYPTION|
 const NOT_ROWS = 'it was logged as a statement. Set binlog_format = ROW for every session';
 const UNKNOWN = 'its effect is unknown. Do not run it during a migration';
 
-/** Decides what a Query event means for the destination. Pure. @throws Broken */
+/**
+ * Classifies a Query event for the destination, without side effects.
+ * @throws Broken if the statement cannot be applied
+ */
 export function classify(query: QueryEvent, scope: Scope): Classified {
   if (query.sql === 'BEGIN') return { kind: 'begin' };
   if (query.sql === 'COMMIT') return { kind: 'commit' };
@@ -60,9 +66,10 @@ export function classify(query: QueryEvent, scope: Scope): Classified {
   const savepoint = statement.take('SAVEPOINT', 'ROLLBACK TO');
   if (savepoint) return { kind: 'savepoint', sql: requoted(savepoint, statement.next()) };
   if (statement.peek() === undefined || statement.take(...IRRELEVANT)) return SKIP;
-  // Only its rows tell whether an XA transaction concerns the selection.
+  // Only the row events show whether an XA transaction affects the migrated databases.
   if (statement.take('XA')) return statement.take('START') ? { kind: 'xa' } : SKIP;
-  // Managed services write their heartbeats so. Tables of that database have no triggers.
+  // Skip statement-format writes to `mysql`, which managed services use for heartbeats. Tables in
+  // that database have no triggers.
   if (statement.take(...WRITES))
     return query.changedDatabases.join() === 'mysql' ? SKIP : statement.refuse(NOT_ROWS);
   if (statement.take('SELECT', 'WITH', 'DO', 'LOAD')) statement.refuse(NOT_ROWS);
@@ -77,7 +84,10 @@ export function classify(query: QueryEvent, scope: Scope): Classified {
   return ddl;
 }
 
-/** The server writes the name in UTF-8, but with the quotes of the session's `sql_mode`. */
+/**
+ * Requotes a savepoint name with backticks. The server logs it in UTF-8, quoted according to the
+ * session's `sql_mode`.
+ */
 const requoted = (keywords: readonly Token[], name: Token): string =>
   [...keywords.map(({ word }) => word), quoted(unquoted(name))].join(' ');
 
@@ -117,13 +127,16 @@ function hasUtf8Names(action: string, rest: readonly Token[]): boolean {
   return names.some(({ text }) => /[\x80-\xff]/.test(text));
 }
 
-/** The fence of a cutover, or a loadable function, which belongs to no database. */
+/**
+ * Whether the statement is a cutover's fence or creates a loadable function, which belongs to no
+ * database.
+ */
 function isServerSetting({ action, tail }: Ddl): boolean {
   if (action === 'CREATE FUNCTION') return tail[0]?.word === 'RETURNS';
   return action === 'ALTER DATABASE' && /^READ ONLY (?:= )?\w+$/.test(wordsOf(tail));
 }
 
-/** The databases of the other objects that it changes, or links to the target. */
+/** Returns the databases of other objects that the statement changes or links to its target. */
 function otherDatabases({ statement, action, target, tail }: Ddl): readonly string[] {
   const after = (keywords: RegExp, tokens = tail, database = statement.database): string[] =>
     tokens.flatMap(({ word }, at) =>
@@ -148,7 +161,8 @@ function otherDatabases({ statement, action, target, tail }: Ddl): readonly stri
         clause.filter(({ word }) => !/^(?:TO|AS|=)$/.test(word)),
       ),
     );
-  // A copy of a selected table's definition, made elsewhere, changes nothing in the selection.
+  // CREATE TABLE … LIKE in an unrelated database does not affect the migrated table whose
+  // definition it copies.
   const isCopy = /^(?:\( )?LIKE /.test(wordsOf(tail)) && statement.isSelected(target.database);
   return [
     ...renamed,

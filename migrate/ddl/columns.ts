@@ -3,10 +3,10 @@ import type { Ddl } from './classify.ts';
 
 /** A column that a CREATE TABLE or ALTER TABLE defines. */
 export interface Column {
-  /** Its name before the statement. */
+  /** The column's name; for CHANGE, its old name. */
   readonly name: Token;
   readonly isNew: boolean;
-  /** Begins with its type. */
+  /** The column definition, starting with the data type. */
   readonly definition: readonly Token[];
 }
 
@@ -17,7 +17,7 @@ function columnOf([name, ...definition]: readonly Token[], isNew = true): readon
   return name === undefined || NO_COLUMN.test(name.word) ? [] : [{ name, isNew, definition }];
 }
 
-/** @param tokens begin with a list in parentheses */
+/** Parses the parenthesized column list at the start of `tokens`. */
 function listed(tokens: readonly Token[]): readonly Column[] {
   const end = tokens.findIndex(({ word, depth }) => word === ')' && depth === 0);
   return splitList(tokens.slice(1, end), 1).flatMap((item) => columnOf(item));

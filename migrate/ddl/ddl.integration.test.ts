@@ -73,11 +73,13 @@ async function runCases(parent: TestContext, origin: PlainServer, destination: P
   await interruptions(parent, origin, destination);
 }
 
-/** A second run of the first would succeed and undo it. The second has rows in its transaction. */
+/**
+ * Running the RENAME twice would succeed and undo it. The CREATE has row events in its transaction.
+ */
 const NOT_IDEMPOTENT = ['RENAME TABLE a TO c, b TO a, c TO b', 'CREATE TABLE c SELECT * FROM a'];
 
 async function interruptions(parent: TestContext, origin: PlainServer, destination: PlainServer) {
-  /** @returns the ID of the follower's connection, once its statement matches */
+  /** Waits until a follower connection matches the process list condition, and returns its ID. */
   async function running(condition: string) {
     const read = () =>
       destination.sql<{ ID: number }>(
@@ -116,7 +118,7 @@ async function interruptions(parent: TestContext, origin: PlainServer, destinati
     });
 }
 
-/** As on a cluster's members. */
+/** The same foreign key mode as on cluster members. */
 const options = ['--innodb-native-foreign-keys=ON'];
 let current: PlainServer;
 before(async () => {
@@ -124,12 +126,12 @@ before(async () => {
 });
 after(() => current[Symbol.asyncDispose]());
 
-test('from 9.7 to 9.7', async (t) => {
+test('applies DDL from MySQL 9.7 to 9.7', async (t) => {
   await using origin = await startPlainServer({ options });
   await runCases(t, origin, current);
 });
 
-test('restores the session, and resolves names as an origin with lowercase names does', async ({
+test('restores session settings after DDL, and ignores name case if the origin uses lower_case_table_names', async ({
   signal,
 }) => {
   using session = await MigrationSession.open(current.as('cluster'), signal);
@@ -153,10 +155,14 @@ test('restores the session, and resolves names as an origin with lowercase names
 });
 
 for (const series of ['8.0', '8.4'] as const)
-  slowTest(`between ${series} and 9.7`, { skip: skipWithout(series) }, async (t) => {
-    await using old = await startPlainServer({ series, gtids: series === '8.4' });
-    await t.test('forward', (t) => runCases(t, old, current));
-    await t.test('back', (t) => runCases(t, current, old));
-    const pair = await pairOf(t, old, current);
-    await assert.rejects(pair.run('CREATE PROCEDURE p() DO MD5(1)'), /it calls MD5\(\)/);
-  });
+  slowTest(
+    `applies DDL between MySQL ${series} and 9.7`,
+    { skip: skipWithout(series) },
+    async (t) => {
+      await using old = await startPlainServer({ series, gtids: series === '8.4' });
+      await t.test('from the older version to 9.7', (t) => runCases(t, old, current));
+      await t.test('from 9.7 to the older version', (t) => runCases(t, current, old));
+      const pair = await pairOf(t, old, current);
+      await assert.rejects(pair.run('CREATE PROCEDURE p() DO MD5(1)'), /it calls MD5\(\)/);
+    },
+  );

@@ -7,7 +7,7 @@ import type { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 
-/** ALTER EVENT makes its user the definer, and is logged without that name. */
+/** ALTER EVENT makes the current user the definer, but the logged SQL does not name that user. */
 export const hasImplicitDefiner = ({ head }: Ddl): boolean =>
   /^ALTER (?:EVENT|DEFINER = CURRENT_USER )/.test(wordsOf(head));
 
@@ -21,20 +21,26 @@ function definingUser(ddl: Ddl): string | undefined {
   return statement.nameOf(head[at + 2]);
 }
 
-/** Whether the cluster has that user name for another purpose than this migration. */
+/** Whether the user name belongs to a cluster account that is not part of this migration. */
 async function isForeign(cluster: MigrationSession, user: string): Promise<boolean> {
   if (INTERNAL.test(user)) return true;
-  // A migration creates it before the cursor, and removes it after the cursor.
+  // The ledger is created before the cursor and removed after it, so it exists while a migration
+  // applies DDL.
   const ledger = (await ACCESS.read(cluster))?.value;
   if (ledger === undefined || user === 'root' || ledger.users.includes(user)) return false;
   const accounts = await cluster.query(`SELECT User FROM mysql.user WHERE User = ${literal(user)}`);
   if (accounts.length === 0) return false;
-  // The copy may share a stand-in with an earlier migration.
+  // Allow a definer that the copy already uses: it may be a placeholder account from an earlier
+  // migration.
   const definers = await cluster.query<{ name: string }>(definersIn(ledger.databases));
   return !definers.some(({ name }) => parseName(name).user === user);
 }
 
-/** A stored object runs with its definer's privileges as soon as it exists. @throws Broken */
+/**
+ * Rejects an unrelated cluster account as a definer, because the object could use that account's
+ * privileges as soon as it exists.
+ * @throws Broken
+ */
 export async function refuseForeignDefiner(destination: MigrationSession, ddl: Ddl): Promise<void> {
   const user = destination.server.kind === 'cluster' ? definingUser(ddl) : undefined;
   if (user !== undefined && (await isForeign(destination, user)))

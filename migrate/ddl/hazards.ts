@@ -5,10 +5,13 @@ import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';
 import { wordsOf } from './statement.ts';
 
-/* Statements that the destination would accept, but with another result than the origin's. */
+/*
+ * Detects statements that would succeed on the destination, but with a different result than on the
+ * origin.
+ */
 
 export interface StoredColumn {
-  /** In lower case. */
+  /** The column name in lowercase. */
   readonly name: string;
   readonly type: string;
   readonly keyKind: string;
@@ -23,7 +26,10 @@ export const storedColumns = (
     column_key AS keyKind FROM information_schema.columns
     WHERE table_schema = ${literal(target.database)} AND table_name = ${literal(target.name)}`);
 
-/** MySQL itself refuses most of these in ADD COLUMN, but not in every release or log format. */
+/**
+ * Matches nondeterministic column defaults. MySQL rejects most of them in ADD COLUMN, but not in
+ * every release or log format.
+ */
 const VOLATILE =
   / DEFAULT \(.* (?:(?:UUID|UUID_SHORT|RAND|RANDOM_BYTES|SYSDATE|CONNECTION_ID|DATABASE|SCHEMA|(?:SESSION_|SYSTEM_)?USER|CURRENT_ROLE) \(|CURRENT_USER )/;
 /** The first version without MD5() and SHA1(). */
@@ -76,7 +82,8 @@ export async function hazardOf(
   if (action === 'ALTER TABLE') return tableHazard(session, ddl, stored);
   if (scope.version >= WITHOUT_MD5 || !/(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)$/.test(action))
     return undefined;
-  // MySQL resolves a program's function calls only when it runs.
+  // Check for removed functions here, because MySQL resolves a stored program's calls only when it
+  // runs.
   const [problem] = refusedIn(textOf(query.sql));
   return problem && (await session.value(`SELECT 0 /*!${WITHOUT_MD5} + 1 */`)) === '1'
     ? `it ${problem}`

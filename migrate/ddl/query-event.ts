@@ -3,26 +3,29 @@ import { AT } from '../../gateway/binlog/events.ts';
 
 /** A statement in a binary log, and the session that ran it. */
 export interface QueryEvent {
-  /** One character for each byte. */
+  /** The statement as latin1, one character per byte. */
   readonly sql: string;
   /** The default database, or ''. */
   readonly database: string;
   readonly threadId: number;
-  /** Not 0 if the statement failed after it had changed something. */
+  /** Nonzero if the statement failed after making changes. */
   readonly errno: number;
   /** Session variables with numeric values. Character sets and collations are IDs. */
   readonly variables: Readonly<Record<string, number>>;
   /** Seconds since 1970, with a fraction. */
   readonly timestamp: string;
-  /** Only if the statement has used it. */
+  /** The session's time zone. It is logged only if the statement used it. */
   readonly timeZone: string | undefined;
   /** The user and host of `CURRENT_USER`, if the statement has used it. */
   readonly invoker: readonly string[];
-  /** Empty if they are unknown. */
+  /** The databases that the statement changed; empty if unknown. */
   readonly changedDatabases: readonly string[];
-  /** For DDL on a table, this means that its engine is InnoDB. */
+  /**
+   * Whether the statement was logged as atomic DDL. For a table, this means that its engine is
+   * InnoDB.
+   */
   readonly isAtomic: boolean;
-  /** Set if it has used a temporary table. */
+  /** Whether the statement used a temporary table. */
   readonly isThreadSpecific: boolean;
 }
 
@@ -32,7 +35,10 @@ const NO_FOREIGN_KEY_CHECKS = 1 << 26;
 const THREAD_SPECIFIC = 1 << 2;
 const TOO_MANY_DATABASES = 254;
 
-/** By code: the bytes of each value, and the session variables that the values belong to. */
+/**
+ * Numeric status variables by code: the size of each value in bytes, then the names of their
+ * session variables.
+ */
 const NUMBERS: Readonly<Record<number, readonly [bytes: number, ...names: string[]]>> = {
   0: [4],
   1: [8, 'sql_mode'],
@@ -48,12 +54,15 @@ const NUMBERS: Readonly<Record<number, readonly [bytes: number, ...names: string
   19: [1],
   20: [1, 'default_table_encryption'],
 };
-/** By code: the number of strings, each with its length in front. */
+/** String status variables by code: the number of length-prefixed strings. */
 const STRINGS: Readonly<Record<number, number>> = { 5: 1, 6: 1, 11: 2 };
-/** An event leaves these values out. */
+/** Default values, which MySQL omits from the event. */
 const IMPLIED = { auto_increment_increment: 1, auto_increment_offset: 1, lc_time_names: 0 };
 
-/** Like a replica, it stops at an unknown code. MySQL writes the newer ones last. */
+/**
+ * Parses the status variables. Like a replica, this stops at an unknown code, since MySQL writes
+ * newer codes last.
+ */
 function readStatus(bytes: Buffer): ReadonlyMap<number, readonly Buffer[]> {
   const status = new Map<number, readonly Buffer[]>();
   let at = 0;
@@ -75,7 +84,7 @@ function readStatus(bytes: Buffer): ReadonlyMap<number, readonly Buffer[]> {
 
 const numberOf = (bytes?: Buffer): number => bytes?.readUIntLE(0, Math.min(bytes.length, 6)) ?? 0;
 
-/** @param event its header and body, without the checksum */
+/** @param event the event's header and body, without the checksum */
 export function parseQueryEvent(event: Buffer): QueryEvent {
   const databaseAt = STATUS_VARIABLES + event.readUInt16LE(HEADER + 11);
   const databaseEnd = databaseAt + event.readUInt8(HEADER + 8);

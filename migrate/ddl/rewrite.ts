@@ -17,17 +17,22 @@ import { disabledEvent } from './scheduled-event.ts';
 import { wordsOf } from './statement.ts';
 
 const MYSQL_9 = 90_000;
-/** Names in some releases, and reserved words in others. MySQL Community's DDL uses none of them. */
+/**
+ * Words that are identifiers in some MySQL releases and reserved in others. None is a DDL keyword
+ * in MySQL Community.
+ */
 const NEW_KEYWORDS = new Set([...RESERVED, 'MANUAL', 'PARALLEL']);
 
-/** Options whose values depend on the server, and values that suit every server. */
+/** Server-specific table options, each with a replacement that works on every server. */
 const TABLE_OPTIONS: readonly (readonly [RegExp, string])[] = [
-  // The origin has substituted InnoDB for any other, or the statement would have been refused.
+  // If another engine is named, the origin substituted InnoDB. Otherwise the statement would have
+  // been rejected earlier.
   [/^ENGINE (?:= )?\S+/, 'ENGINE = InnoDB'],
   [/^(?:TABLESPACE|(?:DATA|INDEX) DIRECTORY) (?:= )?\S+/, 'ENGINE = InnoDB'],
-  // Whether it is possible depends on the version, and on the table's history.
+  // Whether INSTANT is possible depends on the MySQL version and the table's history.
   [/^ALGORITHM (?:= )?INSTANT/, 'ALGORITHM = DEFAULT'],
-  // Ends CREATE TABLE … SELECT, whose transaction could not update the cursor.
+  // MySQL appends this to a logged CREATE TABLE … SELECT. The transaction that it starts could not
+  // update the cursor.
   [/^START TRANSACTION/, ''],
 ];
 
@@ -47,7 +52,7 @@ function replacedWords(tokens: readonly Token[], pattern: RegExp, text: string):
 }
 
 function optionEdits({ tail }: Ddl): readonly Edit[] {
-  // In the other clauses, a word such as ENGINE is a name.
+  // Consider only table option clauses. In other clauses, a word such as ENGINE is an identifier.
   const beforeOrder = tail.slice(0, findWords(tail, 'ORDER BY') + 1 || undefined);
   return splitList(beforeOrder, 0)
     .filter(([first]) => !/^(?:ADD|ALTER|CHANGE|DROP|LIKE|MODIFY|RENAME)$/.test(first?.word ?? ''))
@@ -93,12 +98,16 @@ function editsOf(ddl: Ddl): readonly Edit[] {
   }
 }
 
-/** SQL that does on a destination of any version what the statement did on the origin. Pure. */
+/**
+ * Rewrites a statement to have the same effect on any destination version as it had on the origin.
+ * Pure function.
+ */
 export function rewritten(ddl: Ddl): string {
   const { statement, settings } = ddl.statement;
   const sql = edited(statement.sql, editsOf(ddl));
   if (/^(?:CREATE|ALTER) EVENT$/.test(ddl.action)) return disabledEvent(sql, quotingOf(settings));
-  // The text of a stored program is its definition, and must remain equal.
+  // Do not quote words in stored programs: their text is their definition, and must match on both
+  // sides.
   if (!/(?:DATABASE|TABLE|INDEX|VIEW)$/.test(ddl.action)) return sql;
   const names = [...tokenize(sql, quotingOf(settings))].filter(({ word }) =>
     NEW_KEYWORDS.has(word),

@@ -2,9 +2,9 @@ import { edited, findWords, removal, tokenize } from '../../common/sql/dump-toke
 import type { Quoting } from '../../common/sql/spans.ts';
 
 /**
- * Rewrites a CREATE EVENT or ALTER EVENT so that it disables the event. On a destination, an event
- * must neither run nor expire: the origin's log has both its writes and its removal.
- * @param sql one character for each byte
+ * Rewrites CREATE EVENT or ALTER EVENT so that the event is disabled. An event must neither run nor
+ * expire on the destination, because the origin's log already has its writes and its removal.
+ * @param sql the statement as latin1, one character per byte
  */
 export function disabledEvent(sql: string, quoting: Quoting): string {
   const all = [...tokenize(sql, quoting)];
@@ -17,7 +17,7 @@ export function disabledEvent(sql: string, quoting: Quoting): string {
   });
   const at = tokens.findIndex(({ word }) => /^(?:ENABLE|DISABLE|COMMENT|DO)$/.test(word));
   const next = tokens[at];
-  // An ALTER without a status keeps it.
+  // An ALTER EVENT without a status clause leaves the event disabled.
   if (next === undefined) return sql;
   const hasStatus = next.word.endsWith('ABLE');
   const length = findWords(tokens.slice(at), 'DISABLE ON') === 0 ? 3 : Number(hasStatus);

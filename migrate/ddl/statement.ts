@@ -9,25 +9,28 @@ import { storedName } from '../../import/names.ts';
 import { Broken } from '../errors.ts';
 import type { QueryEvent } from './query-event.ts';
 
-/** The selection, and what else a statement's meaning depends on. */
+/** The migrated databases, and the origin's properties that affect how a statement is parsed. */
 export interface Scope {
   readonly databases: readonly string[];
-  /** That of the server that wrote the log, such as 80033. */
+  /** The version of the server that wrote the log, such as 80033. */
   readonly version: number;
-  /** Whether its `lower_case_table_names` is set. */
+  /** Whether that server has `lower_case_table_names` enabled. */
   readonly lowerCaseNames: boolean;
 }
 
 const { CharsetToEncoding } = mysql as unknown as { CharsetToEncoding: readonly string[] };
-/** The server adds them, and they would push the object's name out of a message. */
+/**
+ * Clauses that MySQL adds when logging. Error messages omit them to leave room for the object's
+ * name.
+ */
 const LOGGED_MODIFIERS = /(?:ALGORITHM=\w+ )?DEFINER=\S+ (?:SQL SECURITY \w+ )?/;
 const MODES = Object.entries({ ANSI_QUOTES: 1 << 2, NO_BACKSLASH_ESCAPES: 1 << 20 });
-/** In these, the second byte of a character can look like ASCII. */
+/** Encodings in which the second byte of a character can look like ASCII. */
 const AMBIGUOUS_ENCODINGS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const OLDEST_VERSION = 80_000;
 const UTF8MB4 = { character_set_client: 255, collation_connection: 255 };
 
-/** Makes every server run exactly those version comments that the origin has run. */
+/** Rewrites version comments so that any server executes exactly those that the origin executed. */
 function settleComments(sql: string, settings: Settings, version: number): string {
   if (!sql.includes('/*!')) return sql;
   const settle = (digits: string): string =>
@@ -57,7 +60,7 @@ function withTrueCharacterSet(query: QueryEvent): QueryEvent {
   return isGenerated ? { ...query, variables: { ...variables, ...UTF8MB4 } } : query;
 }
 
-/** Reads the tokens of a logged statement, as the origin has read them. */
+/** Tokenizes a logged statement the way the origin parsed it. */
 export class Statement extends Cursor {
   readonly query: QueryEvent;
   readonly scope: Scope;
@@ -78,7 +81,7 @@ export class Statement extends Cursor {
     this.#encoding = (CharsetToEncoding[characterSet] ?? 'utf8').replace(/cesu8|binary/, 'utf8');
   }
 
-  /** Whether the tokens may differ from the server's. */
+  /** Whether the character set may make this tokenization differ from the server's. */
   get isAmbiguous(): boolean {
     return AMBIGUOUS_ENCODINGS.test(this.#encoding) && /[\x80-\xff][\\`]/.test(this.query.sql);
   }
@@ -109,7 +112,10 @@ export class Statement extends Cursor {
     }
   }
 
-  /** The message ends before the first string, which may be a password or personal data. */
+  /**
+   * Throws Broken. The quoted SQL ends before its first string literal, which may be a password or
+   * personal data.
+   */
   override refuse(reason: string): never {
     const sql = this.query.sql.replace(LOGGED_MODIFIERS, '');
     const start = excerpt(sql.replace(/['"].*/s, '...'));
@@ -117,6 +123,6 @@ export class Statement extends Cursor {
   }
 }
 
-/** Keywords and symbols with spaces between them, for patterns. Anything quoted is a `?`. */
+/** Joins tokens with spaces for pattern matching. Each quoted token becomes `?`. */
 export const wordsOf = (tokens: readonly Token[]): string =>
   tokens.map(({ word }) => word || '?').join(' ');

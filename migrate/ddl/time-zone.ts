@@ -6,7 +6,10 @@ import { columnsOf } from './columns.ts';
 import type { StoredColumn } from './hazards.ts';
 import { wordsOf } from './statement.ts';
 
-/** A zone's offsets, such as `01:00`: at a time, and then every four weeks from 1970 to 2037. */
+/**
+ * Returns a time zone's UTC offsets, such as `01:00`: first at `timestamp`, then every four weeks
+ * from 1970 to 2037.
+ */
 async function offsetsOf(
   session: MigrationSession,
   zone: string,
@@ -21,7 +24,10 @@ async function offsetsOf(
   return rows.map(({ offset }) => offset);
 }
 
-/** Whether the statement may convert another time than its own between the zone and UTC. */
+/**
+ * Whether the statement needs the full time zone rules, because it may convert times other than its
+ * own timestamp to or from UTC.
+ */
 function needsRules(ddl: Ddl, stored: readonly StoredColumn[]): boolean {
   const { statement, action, tail } = ddl;
   if (action.endsWith('EVENT')) return wordsOf(tail).startsWith('ON SCHEDULE');

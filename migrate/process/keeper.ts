@@ -5,7 +5,9 @@ import { fetchJson } from '../../common/system/http.ts';
 import type { Assignment, Logins, MigrationStatus } from '../state.ts';
 
 const POLL_MS = 500;
-/** A large row keeps the follower busy for seconds. */
+/**
+ * The age at which a status report is stale. A large row can keep the follower busy for seconds.
+ */
 const STALE_MS = 10_000;
 
 /** Undefined without a migration; null while its follower has no recent report. */
@@ -18,14 +20,17 @@ interface Platform {
   readonly signal: AbortSignal;
 }
 
-/** Runs a follower while there is an assignment, and caches its report so that nobody waits for it. */
+/**
+ * Runs a follower while a migration is assigned, and caches its status so that callers never wait
+ * for the follower.
+ */
 export class FollowerKeeper {
   readonly #store: Store<Logins>;
   readonly #port: number;
   #assignment: Assignment | undefined;
   #last: { assignment: Assignment; report: Report; at: number } | undefined;
 
-  /** @param port that of `serveFollower` */
+  /** @param port the status port that `serveFollower` listens on */
   constructor(store: Store<Logins>, port: number) {
     this.#store = store;
     this.#port = port;
@@ -51,7 +56,10 @@ export class FollowerKeeper {
     await running?.stop();
   }
 
-  /** Reads the store, so that a command sees the migration that it has just started or ended. */
+  /**
+   * Returns the cached status. Rereads the store first, so that a command sees a migration that it
+   * just started or ended.
+   */
   async report(): Promise<Report> {
     const assignment = await this.#read(() => undefined);
     if (assignment === undefined) return undefined;
@@ -60,7 +68,7 @@ export class FollowerKeeper {
     return isDeepStrictEqual(last.assignment, assignment) ? last.report : null;
   }
 
-  /** While the store is unreadable, the last assignment stays. */
+  /** Reads the assignment, falling back to the last known one if the store is unreadable. */
   async #read(onError: (error: Error) => void): Promise<Assignment | undefined> {
     await this.#store.read().then(({ value }) => (this.#assignment = value.assignment), onError);
     return this.#assignment;

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
 import type { Report } from './keeper.ts';
 
-/** The metrics for one scrape. Without a migration, none has a sample. */
+/** Builds the metrics for one scrape. They have no samples if no migration is in progress. */
 export function migrationMetrics(report: Report): Registry {
   const registry = new Registry();
   const gauge = (
@@ -42,7 +42,10 @@ export function migrationMetrics(report: Report): Registry {
   return registry;
 }
 
-/** The follower's parent serves the metrics, so that they also show a follower that is down. */
+/**
+ * Serves the metrics from the follower's parent process, so that they are available when the
+ * follower is down.
+ */
 export async function sendMetrics(response: ServerResponse, report: Report): Promise<void> {
   const registry = migrationMetrics(report);
   const text = await registry.metrics();

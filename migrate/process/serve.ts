@@ -7,8 +7,8 @@ import { clusterServer, type Server } from '../server.ts';
 import type { Assignment, MigrationStatus } from '../state.ts';
 
 /**
- * The follower's process, which may be killed at any time.
- * @param port on loopback. It responds to every request with the last report
+ * The main function of the follower process, which is safe to kill at any time.
+ * @param port a loopback port that responds to every HTTP request with the latest status
  */
 export async function serveFollower(
   assignment: Assignment,

@@ -6,13 +6,19 @@ import { MigrationSession } from '../session.ts';
 import { definitionsOf } from './definitions.ts';
 import { tablesOf } from './tables.ts';
 
-/* Two ways to begin a transaction whose position in the binary log is known. Both can miss. */
+/*
+ * Two ways to start a consistent snapshot at a known binary log position. Either can fail, and then
+ * returns undefined.
+ */
 
 export const BEGIN = 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY';
 export const SHOW_ALL_COLUMNS =
   'SET sql_notes = OFF /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
 
-/** A transaction owns a GTID, or counts as anonymous, from before it is logged until it is visible. */
+/**
+ * Whether any transaction is committing. From before it is logged until it is visible, a
+ * transaction owns a GTID or is counted as anonymous.
+ */
 async function isCommitting(
   session: MigrationSession,
   { kind }: MigrationPosition,
@@ -26,7 +32,10 @@ async function isCommitting(
   return (await session.value('SELECT @@global.gtid_owned')) !== '';
 }
 
-/** Takes no lock, but needs an instant in which nothing on the server commits. */
+/**
+ * Starts a snapshot without locks. This needs a moment in which no transaction on the server is
+ * committing.
+ */
 export async function beginBetweenCommits(
   reader: MigrationSession,
 ): Promise<MigrationPosition | undefined> {
@@ -41,7 +50,10 @@ export async function beginBetweenCommits(
   return undefined;
 }
 
-/** For all tables together. `lock_wait_timeout` applies to each. */
+/**
+ * The total timeout for locking all tables. `lock_wait_timeout` only applies to each table
+ * separately.
+ */
 const LOCK_TIMEOUT_MS = 500;
 /** ER_NO_SUCH_TABLE, ER_LOCK_WAIT_TIMEOUT. */
 const MISSED = new Set([1146, 1205]);
@@ -50,8 +62,8 @@ const COMMITTING_DDL = `SELECT 1 FROM information_schema.PROCESSLIST
   WHERE STATE REGEXP 'commit|semi-sync' AND LEFT(INFO, 1000) REGEXP '(^|[*]/|\\n) *(CREATE|ALTER|DROP|RENAME)'`;
 
 /**
- * Stops writes to the tables for a moment.
- * @param mode READ lets readers through, but is never granted while writers overlap
+ * Starts a snapshot while briefly blocking writes with LOCK TABLES.
+ * @param mode READ does not block readers, but is never granted while writers keep overlapping
  */
 export async function beginUnderLock(
   reader: MigrationSession,
@@ -84,7 +96,8 @@ export async function beginUnderLock(
     }
   }
 
-  // Objects can still be created. Equal snapshots on both sides of the position show that none was.
+  // Table locks do not prevent creating objects. To detect that, compare the definitions in
+  // snapshots taken before and after reading the position.
   await reader.query(BEGIN);
   if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
   const position = await currentPosition(reader);

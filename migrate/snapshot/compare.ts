@@ -5,7 +5,7 @@ import { Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from './definitions.ts';
 
-/** What {@link definitionsOf} hashes of a view. */
+/** The properties of a view that {@link definitionsOf} hashes. */
 interface View {
   readonly query: string;
   readonly options: string;
@@ -23,7 +23,10 @@ async function viewsOf(
   return new Map(rows.map((row) => [`view ${qualified(row.db, row.name)}`, row]));
 }
 
-/** MySQL rewrites the query of a view, each version differently, and again when it is copied. */
+/**
+ * Normalizes a view's query by recreating it on one server. Each MySQL version rewrites a view's
+ * query differently, and rewrites it again when the view is copied.
+ */
 async function rewritten(scratch: MigrationSession, query: string, times = 2): Promise<string> {
   const view = `${FOLLOW_DATABASE}.rewritten`;
   try {
@@ -40,8 +43,8 @@ async function rewritten(scratch: MigrationSession, query: string, times = 2): P
 }
 
 /**
- * Names the objects whose definitions differ.
- * @param scratch on the destination. It holds the apply lock, and is in no transaction
+ * Lists the objects whose definitions differ.
+ * @param scratch a destination session that holds the apply lock and has no open transaction
  */
 export async function compareDefinitions(
   origin: MigrationSession,

@@ -2,7 +2,10 @@ import { literal, literals, qualified, quoted } from '../../import/names.ts';
 import { type Fingerprints, OBJECTS } from '../../servers/mysql/fingerprints.ts';
 import type { MigrationSession } from '../session.ts';
 
-/** A hash of a group's values that ignores their order. Unlike with XOR, duplicates do not cancel. */
+/**
+ * An SQL aggregate that hashes values regardless of their order. Unlike with XOR, duplicates do not
+ * cancel out.
+ */
 export const sumOfHashes = (value: string): string =>
   `SUM(CAST(CONV(LEFT(SHA2(${value}, 256), 16), 16, 10) AS UNSIGNED))`;
 
@@ -14,19 +17,27 @@ const ofTable = (kind: string, view: string, columns: string, db = 'TABLE_SCHEMA
   columns,
 });
 
-/** Its literals change their character set whenever MySQL parses it again. */
+/**
+ * Strips character set introducers and non-ASCII text from an expression, because its literals
+ * change character set whenever MySQL reparses it.
+ */
 const expression = (column: string): string =>
   `REGEXP_REPLACE(CONVERT(${column} USING utf8mb4), ${literal(String.raw`\b_[a-z\d]+(?=\\?')|[^ -~]`)}, '')`;
 
-/** The same time zone can have another name on the destination. */
+/**
+ * An event's first run in UTC, because its time zone can have a different name on the destination.
+ */
 const FIRST_RUN = "CONVERT_TZ(IFNULL(STARTS, EXECUTE_AT), TIME_ZONE, '+00:00')";
 
-/** SHOW CREATE TABLE differs between versions, and does not read from a snapshot. */
+/**
+ * The information_schema columns to hash. SHOW CREATE TABLE is unsuitable: it differs between
+ * versions and ignores the snapshot.
+ */
 const PARTS = [
   ...OBJECTS.map((part) => ({
     ...part,
-    // A body that was sent in a query with several statements can include its delimiter. Only
-    // its end is searched, because of `regexp_time_limit`.
+    // Strip the trailing delimiter, which a body can keep if it was sent in a multi-statement
+    // query. Only the end is searched, because of `regexp_time_limit`.
     columns: part.columns.replace('TIME_ZONE', FIRST_RUN).replace(
       /\w+_DEFINITION|ACTION_STATEMENT/,
       (body) => `CONCAT(LEFT(${body}, CHAR_LENGTH(${body}) - 99),
@@ -37,8 +48,9 @@ const PARTS = [
   ofTable(
     'columns',
     'COLUMNS',
-    // Tables from before 8.0.19 keep their display widths. A constant TIMESTAMP default is shown in
-    // the time zone of the session that last altered the table.
+    // Ignore display widths, which tables from before 8.0.19 keep. Also ignore the value of a
+    // constant TIMESTAMP default, which is shown in the time zone of the session that last altered
+    // the table.
     `ORDINAL_POSITION, COLUMN_NAME, IS_NULLABLE, COLLATION_NAME, EXTRA, SRS_ID,
       REGEXP_REPLACE(COLUMN_TYPE, '^([a-z]*int|year)[(][0-9]+[)](?!.*zerofill)', '$1'),
       CASE WHEN EXTRA LIKE 'DEFAULT_GENERATED%' THEN ${expression('COLUMN_DEFAULT')}
@@ -80,8 +92,8 @@ const PARTS = [
 ];
 
 /**
- * Fingerprints everything but rows, alike on all versions. information_schema reads the data
- * dictionary from the session's snapshot, so later DDL does not show.
+ * Fingerprints all definitions, with the same result on every MySQL version. information_schema
+ * reads the data dictionary from the session's snapshot, so later DDL is not visible.
  */
 export async function definitionsOf(
   session: MigrationSession,
@@ -96,7 +108,7 @@ export async function definitionsOf(
     );
     for (const row of rows) {
       const object = row.name === null ? quoted(row.db) : qualified(row.db, row.name);
-      // The column types of a view are derived, and not alike by all versions.
+      // Skip a view's columns, because MySQL versions derive their types differently.
       if (kind.endsWith('table') && found.has(`view ${object}`)) continue;
       const what = `${kind} ${object}`;
       found.set(what, `${found.get(what) ?? ''} ${row.hash}`);

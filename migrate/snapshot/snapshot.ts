@@ -8,7 +8,10 @@ import { MigrationSession } from '../session.ts';
 import { BEGIN, beginBetweenCommits, beginUnderLock, SHOW_ALL_COLUMNS } from './begin.ts';
 import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
 
-/** Locks come last: they delay the application, and can make it the victim of a deadlock. */
+/**
+ * The lock mode of each attempt. Lock-free attempts come first, because locks delay the application
+ * and can make it a deadlock victim.
+ */
 const ATTEMPTS = [
   ...Array.from({ length: 10 }, () => undefined),
   'READ',
@@ -19,7 +22,10 @@ const ATTEMPTS = [
 /** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
 const CHANGED = new Set([1049, 1146, 1412]);
 
-/** DDL may wait for a table that is being read, but the queries that queue behind it may not. */
+/**
+ * Finds queries stalled on a metadata lock. The snapshot may delay DDL, but not the application
+ * queries that queue behind that DDL.
+ */
 const STALLED = `SELECT LEFT(INFO, 2000) AS statement FROM information_schema.PROCESSLIST
   WHERE STATE = 'Waiting for table metadata lock' AND TIME >= 3
     AND LEFT(INFO, 1000) NOT REGEXP '(^|[*]/) *(CREATE|ALTER|DROP|RENAME|TRUNCATE|OPTIMIZE)'`;
@@ -27,9 +33,9 @@ const RESPONSE_TIMEOUT_MS = 60_000;
 
 /** A consistent read of a server that is in use. It locks only the tables that it is reading. */
 export class Snapshot {
-  /** Has the transaction. */
+  /** The session that holds the snapshot transaction. */
   readonly reader: MigrationSession;
-  /** Sees the present. */
+  /** A session outside the snapshot, which sees the server's current state. */
   readonly #observer: MigrationSession;
   /** Closes both sessions, and rejects their queries. */
   readonly #closed: AbortController;
@@ -66,13 +72,16 @@ export class Snapshot {
     return new Snapshot(reader, observer, closed, signal);
   }
 
-  /** For a caller that has stopped all changes. */
+  /** Starts the snapshot immediately. The caller must have stopped all writes. */
   async begin(): Promise<void> {
     await this.reader.query(BEGIN);
     await this.#mark([]);
   }
 
-  /** @returns the position before which the snapshot has exactly the changes to the databases */
+  /**
+   * Starts the snapshot at a known binary log position.
+   * @returns that position. The snapshot contains exactly the changes to the databases before it
+   */
   async beginAtPosition(databases: readonly string[]): Promise<MigrationPosition> {
     for (const lock of ATTEMPTS) {
       const idsBefore = await tableIds(this.reader);
@@ -90,21 +99,25 @@ export class Snapshot {
     );
   }
 
-  /** Equal in two snapshots of a server only for the same table under the same name. */
+  /**
+   * Returns a key that matches across two snapshots of a server only for the same InnoDB table with
+   * the same name.
+   */
   identity(table: Table): string {
     return table.path + this.#ids.map((ids) => ids(table)).join();
   }
 
   /**
-   * Keeps DDL away from tables while they are read.
-   * @param read receives those that DDL has changed since the snapshot, and must not read them
+   * Holds metadata locks on the tables, blocking DDL while `read` runs.
+   * @param read receives the tables that DDL has changed since the snapshot, and must not read them
    */
   async holding<T>(tables: readonly Table[], read: (changed: Table[]) => Promise<T>): Promise<T> {
     try {
       const readable: Table[] = [];
       this.#held = readable;
       for (const table of tables) if (await this.#hold(table)) readable.push(table);
-      // InnoDB reports no error when another old table has taken the name.
+      // Compare table IDs, because InnoDB reports no error when another existing table was renamed
+      // to this name.
       const now = await tableIds(this.reader);
       const foreign = readable.find((table) => now(table) === undefined);
       if (foreign) throw new Broken(`${foreign.path} is not an InnoDB table. Convert it.`);
@@ -123,7 +136,7 @@ export class Snapshot {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closed.signal.aborted) return;
     if (this.#held.length > 0) {
-      // A scan does not notice that its client has left.
+      // Kill the reader, because a table scan continues after its client disconnects.
       const kill = async (): Promise<void> => {
         await this.#observer.query(`KILL ${this.reader.connection.threadId}`);
       };
@@ -145,7 +158,7 @@ export class Snapshot {
       if (error instanceof Rejected && CHANGED.has(error.errno)) return false;
       throw error;
     }
-    // Nor does InnoDB object to renamed columns.
+    // Compare the columns, because InnoDB reports no error if they were renamed after the snapshot.
     const columns = await columnsOf(this.reader, table);
     return isDeepStrictEqual(columns, await columnsOf(this.#observer, table));
   }

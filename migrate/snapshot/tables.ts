@@ -4,19 +4,22 @@ import type { MigrationSession } from '../session.ts';
 export interface Table {
   readonly database: string;
   readonly name: string;
-  /** Quoted and qualified, for statements and messages. */
+  /** The quoted and qualified table name, for statements and messages. */
   readonly path: string;
   readonly estimatedBytes: number;
 }
 
 export interface Column {
   readonly name: string;
-  /** Without its length and attributes, such as `varchar`. */
+  /** The data type without length or attributes, such as `varchar`. */
   readonly type: string;
   readonly generation: 'VIRTUAL' | 'STORED' | null;
 }
 
-/** The smallest come first, which leaves DDL the fewest unread tables to change. */
+/**
+ * Lists the tables, smallest first, to minimize the number of unread tables that concurrent DDL
+ * could change.
+ */
 export async function tablesOf(
   session: MigrationSession,
   databases: readonly string[],
@@ -40,15 +43,22 @@ export const columnsOf = (session: MigrationSession, table: Table): Promise<read
     WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
     ORDER BY ORDINAL_POSITION`);
 
-/** InnoDB's IDs of a table's partitions. They move with a RENAME, and change with a TRUNCATE. */
+/**
+ * Looks up the InnoDB IDs of a table's partitions. RENAME preserves the IDs, and TRUNCATE changes
+ * them.
+ */
 export type TableIds = (table: Table) => string | undefined;
 
-/** Names that differ only in special characters share a key, which errs toward a retry. */
+/**
+ * Names that differ only in special characters share a key. At worst, this causes an unnecessary
+ * retry.
+ */
 const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase();
 
 /**
- * Reads the current IDs, also in a transaction. It takes metadata locks, so use the session that
- * holds tables: another would queue behind the DDL that waits for them.
+ * Reads the current table IDs, even inside a transaction. The query takes metadata locks, so use
+ * the session that has locked the tables: any other session would queue behind DDL that is waiting
+ * for them.
  */
 export async function tableIds(session: MigrationSession): Promise<TableIds> {
   const ids = new Map<string, string>();
@@ -56,7 +66,7 @@ export async function tableIds(session: MigrationSession): Promise<TableIds> {
     'SELECT NAME AS file, TABLE_ID AS id FROM information_schema.INNODB_TABLES ORDER BY 2',
   );
   for (const { file, id } of rows) {
-    // Such as `shop/order@002dline#p#p0`.
+    // Normalize InnoDB's encoded name, such as `shop/order@002dline#p#p0`.
     const key = keyOf(file.replaceAll(/@@@|#p#.*/gi, '').replaceAll(/@(?:[\da-f]{4}|..)/g, '?'));
     ids.set(key, `${ids.get(key) ?? ''} ${file}:${id}`);
   }

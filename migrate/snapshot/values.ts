@@ -2,8 +2,9 @@ import { quoted } from '../../import/names.ts';
 import type { Column } from './tables.ts';
 
 /**
- * JSON text does not tell a DECIMAL from a DOUBLE, or a DATE from a string. This has a letter for
- * the type of each value: the root, then the members of each object, then the elements of each array.
+ * An SQL expression that returns one type code per JSON value: the root, then all object members,
+ * then all array elements. JSON text alone does not distinguish a DECIMAL from a DOUBLE, or a DATE
+ * from a string.
  */
 const jsonTypes = (name: string): string => `(SELECT GROUP_CONCAT(CASE JSON_TYPE(node.v)
     WHEN 'INTEGER' THEN 'i' WHEN 'UNSIGNED INTEGER' THEN 'u' WHEN 'DOUBLE' THEN 'f'
@@ -13,7 +14,10 @@ const jsonTypes = (name: string): string => `(SELECT GROUP_CONCAT(CASE JSON_TYPE
   FROM JSON_TABLE(JSON_ARRAY(JSON_ARRAY(${name}), JSON_EXTRACT(${name}, '$**.*'),
     JSON_EXTRACT(${name}, '$**[*]')), '$[*][*]' COLUMNS (i FOR ORDINALITY, v JSON PATH '$')) AS node)`;
 
-/** Expressions that together lose nothing of a value. The table has the alias `t`. */
+/**
+ * Returns SQL expressions that together read a column losslessly. The table must have the alias
+ * `t`.
+ */
 export function exactValue({ name, type }: Column): readonly string[] {
   const column = `t.${quoted(name)}`;
   switch (type) {
@@ -21,7 +25,7 @@ export function exactValue({ name, type }: Column): readonly string[] {
     case 'float':
     case 'double':
       return [`${column} * 1e0`];
-    // The error value and an empty label have the same text.
+    // Also read the number, because the ENUM error value and an empty label have the same text.
     case 'enum':
     case 'set':
       return [`CAST(${column} AS UNSIGNED)`, column];

@@ -8,12 +8,17 @@ import { Broken } from '../errors.ts';
 import { isHeartbeat, versionIn } from './dump.ts';
 import { RowFilter, type Rows } from './rows.ts';
 
-/** A transaction up to this size is held back until it is complete. */
+/**
+ * A transaction up to this size is buffered until it is complete. Larger ones are split into parts.
+ */
 const PART_BYTES = 256 * 1024;
 
 const BEGINNINGS = new Set<number>([TYPE.gtid, TYPE.anonymousGtid, TYPE.taggedGtid]);
 const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.delete]);
-/** Intvar, Rand and User_var only qualify the next Query event; View_change has no data. */
+/**
+ * Event types to skip. Intvar, Rand and User_var only give context to the next Query event, and
+ * View_change has no data.
+ */
 const WITHOUT_CHANGES = new Set<number>([
   5,
   13,
@@ -23,7 +28,7 @@ const WITHOUT_CHANGES = new Set<number>([
   TYPE.rotate,
   TYPE.previousGtids,
 ]);
-/** The flag of events such as Rows_query. */
+/** The header flag of events that are safe to ignore, such as Rows_query. */
 const IGNORABLE = 0x80;
 const BEGIN_LOAD_QUERY = 17;
 
@@ -33,20 +38,20 @@ type Change = Rows | Extract<Classified, { readonly kind: 'savepoint' | 'ddl' }>
 export interface Part {
   /** Undefined for an event between transactions. */
   readonly transaction: GtidEvent | undefined;
-  /** Those in the followed databases. */
+  /** The changes that affect the migrated databases. */
   readonly changes: readonly Change[];
   readonly bytes: number;
   readonly isLast: boolean;
 }
 
-/** Groups events into transactions. Throws Broken for whatever cannot be applied exactly. */
+/** Groups events into transactions. Throws Broken for any event that cannot be applied exactly. */
 export class Assembler {
   #scope: Scope;
   readonly #filter: RowFilter;
   readonly #changes: Change[] = [];
   #transaction: GtidEvent | undefined;
   #opener: 'begin' | 'xa' | undefined;
-  /** The last followed table that the transaction has changed. */
+  /** The last migrated table that the current transaction changed. */
   #table: string | undefined;
   #bytes = 0;
 
@@ -121,7 +126,7 @@ export class Assembler {
           'transaction. Use only InnoDB tables and binlog_format = ROW.',
       );
     if (kind === 'begin' || kind === 'xa') this.#opener = kind;
-    // No rows precede it, so no savepoint matters.
+    // No row changes precede the DDL, so earlier savepoints can be discarded.
     if (kind === 'ddl') this.#changes.length = 0;
     if (kind === 'savepoint' || kind === 'ddl') this.#changes.push(statement);
     return kind === 'commit' || kind === 'rollback' || this.#opener === undefined;

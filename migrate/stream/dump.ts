@@ -17,23 +17,32 @@ import { Broken, Unavailable } from '../errors.ts';
 import type { MigrationPosition } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
 
-/** A server compares server IDs only among dumps without a UUID, so this displaces no replica. */
+/**
+ * MySQL compares server IDs only among binlog clients without a UUID, so this fixed ID cannot
+ * disconnect a real replica.
+ */
 const SERVER_ID = 4002;
 const HEARTBEAT_NS = 250_000_000;
 const SILENCE_MS = 30_000;
 const ER_SOURCE_FATAL_ERROR_READING_BINLOG = 1236;
-/** The checksum algorithm, which precedes the checksum of a Format_description event. */
+/**
+ * The code for CRC32 in the algorithm byte, which precedes the checksum of a Format_description
+ * event.
+ */
 const CRC32 = 1;
 
-/** MySQL before 8.0.26 knows only the second names. The stream is not read during long DDL. */
+/**
+ * MySQL before 8.0.26 supports only the `slave` and `master` names. The write timeout is long
+ * because the stream is not read during long DDL.
+ */
 const SETUP = `SET @replica_uuid = UUID(), @slave_uuid = UUID(),
   @source_binlog_checksum = 'CRC32', @master_binlog_checksum = 'CRC32',
   @source_heartbeat_period = ${HEARTBEAT_NS}, @master_heartbeat_period = ${HEARTBEAT_NS},
   net_write_timeout = 3600`;
 
 /**
- * The events after a position, decompressed, and with a checksum whether or not the log has one.
- * The server is read no faster than the events are. The session is of no other use afterwards.
+ * Streams the binary log events after a position, with backpressure. Events are decompressed, and
+ * always have a checksum, even if the log has none. The session cannot be reused afterward.
  */
 export async function* dump(
   session: MigrationSession,
@@ -67,7 +76,7 @@ export async function* dump(
 export const isHeartbeat = (event: Buffer): boolean =>
   typeOf(event) === TYPE.heartbeat || typeOf(event) === TYPE.heartbeatV2;
 
-/** Such as 80033, from a Format_description event. */
+/** Reads the server version, such as 80033, from a Format_description event. */
 export function versionIn(format: Buffer): number {
   const numbers = bodyOf(format).toString('latin1', 2, 52).split(/\D/, 3);
   return numbers.reduce((version, number) => version * 100 + Number(number), 0);
@@ -86,7 +95,7 @@ function eventIn(packet: Buffer, kind: string): Buffer {
   if (packet[0] === OK) return packet.subarray(1);
   if (packet[0] !== ERR) throw new Unavailable(`The ${kind} has ended the binary log stream`);
   const reason = packet.toString('utf8', MESSAGE_AT);
-  // The same error number also reports a failed send.
+  // MySQL also uses this error number for a network send failure, which is retryable.
   if (
     packet.readUInt16LE(1) !== ER_SOURCE_FATAL_ERROR_READING_BINLOG ||
     /net_|unknown error/i.test(reason)
@@ -125,7 +134,8 @@ async function* packetsOf(
   let reason = 'it has closed the connection';
   try {
     for await (const packets of payloadsOf(socket.setTimeout(SILENCE_MS))) {
-      // A socket that is not read is silent, too.
+      // Disable the timeout while the consumer is busy, because a socket that is not being read
+      // also appears idle.
       socket.setTimeout(0);
       yield* packets;
       socket.setTimeout(SILENCE_MS);

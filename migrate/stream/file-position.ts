@@ -3,7 +3,10 @@ import { Broken } from '../errors.ts';
 import type { FilePosition } from '../position.ts';
 import { isHeartbeat } from './dump.ts';
 
-/** The position after the next event of a dump. @throws Broken if the log was reset */
+/**
+ * Advances a file position past an event.
+ * @throws Broken if the binary log was reset
+ */
 export function positionAfter(position: FilePosition, event: Buffer): FilePosition {
   const { kind, uuid, file, offset, existedAt = Infinity } = position;
   if (typeOf(event) === TYPE.rotate) {

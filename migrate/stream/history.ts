@@ -14,9 +14,10 @@ import type { MigrationSession } from '../session.ts';
 import { loggedSince } from './logged.ts';
 
 /**
- * Proves that the origin still has what was applied. MySQL checks only the GTIDs with its own UUID.
- * @returns the end of its log
- * @throws Broken after a failover, a crash or a reset that has lost some of it
+ * Checks that the origin still has every applied transaction. MySQL itself checks only the GTIDs
+ * with its own UUID.
+ * @returns the end of the origin's log
+ * @throws Broken if a failover, crash or reset has lost applied transactions
  */
 export async function checkHistory(
   origin: MigrationSession,
@@ -29,7 +30,8 @@ export async function checkHistory(
     `The ${origin.server.kind} lacks transactions that are already applied (${what}), ` +
     'as after a failover, a crash or a reset of its binary log.';
   if (!hasReached(end, applied)) {
-    // A replica that is about to be promoted may still be applying them.
+    // Retry on a read-only server: a replica that is about to be promoted may still be applying the
+    // missing transactions.
     throw new (isReadOnly ? Unavailable : Broken)(lacks(missing(applied, end)));
   }
   if (applied.kind === 'gtid' && (await hasReusedGtid(origin, applied, signal)))

@@ -8,8 +8,8 @@ import { dump, isHeartbeat } from './dump.ts';
 import { positionAfter } from './file-position.ts';
 
 /**
- * The events of {@link dump}, up to `until` or the current position. A non-blocking dump would not
- * prove that they are complete, because it ends in the same way when it is killed.
+ * Yields the events of {@link dump} up to `until`, or up to the current position. A non-blocking
+ * dump is not used, because a killed one looks the same as a complete one.
  */
 export async function* loggedSince(
   server: Server,

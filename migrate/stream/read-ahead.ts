@@ -3,7 +3,9 @@ export class ReadAhead<T extends { readonly bytes: number }> {
   readonly #items: T[] = [];
   #bytes = 0;
   #failure: { readonly error: unknown } | undefined;
-  /** The reader waits while the queue is full, and the consumer while it is empty: never both. */
+  /**
+   * Wakes the reader (queue full) or the consumer (queue empty). They never wait at the same time.
+   */
   #wake: () => void = () => undefined;
 
   constructor(items: AsyncIterable<T>, maxBytes: number) {
@@ -17,7 +19,10 @@ export class ReadAhead<T extends { readonly bytes: number }> {
     return this.#items.length === 0;
   }
 
-  /** Waits for the next item. @throws what the stream has thrown, after its last item */
+  /**
+   * Waits for the next item without consuming it.
+   * @throws the stream's error, once all buffered items are consumed
+   */
   async peek(): Promise<T> {
     while (this.isEmpty) {
       if (this.#failure !== undefined) throw this.#failure.error;

@@ -6,7 +6,7 @@ import { Broken } from '../errors.ts';
 const FLAGS_AT = HEADER + 6;
 const FLAG = { statementEnd: 0x01, noForeignKeyChecks: 0x02, sqlForeignKeys: 0x10 } as const;
 
-/** A row event and its Table_map event, which a BINLOG statement can apply without any other. */
+/** A row event with its Table_map event. A BINLOG statement can apply this pair on its own. */
 export interface Rows {
   readonly kind: 'rows';
   /** `DATABASE.TABLE`, for messages. */
@@ -27,7 +27,9 @@ export class RowFilter {
     this.#maps.set(tableIdIn(bodyOf(event)), event);
   }
 
-  /** @returns undefined for a table of another database */
+  /**
+   * Pairs a row event with its Table_map event; undefined if the table's database is not migrated.
+   */
   select(event: Buffer): Rows | undefined {
     const map = this.#maps.get(tableIdIn(bodyOf(event)));
     if (map === undefined) throw new Broken('A row event in the binary log names no table.');
@@ -44,6 +46,9 @@ export class RowFilter {
   }
 }
 
-/** Unlike InnoDB, the SQL layer of MySQL 9.6 and later logs the rows that a cascade changes. */
+/**
+ * Disables foreign key checks for events whose cascades are already logged, so that they do not run
+ * twice. Unlike InnoDB, the SQL layer of MySQL 9.6 and later logs cascaded changes.
+ */
 const withoutSecondCascade = (flags: number): number =>
   flags & FLAG.sqlForeignKeys ? (flags & ~FLAG.sqlForeignKeys) | FLAG.noForeignKeyChecks : flags;

@@ -15,17 +15,17 @@ import { checkHistory } from './history.ts';
 const COMMIT_TIMEOUT_SECONDS = 3;
 
 export interface StreamedPart extends Part {
-  /** The Format_description event of its file. */
+  /** The Format_description event of the binary log file that contains this part. */
   readonly format: Buffer;
-  /** Where it ends, if the origin has no GTIDs. */
+  /** The file position after this part. Set only if the origin has no GTIDs. */
   readonly end: FilePosition | undefined;
-  /** Whether it only reports that the origin has nothing more to send. */
+  /** Whether this part is a heartbeat which shows that the origin has nothing more to send. */
   readonly isIdle: boolean;
 }
 
 /**
- * The transactions that the origin has committed after a position. It never ends by itself, and
- * yields heartbeats while there are none.
+ * Streams the transactions that the origin commits after a position. Never ends on its own, and
+ * yields heartbeats while the origin is idle.
  */
 export async function* stream(
   { origin, databases }: Direction,
@@ -34,7 +34,8 @@ export async function* stream(
 ): AsyncGenerator<StreamedPart> {
   using reader = await MigrationSession.open(origin, signal);
   using witness = await MigrationSession.open(origin, signal);
-  // A server also sends heartbeats while it searches for the first transaction.
+  // Heartbeats do not mean idle yet: the server also sends them while searching for the first
+  // transaction.
   let isSearching =
     !hasReached(from, await checkHistory(reader, from, signal)) && from.kind === 'gtid';
   const lowerCaseNames = (await reader.value('SELECT @@lower_case_table_names')) !== '0';
@@ -47,7 +48,8 @@ export async function* stream(
     end &&= positionAfter(end, event);
     const part = assembler.add(event);
     if (part === undefined || format === undefined) continue;
-    // Without GTIDs, only this server can be followed, and it commits whatever its log has.
+    // No wait is needed without GTIDs: only this one server can be followed, and it commits
+    // everything in its log.
     if (from.kind === 'gtid' && part.transaction && !holds(committed, part.transaction))
       committed = await untilCommitted(witness, part.transaction);
     if (part.transaction) isSearching = false;
@@ -56,15 +58,16 @@ export async function* stream(
 }
 
 /**
- * A server also sends commits that wait for an acknowledgment, which a failover can undo.
- * @returns all that it has committed
+ * Waits until the origin has committed a transaction. The stream also includes commits that await a
+ * semisync acknowledgment, which a failover can undo.
+ * @returns the origin's executed GTID set
  */
 async function untilCommitted(origin: MigrationSession, transaction: GtidEvent): Promise<GtidSet> {
   const { kind } = origin.server;
   const gtid = gtidOf(transaction);
   await origin.query(`DO WAIT_FOR_EXECUTED_GTID_SET(${literal(gtid)}, ${COMMIT_TIMEOUT_SECONDS})`);
   const executed = parseGtidSet((await origin.value('SELECT @@global.gtid_executed')) ?? '');
-  // A source may be a read-only replica.
+  // Skip this check for a source, which may be a read-only replica.
   if (kind === 'cluster') await origin.confirm();
   if (holds(executed, transaction)) return executed;
   throw new Unavailable(`The commit of ${gtid} on the ${kind} is waiting for an acknowledgment`);

@@ -15,8 +15,9 @@ async function cursorOf(session: MigrationSession): Promise<Sequenced<Cursor>> {
 }
 
 /**
- * Begins both snapshots at the same position, with the follower paused there.
- * @returns the definitions that differ. Comparing views needs their tables as they were then
+ * Starts both snapshots at the same position, with the follower paused there.
+ * @returns the definitions that differ. They are compared during the pause, because comparing views
+ * needs the tables as of that position
  */
 export async function align(
   origin: Snapshot,
@@ -25,14 +26,17 @@ export async function align(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   using session = await MigrationSession.open(destination.reader.server, signal);
-  // An old snapshot would hold back the origin's purge, and be more exposed to DDL.
+  // Let the follower catch up first. A long-lived snapshot delays the origin's InnoDB purge, and is
+  // more exposed to DDL.
   await untilApplied(session, await currentPosition(origin.reader), signal);
-  // `stopAt` counts only while this lock is held, and the server ends a frozen holder's session.
+  // `stopAt` applies only while the verify lock is held. The timeout releases the lock if this
+  // process freezes.
   await session.query('SET wait_timeout = 30');
   if ((await session.value(`SELECT GET_LOCK(${VERIFY_LOCK}, 10)`)) !== '1')
     throw new Unavailable('Another verification is starting');
 
-  // The lock keeps the follower from passing the position before it is known.
+  // Hold the apply lock, so that the follower cannot pass the snapshot's position before it is
+  // stored.
   const stopAt = await withApplyLock(session, async () => {
     const cursor = await cursorOf(session);
     const position = await origin.beginAtPosition(databases);

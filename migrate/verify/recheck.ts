@@ -13,7 +13,8 @@ const lastDdlOn = async (destination: MigrationSession): Promise<string> =>
   (await CURSOR.read(destination))?.value.lastDdl ?? '';
 
 /**
- * Repeats the checks for what DDL can have added since the start, and no comparison would show.
+ * Repeats the checks for problems that DDL may have introduced since the start, and that comparing
+ * the sides would not reveal.
  * @returns the argument for {@link refuseDdlSince}
  * @throws Refused
  */
@@ -23,7 +24,8 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
   using destination = await MigrationSession.open(direction.destination, signal);
   const lastDdl = await lastDdlOn(destination);
   const isForward = origin.server.kind === 'source';
-  // The way back makes no copy, and the source still has its other databases.
+  // Skip these checks on the way back, which copies no schema, and where the source still has its
+  // other databases.
   const forward = isForward ? [lossyDefaults, lossyLabels, references, idleEvents] : [];
   for (const inspect of [generatedValues, ...forward])
     refuse(await inspect({ source: origin, databases }));
@@ -33,8 +35,9 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
 }
 
 /**
- * Call it under the fence, when the destination has caught up. It reads one row, whereas another
- * {@link recheck} would pause writes for longer with each table.
+ * Fails if DDL has run since the verification. Call this while the origin is fenced, once the
+ * destination has caught up. It reads one row, whereas the write pause for another {@link recheck}
+ * would grow with the number of tables.
  * @throws Refused
  */
 export async function refuseDdlSince(
@@ -46,8 +49,9 @@ export async function refuseDdlSince(
 }
 
 /**
- * A transaction that was prepared before the copy's snapshot has its rows neither in the copy nor in
- * the stream. Only a comparison that begins after its commit finds them missing.
+ * Fails if the source has prepared XA transactions. If one was prepared before the copy's snapshot,
+ * its rows are in neither the copy nor the stream, and only a comparison that starts after its
+ * commit detects that.
  * @throws Refused
  */
 export async function refusePrepared({ origin }: Direction, signal: AbortSignal): Promise<void> {

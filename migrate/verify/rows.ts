@@ -4,10 +4,15 @@ import { sumOfHashes } from '../snapshot/definitions.ts';
 import { type Column, columnsOf, type Table } from '../snapshot/tables.ts';
 import { exactValue } from '../snapshot/values.ts';
 
-/** Hashed separately, because a concatenation is limited to `max_allowed_packet`. */
+/**
+ * Values of these types are hashed separately, because a concatenation is limited to
+ * `max_allowed_packet`.
+ */
 const LONG_TYPES = /blob|text|json|geom|point|linestring|polygon|vector/;
 
-/** A length marks where a value ends. */
+/**
+ * Encodes a column for hashing. A length prefix makes the boundaries between values unambiguous.
+ */
 const encoded = (column: Column): readonly string[] =>
   exactValue(column).flatMap((value) =>
     LONG_TYPES.test(column.type)
@@ -15,7 +20,10 @@ const encoded = (column: Column): readonly string[] =>
       : [`IFNULL(LENGTH(${value}), 'NULL')`, `CAST(${value} AS BINARY)`],
   );
 
-/** The number of rows and a hash of their bytes. CHECKSUM TABLE depends on the storage format. */
+/**
+ * Returns the row count and a hash of all rows. CHECKSUM TABLE is unsuitable, because it depends on
+ * the storage format.
+ */
 export async function rowsFingerprint(reader: MigrationSession, table: Table): Promise<string> {
   const stored = (await columnsOf(reader, table)).filter(
     ({ generation }) => generation !== 'VIRTUAL',

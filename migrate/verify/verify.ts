@@ -14,7 +14,7 @@ interface VerifyOptions {
 
 interface Comparison {
   readonly tables: number;
-  /** Such as ``rows of table `shop`.`order` ``. */
+  /** A description of each difference, such as ``rows of table `shop`.`order` ``. */
   readonly differences: readonly string[];
 }
 
@@ -29,7 +29,7 @@ const ROUNDS = 10;
 export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
   await refusePrepared(direction, options.signal);
   const comparison = await compare(direction, options);
-  // Last, because DDL continues during the comparison.
+  // Recheck last, because DDL may run during the comparison.
   return { ...comparison, lastDdl: await recheck(direction, options.signal) };
 }
 
@@ -37,7 +37,10 @@ export async function verify(direction: Direction, options: VerifyOptions): Prom
 async function compare(direction: Direction, options: VerifyOptions): Promise<Comparison> {
   const { databases } = direction;
   const { signal, report } = options;
-  /** By name and ID, because an unverified table can take the name of a verified one. */
+  /**
+   * The verified tables, keyed by name and InnoDB ID, because an unverified table can be renamed to
+   * a verified one's name.
+   */
   const verified = new Set<string>();
   for (let round = 1; ; round += 1) {
     await using origin = await Snapshot.connect(direction.origin, signal);

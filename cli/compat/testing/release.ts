@@ -28,7 +28,10 @@ export const requiring = (commit: string) => ({
     `requires commit ${commit} in a full git clone: run git fetch --unshallow`,
 });
 
-/** The directory of a release with its own packages. It is cached between runs. */
+/**
+ * Checks out a release, installs its dependencies and returns the directory, which is cached
+ * between runs.
+ */
 export async function checkOut(commit: string): Promise<string> {
   const directory = join(CACHE_DIR, 'releases', commit);
   if (existsSync(directory)) return directory;
@@ -37,10 +40,10 @@ export async function checkOut(commit: string): Promise<string> {
   try {
     await run(['git', 'archive', '--output', join(cwd, 'release.tar'), commit], { cwd: ROOT });
     await run(['tar', '-xf', 'release.tar'], { cwd });
-    // The optional packages are builds of Node. The release runs on this one instead.
+    // The optional packages are Node binaries. Skip them, and run the release on the current Node.
     const flags = ['--omit=optional', '--ignore-scripts', '--no-audit', '--prefer-offline'];
     await run(['npm', 'ci', '--include=dev', ...flags], { cwd });
-    // The same servers as in the other tests, without a second download.
+    // Reuse the server binaries of the other tests, to avoid a second download.
     mkdirSync(join(cwd, '.cache/programs'), { recursive: true });
     for (const name of ['mysql', 'redis', 'nginx', 'restic']) {
       const program = join(CACHE_DIR, 'programs', name);
@@ -53,7 +56,7 @@ export async function checkOut(commit: string): Promise<string> {
   return directory;
 }
 
-/** A temporary directory with free ports, in which one stack runs at a time. */
+/** Creates a temporary directory and picks free ports for running one stack at a time. */
 export async function openWorkspace(t: TestContext) {
   const directory = temporaryDirectory('holdfast-release-');
   const config = await freeConfig();
@@ -90,7 +93,7 @@ export async function openWorkspace(t: TestContext) {
     return { status: response.status, location, etag, body: await response.json() };
   }
 
-  /** All rows, read by following the cursors. */
+  /** Reads all rows by following the pagination links. */
   async function rows(): Promise<readonly { readonly address: string }[]> {
     const all: { readonly address: string }[] = [];
     let path: string | undefined = '/api/property?limit=100';
@@ -125,7 +128,10 @@ export async function openWorkspace(t: TestContext) {
   return { directory, env, start, stop: () => stop(), healthy, post, rows };
 }
 
-/** Runs a command of a release's CLI, or of this checkout's, that must succeed. */
+/**
+ * Runs a CLI command and asserts that it succeeds.
+ * @param main the CLI of a release; default: this checkout's
+ */
 export async function succeed(
   args: readonly string[],
   env: Readonly<Record<string, string>>,
@@ -137,8 +143,8 @@ export async function succeed(
 }
 
 /**
- * Waits until the backups can restore a moment.
- * @returns the JSON status that says so
+ * Waits until point-in-time recovery is possible up to the timestamp `at`.
+ * @returns the last output of `status --json`
  */
 export async function archived(
   data: string,
@@ -154,7 +160,8 @@ export async function archived(
     };
     return Date.parse(backup.restorableUntil) > at;
   };
-  // An upload can have a write and still be dated before it. The next is a minute later.
+  // An upload can contain a write but carry an earlier timestamp. The test then has to wait for the
+  // next upload, a minute later.
   await waitFor('the last write to be archived', isArchived, 150_000, 500);
   return status;
 }

@@ -1,4 +1,4 @@
--- A seed script in which every statement depends on its position.
+-- A seed script whose result depends on the order of its statements.
 select concat('seeding', '...') as info;
 create database seed;
 use seed;

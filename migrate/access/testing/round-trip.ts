@@ -35,7 +35,7 @@ const ACCOUNTS = `CREATE USER mover IDENTIFIED BY 'pw', app@localhost IDENTIFIED
 const WRITE = 'INSERT INTO my_shop.t VALUES ()';
 const LOCKED = { errno: 3118 };
 
-/** Where applications connect, and root's way in. */
+/** A server's application port, and a function that runs SQL on it as root. */
 interface Side {
   readonly port: number;
   readonly sql: (statements: string) => Promise<unknown>;
@@ -101,7 +101,11 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     await assert.rejects(early.query(WRITE));
   },
 
-  async 'a cutover refuses what it could not close'({ source, sides, signal }) {
+  async 'rejects a cutover while a writer on the source cannot be locked out'({
+    source,
+    sides,
+    signal,
+  }) {
     const prepare = () => prepareHandover(sides, 'source', signal);
     await source.sql('CREATE USER boss; GRANT SELECT ON my_shop.* TO boss');
     await assert.rejects(prepare(), /boss already exists on the cluster/);
@@ -131,7 +135,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     assert.deepEqual(await enabledOn(source), DAILY);
   },
 
-  async 'a cutover closes the source'(bed) {
+  async 'a cutover locks applications out of the source'(bed) {
     const { source, cluster } = bed;
     await source.sql(`DROP USER gone; ALTER USER clerk IDENTIFIED BY 'new';
       CREATE EVENT my_shop.slow ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO DO SLEEP(600)`);
@@ -190,7 +194,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     await assert.rejects(run(source, "o'dd`é"), LOCKED);
   },
 
-  async 'going back brings along what has changed'(bed) {
+  async 'switching back copies account changes to the source'(bed) {
     const { source, cluster } = bed;
     const view = 'CREATE DEFINER = app VIEW my_shop.later AS SELECT id FROM my_shop.t';
     await cluster.sql(`ALTER USER app IDENTIFIED BY 'rotated'; ALTER USER wide ACCOUNT LOCK; ${view};
@@ -209,7 +213,10 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
   },
 };
 
-/** Moves the accounts of `my_shop` there and back, with only the printed grants. */
+/**
+ * Migrates the accounts of `my_shop` to the cluster and back, using only the grants that the check
+ * prints.
+ */
 export async function testRoundTrip(
   t: TestContext,
   source: PlainServer,

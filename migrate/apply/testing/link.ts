@@ -57,13 +57,13 @@ export async function link(origin: PlainServer, destination: PlainServer, schema
     signal,
     position,
     start,
-    /** Runs statements on the origin, and a follower until it has applied them. */
+    /** Runs statements on the origin, then runs a follower until it has applied them. */
     async apply(sql: string) {
       await origin.sql(`USE app; ${sql}`);
       await using follower = start();
       await follower.caughtUp();
     },
-    /** Those of `app.t` on the destination. */
+    /** Returns the IDs in `app.t` on the destination. */
     ids: () => session.value('SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t'),
     async assertEqual(query: string) {
       assert.deepEqual(await destination.sql(query), await origin.sql(query));

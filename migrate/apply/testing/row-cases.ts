@@ -76,19 +76,22 @@ export async function rowCases(
       assert.deepEqual(await destination.sql('TABLE other.t'), []);
     });
 
-  await t.test('a generated invisible primary key on either side', async () => {
-    using pair = await link(origin, destination);
-    const tables = (keyed: string, keyless: string): string => `SET sql_log_bin = OFF;
+  await t.test(
+    'applies rows when only one side has a generated invisible primary key',
+    async () => {
+      using pair = await link(origin, destination);
+      const tables = (keyed: string, keyless: string): string => `SET sql_log_bin = OFF;
       CREATE TABLE app.${keyless} (a BIGINT, b BIGINT); SET sql_generate_invisible_primary_key = ON;
       CREATE TABLE app.${keyed} (a BIGINT, b BIGINT)`;
-    await origin.sql(tables('x', 'y'));
-    await destination.sql(tables('y', 'x'));
-    await using follower = pair.start();
-    for (const table of ['app.y', 'app.x']) {
-      await origin.sql(`INSERT INTO ${table} VALUES (30, 40), (30, 40), (30, 40);
+      await origin.sql(tables('x', 'y'));
+      await destination.sql(tables('y', 'x'));
+      await using follower = pair.start();
+      for (const table of ['app.y', 'app.x']) {
+        await origin.sql(`INSERT INTO ${table} VALUES (30, 40), (30, 40), (30, 40);
         UPDATE ${table} SET b = 41 LIMIT 1; DELETE FROM ${table} WHERE b = 40 LIMIT 1`);
-      await follower.caughtUp();
-      await pair.assertEqual(`TABLE ${table} ORDER BY b`);
-    }
-  });
+        await follower.caughtUp();
+        await pair.assertEqual(`TABLE ${table} ORDER BY b`);
+      }
+    },
+  );
 }

@@ -25,7 +25,10 @@ export async function migration(source: PlainServer, cluster: PlainServer, seed:
     session,
     signal,
     copy: run,
-    /** Holds the copy between two of its writes, as soon as a query on the cluster finds a row. */
+    /**
+     * Runs the copy, and pauses it between two writes to run `action` once `query` returns a row on
+     * the cluster.
+     */
     async copyAround(query: string, action: () => Promise<unknown>): Promise<void> {
       const interrupt = async (): Promise<void> => {
         const step = async (): Promise<boolean> => {

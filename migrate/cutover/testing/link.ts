@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
 export interface Held {
-  /** Delivers what was held. Resolves when the server has responded, or has closed the session. */
+  /** Delivers the held data. Resolves when the server has responded or closed the session. */
   readonly release: () => Promise<void>;
 }
 
-/** A TCP proxy on loopback, which can delay a statement for longer than its client lives. */
+/** A loopback TCP proxy that can delay a statement even after its client has disconnected. */
 export class Link implements Disposable {
-  /** Where new connections go. Undefined refuses them. */
+  /** The port to which new connections are forwarded. If undefined, they are dropped. */
   target: number | undefined;
   readonly #server = createServer({ noDelay: true }, (client) => this.#accept(client));
   readonly #sockets = new Set<Socket>();
@@ -23,7 +23,10 @@ export class Link implements Disposable {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Stops the next connection that sends this text. The server sees neither it nor a close. */
+  /**
+   * Holds the next connection that sends this text. Until it is released, the server receives
+   * neither the text nor a close.
+   */
   hold(text: string): Promise<Held> {
     return new Promise((resolve) => this.#traps.set(text, resolve));
   }

@@ -23,13 +23,13 @@ import type { MigrationStatus } from '../../state.ts';
 import type { Sides } from '../control.ts';
 import { Link } from './link.ts';
 
-/** So that a link can recognize statements. */
+/** Disables TLS, so that a Link proxy can match statement text. */
 export const NO_TLS = '--tls-version=';
-/** Access denied (three times), account locked, schema is read-only. */
+/** MySQL errors on a closed side: access denied (three codes), account locked, read-only schema. */
 const CLOSED = new Set([1044, 1045, 1142, 3118, 3989]);
 const log = debuglog('migrate');
 
-/** Two servers for all tests of a file. One stands for the cluster's primary. */
+/** Starts two servers that all tests in a file share. One acts as the cluster's primary. */
 export async function startServers(): Promise<Sides<PlainServer>> {
   const [source, cluster] = await Promise.all([
     startPlainServer({ options: [NO_TLS] }),
@@ -120,7 +120,10 @@ export class Rig implements AsyncDisposable {
     return requestStart(this, request, { ...this.login, password }, () => undefined);
   }
 
-  /** @returns the summary, or the message of the failure after `failed: ` */
+  /**
+   * Runs a migration step.
+   * @returns the summary, or `failed: ` followed by the error message
+   */
   step(step: Parameters<typeof requestStep>[1], options?: ReplicaOptions): Promise<string> {
     return requestStep(this.records, step, () => undefined, options).catch(
       (error: Error) => `failed: ${error.message}`,
@@ -138,7 +141,7 @@ export class Rig implements AsyncDisposable {
     assert.equal(this.status?.broken, null);
   }
 
-  /** As the application. */
+  /** Connects to a side with the application's account. */
   logIn(side: Server['kind']): Promise<SqlSession> {
     const account = { user: this.#name, password: 'application' };
     return connectSql({ ...this.#servers[side].login, ...driverOptions(undefined), ...account });
@@ -149,7 +152,10 @@ export class Rig implements AsyncDisposable {
     await application.query(sql);
   }
 
-  /** Where the application may write, such as `source source` for both databases there. */
+  /**
+   * Lists the side of each database that the application can write to. `source source` means that
+   * both are writable only on the source.
+   */
   async writable(): Promise<string> {
     const open: string[] = [];
     for (const side of ['source', 'cluster'] as const)
@@ -161,7 +167,7 @@ export class Rig implements AsyncDisposable {
     return open.join(' ');
   }
 
-  /** Those of the first database. */
+  /** Returns the row IDs in the first database's table. */
   async ids(side: Server['kind']): Promise<string> {
     const rows = await this.#servers[side].sql(`SELECT id FROM ${this.#name}_a.t ORDER BY id`);
     return rows.map(({ id }) => id).join(' ');
@@ -173,7 +179,10 @@ export class Rig implements AsyncDisposable {
       await sql('DROP DATABASE IF EXISTS holdfast_follow');
   }
 
-  /** @returns what ends it, without any cleanup on the servers */
+  /**
+   * Starts a background task.
+   * @returns a function that stops the task without any cleanup on the servers
+   */
   #spawn(run: (signal: AbortSignal) => Promise<void>): () => Promise<void> {
     const stop = new AbortController();
     const ended = run(stop.signal);

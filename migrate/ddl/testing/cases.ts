@@ -7,12 +7,14 @@ const T = 'CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 
 const KEYLESS = 'CREATE TABLE k (n INT); INSERT INTO k VALUES (2), (1), (2)';
 const OUTSIDE = 'CREATE TABLE other.o (id INT PRIMARY KEY, n INT)';
 const PARTITIONED = 'CREATE TABLE p (id INT PRIMARY KEY, n INT) PARTITION BY HASH (id)';
-/** Its offset changes in 2020, and its name is the server's own. */
+/**
+ * Creates and selects a time zone whose offset changes in 2020, with a name unique to this server.
+ */
 const ZONE = `REPLACE mysql.time_zone VALUES (1, 'N'); REPLACE mysql.time_zone_name VALUES (@@server_uuid, 1);
   REPLACE mysql.time_zone_transition_type VALUES (1, 0, 3600, 0, 'A'), (1, 1, -1800, 1, 'B');
   REPLACE mysql.time_zone_transition VALUES (1, 1600000000, 1); SET time_zone = @@server_uuid`;
 
-/** Afterward, both sides are equal. */
+/** Scripts that the follower must apply, leaving both sides equal. */
 export const APPLIED: Readonly<Record<string, string>> = {
   'tables and indexes': `${T}; ${PARTITIONED}; ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE t;
     CREATE UNIQUE INDEX i USING BTREE ON app.t (n); CREATE INDEX j ON t (n, id); DROP INDEX i ON t;
@@ -108,7 +110,7 @@ export const APPLIED: Readonly<Record<string, string>> = {
 
 const MIXED = /it also involves the database other/;
 
-/** The last statement stops the follower with this message. */
+/** Scripts whose last statement must stop the follower, each with the expected error. */
 export const STOPPED: readonly (readonly [string, RegExp])[] = [
   [`${T}; RENAME TABLE t TO other.t`, MIXED],
   [`${OUTSIDE}; ALTER TABLE other.o RENAME o`, MIXED],

@@ -1,6 +1,9 @@
 import { type Connection, escape, escapeId } from 'mysql2/promise';
 
-/** By table of information_schema: its column with the database, and the columns to compare. */
+/**
+ * For each information_schema table: the column that holds the database name, and the columns to
+ * compare.
+ */
 const CATALOG = {
   schemata: ['schema_name', 'default_collation_name'],
   tables: ['table_schema', 'table_name, engine, table_collation'],
@@ -48,7 +51,7 @@ export async function contentOf(root: Connection, database: string): Promise<rea
     const values = (found.get('columns') ?? [])
       .filter(([owner]) => owner === table)
       .toSorted((one, other) => Number(one[1]) - Number(other[1]))
-      // A FLOAT is shown with too few digits.
+      // Convert FLOAT to DOUBLE, because MySQL prints a FLOAT with too few digits.
       .map(
         ([, , name = '', type]) =>
           escapeId(name, true) + (String(type).startsWith('float') ? ' * 1e0' : ''),
@@ -62,7 +65,8 @@ export async function contentOf(root: Connection, database: string): Promise<rea
       ),
     );
   }
-  // A program's body keeps its semicolon only if another statement followed in the same query.
+  // Strip trailing semicolons: a program's body keeps one only if another statement followed in the
+  // same query.
   return [...found]
     .flatMap(([kind, rows]) =>
       rows.map((row) => `${kind}: ${JSON.stringify(row).replaceAll(/ ?;"/g, '"')}`),

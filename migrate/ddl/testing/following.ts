@@ -15,7 +15,10 @@ export async function followFromNow(
   await CURSOR.reset(to, { position: await currentPosition(from) });
 }
 
-/** Follows up to the end of the origin's log. @throws what the follower throws */
+/**
+ * Runs a follower until it reaches the end of the origin's log.
+ * @throws any error from the follower
+ */
 export async function catchUp(direction: Direction, outer: AbortSignal): Promise<void> {
   const stop = new AbortController();
   const signal = AbortSignal.any([outer, stop.signal]);
