@@ -10,7 +10,7 @@ import { ClusterWatch } from './observe/cluster.ts';
 import { StandstillReport } from './observe/standstill.ts';
 import type { Clock, Platform, Tally } from './ports.ts';
 
-/** All that an operator needs from outside. The simulation has its own. */
+/** The operator's external dependencies. The simulation supplies its own implementations. */
 export interface Surroundings {
   readonly platform: Platform;
   readonly login: Login;
@@ -22,7 +22,7 @@ export interface Surroundings {
   readonly tally: Tally;
 }
 
-/** Puts the parts of an operator together. It does nothing before `context.watch.start()`. */
+/** Wires up the operator's components. Nothing runs until `context.watch.start()`. */
 export function assemble({
   platform,
   login,

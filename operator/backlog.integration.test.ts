@@ -32,7 +32,7 @@ async function roles() {
   return { primary, first, second };
 }
 
-/** Stops the operator and the receiver of a replica, then commits transactions without them. */
+/** Stops the operator and a replica's receiver, then commits transactions to create a backlog. */
 async function leaveBehind(primary: TestMember, replica: TestMember, count: number): Promise<void> {
   await operator.stop();
   await replica.run('STOP REPLICA IO_THREAD');
@@ -53,7 +53,7 @@ test('the only follower of a new primary receives its backlog without syncs', TR
   const { primary, first, second } = await roles();
   await leaveBehind(primary, second, 1000);
   await takeDown(cluster, primary);
-  // Where a sync costs nothing, the backlog can arrive before the operator has measured it.
+  // Delay each sync. On a fast disk, the backlog can arrive before the operator has measured it.
   const detach = await traceSyncs(second, 'relay', 10);
   replaceOperator();
   const load = startLoad(cluster);
@@ -72,7 +72,7 @@ test('the only follower of a new primary receives its backlog without syncs', TR
 });
 
 test(
-  'a replica that was left without acknowledgments gets them back, after a sync',
+  'syncs the relay log and re-enables acknowledgments on a replica that was left with them disabled',
   TRACED,
   async () => {
     const { first } = await roles();
@@ -96,7 +96,8 @@ test('a promotion waits for a follower that is slow but makes progress', TRACED,
   const { primary, first, second } = await roles();
   await leaveBehind(primary, second, 20);
   await takeDown(cluster, primary);
-  // Two syncs for each of 20 transactions: 8 s, where an epoch row without progress gets 5.
+  // Two 200 ms syncs for each of 20 transactions take 8 s, which exceeds the epoch row's
+  // no-progress timeout of 5 s.
   const detach = await traceSyncs(second, 'relay', 200);
   replaceOperator();
   assert.equal(await anotherPrimary(operator, primary.name), first.name);

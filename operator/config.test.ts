@@ -10,12 +10,12 @@ const GOOD = {
   INITIALISED_MARK: '/tmp/mark',
 };
 
-test('what need not be set has a default', () => {
+test('uses defaults for optional settings', () => {
   const { name, host, logLevel } = operatorConfig(GOOD);
   assert.deepEqual([name, host, logLevel], ['operator', '127.0.0.1', 'info']);
 });
 
-test('every wrong setting is named at once, without its secret', () => {
+test('reports all invalid settings in one error, without revealing secrets', () => {
   assert.throws(
     () =>
       operatorConfig({
@@ -33,7 +33,7 @@ test('every wrong setting is named at once, without its secret', () => {
   );
 });
 
-test('on Kubernetes the passwords may be missing, and the pod must be named', () => {
+test('on Kubernetes, the passwords are optional and the pod name is required', () => {
   const config = operatorConfig({
     OPERATOR_PORT: '8080',
     MYSQL_MEMBERS: 'mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062',
@@ -58,7 +58,7 @@ test('on Kubernetes the passwords may be missing, and the pod must be named', ()
   );
 });
 
-test('a platform that is none is named', () => {
+test('rejects an unknown platform and lists the valid ones', () => {
   assert.throws(
     () => operatorConfig({ ...GOOD, PLATFORM: 'docker' }),
     /PLATFORM: "docker" is not valid: expected one of local, kubernetes/,

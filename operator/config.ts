@@ -73,8 +73,8 @@ const LOCAL = {
 const MAKERS = ['operator', 'others'] as const;
 
 /**
- * The passwords are read from the Secret; those of the environment serve while the API server is
- * away.
+ * The passwords are read from the Secret. The environment variables are a fallback for when the API
+ * server is unavailable.
  */
 const KUBERNETES = {
   ...COMMON,
@@ -113,7 +113,7 @@ export type OperatorConfig = LocalConfig | KubernetesConfig;
 
 /**
  * Reads all settings.
- * @throws ConfigError that names every wrong one
+ * @throws ConfigError that lists every invalid setting
  */
 export function operatorConfig(env: Readonly<Record<string, string | undefined>>): OperatorConfig {
   if (env['PLATFORM'] === 'kubernetes') {

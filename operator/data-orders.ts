@@ -11,15 +11,15 @@ import type { ControlLoop } from './loop.ts';
 /** An administrator's decision about a member's unlogged data. */
 export interface DataOrder {
   readonly member: string | undefined;
-  /** False: only say what would be done. */
+  /** If false, the command is a dry run that only describes what it would do. */
   readonly isConfirmed: boolean;
-  /** Makes this member the primary, or any other one. */
+  /** Switches over to the named member, or to any replica if `to` is undefined. */
   readonly switchover: (to: string | undefined) => Promise<unknown>;
 }
 
 const PROGRESS = 'Follow the progress with npx holdfast status.';
 
-/** `holdfast data keep`. */
+/** Implements `holdfast data keep`, which copies one member's data to all members. */
 export async function keep(
   context: Context,
   loop: ControlLoop,
@@ -71,7 +71,7 @@ function describeKeep(name: string, others: readonly ReachableMember[]): string 
   );
 }
 
-/** `holdfast data discard`. */
+/** Implements `holdfast data discard`, which re-seeds a member despite its unlogged data. */
 export async function discard(
   context: Context,
   loop: ControlLoop,
@@ -105,7 +105,7 @@ export async function discard(
   return { text: `${name} will be re-seeded as soon as that is safe. ${PROGRESS}` };
 }
 
-/** Repairs that waited for this decision need not wait out their backoff. */
+/** Immediately retries the repairs that were waiting for the administrator's decision. */
 async function resume({ watch }: Context, loop: ControlLoop): Promise<void> {
   await watch.refresh();
   loop.repairs.retryNow();

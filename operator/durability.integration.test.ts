@@ -17,7 +17,7 @@ import type { TestMember } from '../proof/harness/servers.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
 
-/* mysql.durability: received. The tests damage relay logs as a power loss can. */
+/* Tests `mysql.durability: received` by damaging relay logs as a power loss can. */
 
 const cluster = await startCluster(3, { durability: 'received' });
 after(() => cluster.stop());
@@ -118,7 +118,7 @@ for (const [what, damage] of Object.entries(DAMAGES)) {
   });
 }
 
-test('an administrator can accept the loss of the forgotten writes', async () => {
+test('an administrator can accept the loss of writes that the replicas had not synced', async () => {
   const { primary, replicas } = await roles();
   await cutPower(primary, replicas, (log, applied) => log.subarray(0, applied));
   await takeDown(cluster, primary);

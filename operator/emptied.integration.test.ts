@@ -28,7 +28,8 @@ import {
 const LIMIT = { timeout: 150_000 };
 
 /**
- * Copying a data directory blocks this process, and the operator with it: it has to look again first.
+ * Waits until the operator sees a primary. Copying a data directory blocks this process, including
+ * the operator, which must then poll again.
  */
 const primary = async (): Promise<TestMember> => {
   await eventually('a primary', () => primaryOf(operator) !== undefined);
@@ -39,13 +40,13 @@ const decision = (): string => JSON.stringify(operator.loop.decided);
 /** A member without data takes longer to start. */
 const PATIENT = { deadlineMs: 60_000, why: decision };
 
-/** Kills a member. Where its data directory is deleted, the next start makes a new one. */
+/** Kills a member and deletes its data directory. Its next start creates an empty one. */
 async function wipe(member: TestMember): Promise<void> {
   await takeDown(cluster, member);
   rmSync(member.directory.data, { recursive: true, force: true });
 }
 
-/** Lets the supervisor start members again that were taken down. Their data is as it was. */
+/** Lets the supervisor restart members that were taken down, without changing their data. */
 function bringBack(...members: readonly TestMember[]): void {
   for (const { name } of members) cluster.down.delete(name);
 }
@@ -90,7 +91,7 @@ test('two wiped members and a slow third do not become a new cluster', LIMIT, as
   await everywhere('only-copy');
 });
 
-test('a wiped primary: another is promoted, and it comes back as a replica', LIMIT, async () => {
+test('a wiped primary is replaced, and rejoins as a replica', LIMIT, async () => {
   const victim = await primary();
   await insert('before-the-wipe');
   await wipe(victim);
@@ -112,7 +113,8 @@ slowTest('after an outage, a wiped member with a long history is cloned', LIMIT,
   await sameEverywhere(cluster.members);
   await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
   rmSync(victim.directory.data, { recursive: true });
-  // Without a healthy replica to acknowledge meanwhile, it would replay the binary logs instead.
+  // Start the others first. Without a healthy replica to acknowledge commits, the wiped member
+  // would replay the binary logs instead of being cloned.
   const others = cluster.members.filter((member) => member !== victim);
   bringBack(...others);
   await anotherPrimary(operator, victim.name);
@@ -127,7 +129,7 @@ slowTest('after an outage, a wiped member with a long history is cloned', LIMIT,
 });
 
 test(
-  'a replica that lacks purged transactions gets a copy, and another one after kill -9',
+  'a replica that lacks purged transactions is re-seeded, and again after kill -9 during the clone',
   LIMIT,
   async () => {
     const source = await primary();
@@ -150,24 +152,32 @@ test(
   },
 );
 
-test('both replicas lose their data, and the first binlogs are gone', LIMIT, async () => {
-  const source = await primary();
-  await purgeBinlogs(source);
-  const load = await runningLoad();
-  const victims = cluster.members.filter((member) => member !== source);
-  await Promise.all(victims.map(wipe));
-  bringBack(...victims);
-  await load.more(50, PATIENT);
-  assert.match(texts(), new RegExp(`${source.name} is the only member with data`));
-  await nothingLost(load);
-});
+test(
+  'loses no write when both replicas are wiped after the oldest binary logs were purged',
+  LIMIT,
+  async () => {
+    const source = await primary();
+    await purgeBinlogs(source);
+    const load = await runningLoad();
+    const victims = cluster.members.filter((member) => member !== source);
+    await Promise.all(victims.map(wipe));
+    bringBack(...victims);
+    await load.more(50, PATIENT);
+    assert.match(texts(), new RegExp(`${source.name} is the only member with data`));
+    await nothingLost(load);
+  },
+);
 
-test('after an outage of all members, any two go on without the last primary', LIMIT, async () => {
-  const load = await runningLoad();
-  const last = await primary();
-  await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
-  bringBack(...cluster.members.filter((one) => one !== last));
-  await anotherPrimary(operator, last.name);
-  bringBack(last);
-  await nothingLost(load);
-});
+test(
+  'after an outage of all members, two replicas resume writes without the last primary',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    const last = await primary();
+    await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
+    bringBack(...cluster.members.filter((one) => one !== last));
+    await anotherPrimary(operator, last.name);
+    bringBack(last);
+    await nothingLost(load);
+  },
+);

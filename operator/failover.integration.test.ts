@@ -46,54 +46,70 @@ test('three empty members become a primary and two replicas', LIMIT, async () =>
 const LEAVING = { leaving: true, outdated: true };
 const OUTDATED = { leaving: false, outdated: true };
 
-test('a primary that is about to be stopped hands over to a renewed member', LIMIT, async () => {
-  const load = await runningLoad();
-  cluster.notices.set('mysql-1', OUTDATED).set('mysql-0', LEAVING);
-  operator.loop.nudge();
-  await eventually('a hand-over that is owed', () => operator.loop.isChangePending);
-  await operator.settle(10_000);
-  assert.equal(operator.loop.isChangePending, false);
-  assert.equal(primaryOf(operator), 'mysql-2');
-  assert.match(textsOf(operator), /^mysql-1 and mysql-2 fenced/m);
-  await load.more();
-  await cluster.member('mysql-0').kill('SIGKILL');
-  cluster.notices.clear();
-  await nothingLost(load);
-  assert.equal(primaryOf(operator), 'mysql-2');
-});
+test(
+  'a primary that is about to be stopped switches over to an already updated member',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    cluster.notices.set('mysql-1', OUTDATED).set('mysql-0', LEAVING);
+    operator.loop.nudge();
+    await eventually('a hand-over that is owed', () => operator.loop.isChangePending);
+    await operator.settle(10_000);
+    assert.equal(operator.loop.isChangePending, false);
+    assert.equal(primaryOf(operator), 'mysql-2');
+    assert.match(textsOf(operator), /^mysql-1 and mysql-2 fenced/m);
+    await load.more();
+    await cluster.member('mysql-0').kill('SIGKILL');
+    cluster.notices.clear();
+    await nothingLost(load);
+    assert.equal(primaryOf(operator), 'mysql-2');
+  },
+);
 
-test('a change is pending until it is done, whatever half of it looks like', LIMIT, async () => {
-  assert.equal(await waitUntilHealthy(operator), 'mysql-2');
-  const leaving = cluster.member('mysql-2');
-  cluster.notices.set('mysql-2', LEAVING);
-  operator.loop.nudge();
-  while (!textsOf(operator).includes('mysql-2 is about to be stopped')) await setImmediate();
-  await leaving.freeze();
-  await operator.settle(10_000);
-  assert.notEqual(primaryOf(operator) ?? 'mysql-2', 'mysql-2');
-  await leaving.thaw();
-  cluster.notices.clear();
-  assert.notEqual(await waitUntilHealthy(operator), 'mysql-2');
-});
+test(
+  'a switchover stays pending until it completes, even if the old primary freezes midway',
+  LIMIT,
+  async () => {
+    assert.equal(await waitUntilHealthy(operator), 'mysql-2');
+    const leaving = cluster.member('mysql-2');
+    cluster.notices.set('mysql-2', LEAVING);
+    operator.loop.nudge();
+    while (!textsOf(operator).includes('mysql-2 is about to be stopped')) await setImmediate();
+    await leaving.freeze();
+    await operator.settle(10_000);
+    assert.notEqual(primaryOf(operator) ?? 'mysql-2', 'mysql-2');
+    await leaving.thaw();
+    cluster.notices.clear();
+    assert.notEqual(await waitUntilHealthy(operator), 'mysql-2');
+  },
+);
 
-test('kill -9 of the primary: another takes over, the old one follows', LIMIT, async () => {
-  const load = await runningLoad();
-  const old = primary();
-  await old.kill('SIGKILL');
-  await load.more();
-  assert.notEqual(primaryOf(operator), old.name);
-  await nothingLost(load);
-  assert.match(textsOf(operator), /mysql-\d promoted to primary after \d+ ms/);
-});
+test(
+  'after kill -9 of the primary, another member takes over and the old primary rejoins',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    const old = primary();
+    await old.kill('SIGKILL');
+    await load.more();
+    assert.notEqual(primaryOf(operator), old.name);
+    await nothingLost(load);
+    assert.match(textsOf(operator), /mysql-\d promoted to primary after \d+ ms/);
+  },
+);
 
-test('the new primary is killed while the old one is on its way back', LIMIT, async () => {
-  const load = await runningLoad();
-  const first = primary();
-  await first.kill('SIGKILL');
-  await cluster.member(await anotherPrimary(operator, first.name)).kill('SIGKILL');
-  await load.more(50, { deadlineMs: 40_000, why: () => textsOf(operator) });
-  await nothingLost(load);
-});
+test(
+  'loses no write when the new primary is killed while the old one is rejoining',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    const first = primary();
+    await first.kill('SIGKILL');
+    await cluster.member(await anotherPrimary(operator, first.name)).kill('SIGKILL');
+    await load.more(50, { deadlineMs: 40_000, why: () => textsOf(operator) });
+    await nothingLost(load);
+  },
+);
 
 test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
   const load = await runningLoad();
@@ -105,59 +121,67 @@ test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
   await nothingLost(load);
 });
 
-test('all members are killed at once, and come back without help', LIMIT, async () => {
+test('recovers automatically after all members are killed at once', LIMIT, async () => {
   const load = await runningLoad();
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
   await load.more(20, { deadlineMs: 40_000, why: () => textsOf(operator) });
   await nothingLost(load);
 });
 
-test('a large transaction that is slow to reach the replicas: no failover', LIMIT, async () => {
-  const old = primary();
-  const writer = await old.connect('operator', { port: 'normal' });
-  await writer.query('CREATE TABLE holdfast.long (text LONGTEXT)');
-  await writer.query('SET SESSION binlog_transaction_compression = OFF');
-  const over = AbortSignal.timeout(5000);
-  const slowed = replicas(old).map((member) => slowDown(member, over));
-  const committed = writer.query(`INSERT INTO holdfast.long WITH RECURSIVE numbers (n) AS
+test(
+  'does not fail over while a large transaction is slow to reach the replicas',
+  LIMIT,
+  async () => {
+    const old = primary();
+    const writer = await old.connect('operator', { port: 'normal' });
+    await writer.query('CREATE TABLE holdfast.long (text LONGTEXT)');
+    await writer.query('SET SESSION binlog_transaction_compression = OFF');
+    const over = AbortSignal.timeout(5000);
+    const slowed = replicas(old).map((member) => slowDown(member, over));
+    const committed = writer.query(`INSERT INTO holdfast.long WITH RECURSIVE numbers (n) AS
     (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
     SELECT REPEAT('x', 100000) FROM numbers`);
-  // The commit must outlast the operator's timeout for a stall.
-  assert.equal(await Promise.race([committed, sleep(4000, 'pending')]), 'pending');
-  await Promise.all([committed, ...slowed]);
-  assert.equal(primaryOf(operator), old.name);
-  await writer.query('DROP TABLE holdfast.long');
-  writer.destroy();
-  await waitUntilHealthy(operator);
-});
+    // The commit must outlast the operator's timeout for a stall.
+    assert.equal(await Promise.race([committed, sleep(4000, 'pending')]), 'pending');
+    await Promise.all([committed, ...slowed]);
+    assert.equal(primaryOf(operator), old.name);
+    await writer.query('DROP TABLE holdfast.long');
+    writer.destroy();
+    await waitUntilHealthy(operator);
+  },
+);
 
-test('a commit whose acknowledgment was lost ends, though nobody else writes', LIMIT, async () => {
-  const source = primary();
-  const [away, left] = replicas();
-  await operator.stop();
-  await takeDown(cluster, away);
-  await left.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
-  await left.run('SET GLOBAL rpl_semi_sync_replica_enabled = OFF');
-  await left.run("START REPLICA IO_THREAD FOR CHANNEL ''");
-  const client = await clientOf(source);
-  const hung = write(client, 'received-and-not-acknowledged');
-  await eventually('the replica to have it', async () =>
-    (await rowsOn(left)).has('received-and-not-acknowledged'),
-  );
-  // As a commit of the operator's own would lock it that hangs, too.
-  const other = await source.connect('operator');
-  await other.query('BEGIN');
-  await other.query('SELECT * FROM holdfast_operator.epoch FOR UPDATE');
-  await left.kill('SIGKILL');
-  replaceOperator();
-  await hung;
-  for (const connection of [client, other]) connection.destroy();
-  assert.equal(primaryOf(operator), source.name);
-  cluster.down.delete(away.name);
-  await waitUntilHealthy(operator, 60_000);
-});
+test(
+  'a commit whose acknowledgment was lost completes even if no other client writes',
+  LIMIT,
+  async () => {
+    const source = primary();
+    const [away, left] = replicas();
+    await operator.stop();
+    await takeDown(cluster, away);
+    await left.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+    await left.run('SET GLOBAL rpl_semi_sync_replica_enabled = OFF');
+    await left.run("START REPLICA IO_THREAD FOR CHANNEL ''");
+    const client = await clientOf(source);
+    const hung = write(client, 'received-and-not-acknowledged');
+    await eventually('the replica to have it', async () =>
+      (await rowsOn(left)).has('received-and-not-acknowledged'),
+    );
+    // Lock the epoch row, as a hung commit of the operator would.
+    const other = await source.connect('operator');
+    await other.query('BEGIN');
+    await other.query('SELECT * FROM holdfast_operator.epoch FOR UPDATE');
+    await left.kill('SIGKILL');
+    replaceOperator();
+    await hung;
+    for (const connection of [client, other]) connection.destroy();
+    assert.equal(primaryOf(operator), source.name);
+    cluster.down.delete(away.name);
+    await waitUntilHealthy(operator, 60_000);
+  },
+);
 
-test('rows of a transaction that was received in part are free again', LIMIT, async () => {
+test('a failover releases the row locks of a partially received transaction', LIMIT, async () => {
   const old = primary();
   const writer = await old.connect('operator');
   await writer.query('CREATE TABLE holdfast.large (id INT PRIMARY KEY, n INT, text CHAR(200))');

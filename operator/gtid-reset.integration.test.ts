@@ -10,36 +10,44 @@ import { cluster, nothingLost, operator } from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /** Under load, a partially received transaction can delay a re-seed by over a minute. */
-const WELL_MS = 180_000;
+const HEALTHY_MS = 180_000;
 const RESET = 'RESET BINARY LOGS AND GTIDS';
 
 const healthyPrimary = async (): Promise<TestMember> =>
-  cluster.member(await waitUntilHealthy(operator, WELL_MS));
+  cluster.member(await waitUntilHealthy(operator, HEALTHY_MS));
 
-test('root cannot reset a log without its role, and no write is lost', LIMIT, async () => {
-  const load = startLoad(cluster, 2);
-  await load.more(20);
-  for (const member of cluster.members) {
-    for (const statement of [RESET, 'RESET REPLICA']) {
-      await assert.rejects(asRoot(member, statement), { errno: 1227, message: /RELOAD/ });
+test(
+  'root cannot reset binary or relay logs without activating its role, and no write is lost',
+  LIMIT,
+  async () => {
+    const load = startLoad(cluster, 2);
+    await load.more(20);
+    for (const member of cluster.members) {
+      for (const statement of [RESET, 'RESET REPLICA']) {
+        await assert.rejects(asRoot(member, statement), { errno: 1227, message: /RELOAD/ });
+      }
     }
-  }
-  await load.more(20);
-  await nothingLost(load);
-});
+    await load.more(20);
+    await nothingLost(load);
+  },
+);
 
-test('root can still flush tables and privileges, and logs with its role', LIMIT, async () => {
-  const primary = await healthyPrimary();
-  await asRoot(primary, 'FLUSH PRIVILEGES; FLUSH STATUS; FLUSH TABLES WITH READ LOCK');
-  await asRoot(primary, "PURGE BINARY LOGS BEFORE '2000-01-01'");
-  for (const flags of [['--source-data'], ['--flush-logs', '--init-command=SET ROLE ALL']]) {
-    const args = ['--single-transaction', ...flags, 'holdfast'];
-    const { stdout, stderr } = await clientAsRoot('mysqldump', primary, args);
-    assert.match(stdout, /Dump completed/, stderr);
-  }
-});
+test(
+  'root can flush tables and privileges, and can flush logs after activating its role',
+  LIMIT,
+  async () => {
+    const primary = await healthyPrimary();
+    await asRoot(primary, 'FLUSH PRIVILEGES; FLUSH STATUS; FLUSH TABLES WITH READ LOCK');
+    await asRoot(primary, "PURGE BINARY LOGS BEFORE '2000-01-01'");
+    for (const flags of [['--source-data'], ['--flush-logs', '--init-command=SET ROLE ALL']]) {
+      const args = ['--single-transaction', ...flags, 'holdfast'];
+      const { stdout, stderr } = await clientAsRoot('mysqldump', primary, args);
+      assert.match(stdout, /Dump completed/, stderr);
+    }
+  },
+);
 
-test('a reset of an idle primary leads to a failover, and loses nothing', LIMIT, async () => {
+test('a GTID reset on an idle primary causes a failover, and loses no write', LIMIT, async () => {
   const old = await healthyPrimary();
   const load = startLoad(cluster, 1);
   await load.more(20);
@@ -51,37 +59,42 @@ test('a reset of an idle primary leads to a failover, and loses nothing', LIMIT,
   await nothingLost(load);
 });
 
-test('a reset is detected although commits follow it, and those are saved', LIMIT, async () => {
-  const old = await healthyPrimary();
-  const slow = cluster.members.find((member) => member !== old) ?? assert.fail();
-  const root = await old.connectAsRoot();
-  await root.query('SET ROLE ALL; FLUSH BINARY LOGS');
-  const load = startLoad(cluster, 12);
-  await load.more(100);
+test(
+  'a GTID reset is detected even if commits follow it, and those commits are saved',
+  LIMIT,
+  async () => {
+    const old = await healthyPrimary();
+    const slow = cluster.members.find((member) => member !== old) ?? assert.fail();
+    const root = await old.connectAsRoot();
+    await root.query('SET ROLE ALL; FLUSH BINARY LOGS');
+    const load = startLoad(cluster, 12);
+    await load.more(100);
 
-  // Its acknowledgments arrive after the reset, with positions that are ahead of all new ones.
-  await slow.freeze();
-  await sleep(100);
-  const earlier = [...load.acknowledged];
-  await root.query(RESET);
-  await slow.thaw();
-  root.destroy();
+    // Freeze a replica so that its acknowledgments arrive after the reset, with binary log positions
+    // that are ahead of all new commits.
+    await slow.freeze();
+    await sleep(100);
+    const earlier = [...load.acknowledged];
+    await root.query(RESET);
+    await slow.thaw();
+    root.destroy();
 
-  await anotherPrimary(operator, old.name);
-  await healthyPrimary();
-  const failedOverAt = load.acknowledged.length;
-  await load.more(20);
-  await load.stop();
-  await sameEverywhere(cluster.members);
+    await anotherPrimary(operator, old.name);
+    await healthyPrimary();
+    const failedOverAt = load.acknowledged.length;
+    await load.more(20);
+    await load.stop();
+    await sameEverywhere(cluster.members);
 
-  const [rows, ...others] = await Promise.all(cluster.members.map(rowsOn));
-  for (const other of others) assert.deepEqual(other, rows);
-  const missing = (values: readonly string[]): string[] =>
-    values.filter((value) => rows?.get(value) !== 1);
-  assert.deepEqual(missing([...earlier, ...load.acknowledged.slice(failedOverAt)]), []);
-  const kept = await readKeptBinlogs(old);
-  assert.deepEqual(
-    missing(load.acknowledged).filter((value) => !kept.includes(`'${value}'`)),
-    [],
-  );
-});
+    const [rows, ...others] = await Promise.all(cluster.members.map(rowsOn));
+    for (const other of others) assert.deepEqual(other, rows);
+    const missing = (values: readonly string[]): string[] =>
+      values.filter((value) => rows?.get(value) !== 1);
+    assert.deepEqual(missing([...earlier, ...load.acknowledged.slice(failedOverAt)]), []);
+    const kept = await readKeptBinlogs(old);
+    assert.deepEqual(
+      missing(load.acknowledged).filter((value) => !kept.includes(`'${value}'`)),
+      [],
+    );
+  },
+);

@@ -31,7 +31,10 @@ async function start(t: TestContext) {
 const open = (member: TestMember): Promise<Connection> =>
   member.connect('operator', { database: 'holdfast' });
 
-/** Starts a proxy that answers after 100 ms, and forwards up to `silentAt`. Returns its port. */
+/**
+ * Starts a proxy that responds after 100 ms, and stops forwarding when it sees the text `silentAt`.
+ * Returns its port.
+ */
 async function badLink({ host, port }: TestMember, silentAt: string): Promise<number> {
   const [own = 0] = await freePorts(1);
   createServer((client) => {
@@ -64,7 +67,8 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   const replica = await open(member);
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
   await replica.query('STOP REPLICA SQL_THREAD');
-  // The link looks for the text. MySQL also sends uncompressed what would not get smaller.
+  // Disable compression so that the proxy can find the text. This is realistic: MySQL also sends
+  // incompressible transactions uncompressed.
   await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query("INSERT INTO letter (text) VALUES ('sent')").catch(() => undefined);
   await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
@@ -122,7 +126,7 @@ async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof r
   assert.equal(await value(await open(members[1]), rows), 'sent');
 }
 
-test('a replica with a row of its own and half a transaction gets a copy', LIMIT, (t) =>
+test('re-seeds a replica that has an errant row and a partially received transaction', LIMIT, (t) =>
   reseedsWithPart(t, 'BEGIN', restart),
 );
 
@@ -166,18 +170,22 @@ async function noteOn(member: TestMember): Promise<string | null> {
   return value<string | null>(connection, NOTE).finally(() => connection.destroy());
 }
 
-test('the rollback takes no hung commit from a deposed primary', LIMIT, async (t) => {
-  const {
-    cluster,
-    members: [first, second, third],
-  } = await deposeWithHungUpdate(t, [2]);
-  await sendPart([second, third, first], 'letter');
-  await takeDown(cluster, second);
-  await promote(third, [first], 3);
-  assert.equal(await noteOn(third), 'acknowledged');
-});
+test(
+  "rolling back a partial transaction does not replicate an old primary's hung commit",
+  LIMIT,
+  async (t) => {
+    const {
+      cluster,
+      members: [first, second, third],
+    } = await deposeWithHungUpdate(t, [2]);
+    await sendPart([second, third, first], 'letter');
+    await takeDown(cluster, second);
+    await promote(third, [first], 3);
+    assert.equal(await noteOn(third), 'acknowledged');
+  },
+);
 
-test('a deposed primary that has followed with a hung commit is not elected', LIMIT, async (t) => {
+test('an old primary that became a replica with a hung commit is not elected', LIMIT, async (t) => {
   const { cluster, members } = await deposeWithHungUpdate(t, [0, 2]);
   await takeDown(cluster, members[1]);
   const operator = cluster.operate();

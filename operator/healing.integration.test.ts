@@ -33,18 +33,18 @@ import {
 const LIMIT = { timeout: 150_000 };
 const INSERT_HUNG = "INSERT INTO holdfast.probe (value) VALUES ('hung')";
 
-/** What has happened in this test so far. */
+/** Returns the operator's event messages since the current test began. */
 let texts: () => string;
 beforeEach(() => void (texts = watchEvents()));
 
-/** GTIDs that mysqlbinlog reads in a member's kept binlogs. */
+/** The GTIDs that mysqlbinlog finds in a member's `binlogs-kept` directory. */
 async function keptBy(member: TestMember): Promise<string> {
   const text = await readKeptBinlogs(member);
   return [...text.matchAll(/GTID_NEXT= '([^']+:\d+)'/g)].map(([, gtid]) => gtid).join(',');
 }
 
-/** Leaves members as an operator does that dies right after its fences. */
-async function fenceByHand(members: readonly TestMember[], epoch: number): Promise<void> {
+/** Puts members in the state that an operator leaves if it crashes right after fencing them. */
+async function fenceManually(members: readonly TestMember[], epoch: number): Promise<void> {
   const follow = (host: string): string => `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${host}'`;
   for (const member of members)
     await member.run(
@@ -57,7 +57,7 @@ async function fenceByHand(members: readonly TestMember[], epoch: number): Promi
 test('an old primary is re-seeded if a hung commit cannot be rolled back', LIMIT, async () => {
   const old = primary();
   await operator.stop();
-  await fenceByHand(replicas(old), 2);
+  await fenceManually(replicas(old), 2);
   // MySQL logs a DROP that does nothing without an XID.
   const outcomes = await hangCommits(old, [], [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none']);
   replaceOperator();
@@ -98,7 +98,7 @@ test('an old primary drops its hung commits, and rejoins without a clone', LIMIT
   await old.run('CREATE TABLE holdfast.altered (id INT PRIMARY KEY)');
   await insertOn(old, 'before-the-rewind');
   await operator.stop();
-  await fenceByHand(replicas(old), (epochOf(operator) ?? 0) + 1);
+  await fenceManually(replicas(old), (epochOf(operator) ?? 0) + 1);
   const outcomes = await hangCommits(
     old,
     [],
@@ -125,7 +125,7 @@ test('an old primary drops its hung commits, and rejoins without a clone', LIMIT
 test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () => {
   const loads = [startLoad(cluster)];
   await loads[0]?.more();
-  // No commit hangs there: what becomes of one is shown above.
+  // Stop the load so that no commit hangs. The previous tests cover hung commits.
   await loads[0]?.stop();
   const old = primary();
   await old.freeze();
@@ -141,20 +141,24 @@ test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () 
   assert.match(texts(), new RegExp(`${old.name} demoted`));
 });
 
-test('an old primary that comes back can end an election that waits', LIMIT, async () => {
-  const lagging = replicas();
-  const old = primary();
-  const blockers = await Promise.all(lagging.map((member) => member.connect('operator')));
-  for (const blocker of blockers) await blocker.query('LOCK TABLES holdfast.probe READ');
-  const load = await runningLoad();
-  const epoch = epochOf(operator) ?? 0;
-  await old.kill('SIGKILL');
-  await load.more(10, { why: texts });
-  assert.equal(primaryOf(operator), old.name);
-  assert.ok((epochOf(operator) ?? 0) > epoch);
-  for (const blocker of blockers) await blocker.end();
-  await nothingLost(load);
-});
+test(
+  'an old primary that restarts wins an election that is waiting for blocked replicas',
+  LIMIT,
+  async () => {
+    const lagging = replicas();
+    const old = primary();
+    const blockers = await Promise.all(lagging.map((member) => member.connect('operator')));
+    for (const blocker of blockers) await blocker.query('LOCK TABLES holdfast.probe READ');
+    const load = await runningLoad();
+    const epoch = epochOf(operator) ?? 0;
+    await old.kill('SIGKILL');
+    await load.more(10, { why: texts });
+    assert.equal(primaryOf(operator), old.name);
+    assert.ok((epochOf(operator) ?? 0) > epoch);
+    for (const blocker of blockers) await blocker.end();
+    await nothingLost(load);
+  },
+);
 
 test('an election does not wait for the row locks of readers', LIMIT, async () => {
   const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
@@ -172,7 +176,7 @@ test('an election does not wait for the row locks of readers', LIMIT, async () =
   await nothingLost(load);
 });
 
-test('a replica with a broken applier gets a new copy of the data', LIMIT, async () => {
+test('re-seeds a replica whose applier has failed', LIMIT, async () => {
   const [victim] = replicas();
   const writer = await clientOf(primary());
   await write(writer, 'to-be-deleted');
@@ -188,12 +192,12 @@ test('a replica with a broken applier gets a new copy of the data', LIMIT, async
   await sameEverywhere(cluster.members);
 });
 
-test('a member whose data is half removed gets a new copy of the data', LIMIT, async () => {
+test('re-seeds a member whose data was partly removed by an interrupted clone', LIMIT, async () => {
   const [victim] = replicas();
   await insertOn(primary(), 'before-the-removal');
   await sameEverywhere(cluster.members);
   await operator.stop();
-  // As giveUp() and the first phase of a CLONE leave it.
+  // Reproduce the state after giveUp() and the first phase of a CLONE.
   await writeInto(
     victim,
     "STOP REPLICA FOR CHANNEL ''",
@@ -210,7 +214,7 @@ test('a member whose data is half removed gets a new copy of the data', LIMIT, a
 });
 
 test(
-  'a demotion that hangs ends in a restart, also when another member is away',
+  'restarts mysqld when a demotion hangs, even while another member is down',
   LIMIT,
   async () => {
     const [victim, away] = replicas();

@@ -40,12 +40,12 @@ const post = async (
   return [response.status, await response.json()];
 };
 
-test('pages are for everybody', async () => {
+test('serves GET endpoints without authentication', async () => {
   const response = await fetch(`${base}/status`);
   assert.deepEqual([response.status, await response.json()], [200, { fine: true }]);
 });
 
-test('an order is carried out with the token only', async () => {
+test('runs a command only with the correct bearer token', async () => {
   assert.deepEqual(await post('/pause', '{"to":"mysql-1"}'), [200, { ok: true, text: 'paused' }]);
   assert.deepEqual(received, [{ to: 'mysql-1' }]);
   const [status, body] = await post('/pause', undefined, 'Bearer guessed');
@@ -54,7 +54,7 @@ test('an order is carried out with the token only', async () => {
   assert.equal(received.length, 1);
 });
 
-test('an order that cannot be carried out says why', async () => {
+test('a failed command returns an error code and a message', async () => {
   assert.deepEqual(await post('/switchover'), [
     409,
     { ok: false, code: 'NO_PRIMARY', text: 'There is no primary to switch from.' },
@@ -65,7 +65,7 @@ test('an order that cannot be carried out says why', async () => {
   ]);
 });
 
-test('what is not JSON, too long, no POST, or unknown is refused', async () => {
+test('rejects invalid JSON, an oversized body, a wrong method and an unknown path', async () => {
   assert.equal((await post('/pause', '{'))[0], 400);
   assert.equal((await post('/pause', 'x'.repeat(10_001)))[0], 413);
   assert.equal((await fetch(`${base}/pause`)).status, 405);
@@ -79,10 +79,7 @@ test('what is not JSON, too long, no POST, or unknown is refused', async () => {
   ]);
 });
 
-/**
- * The first line of the answer to a request for a target that no URL can be made of, or that is
- * none.
- */
+/** Sends a raw request, whose target need not be a valid URL, and returns the status line. */
 function statusLineFor(target: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect((server.address() as AddressInfo).port, '127.0.0.1', () =>
@@ -94,7 +91,7 @@ function statusLineFor(target: string): Promise<string> {
   });
 }
 
-test('no address whatever ends the process', { timeout: 20_000 }, async () => {
+test('a malformed request target does not crash the process', { timeout: 20_000 }, async () => {
   for (const target of [
     '//',
     '///',

@@ -2,35 +2,35 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { API_ERRORS, RequestError } from './api-error.ts';
 
-/** Answers `GET` of one path. */
+/** The handler of a GET endpoint. */
 export interface Page {
   readonly type: string;
   readonly body: () => string | Promise<string>;
 }
 
-/** The answer to an order: a sentence, and more for programs. */
+/** The response to a command: a human-readable `text`, and optional fields for programs. */
 export type JsonResponse = { readonly text: string } & Readonly<Record<string, unknown>>;
 
 /**
- * Does what a person asks for.
+ * The handler of an administrator's command.
  * @param body the request's JSON; undefined when there is none
- * @throws Error when it cannot be done; its message is the answer
+ * @throws Error when the command fails; the message is sent in the response
  */
 export type Order = (body: unknown) => Promise<JsonResponse>;
 
-/** What {@link statusServer} serves. */
+/** The endpoints and credentials of {@link statusServer}. */
 export interface StatusServerOptions {
-  /** By path, such as `/status`. */
+  /** GET endpoints, keyed by path, such as `/status`. */
   readonly pages: Readonly<Record<string, Page>>;
-  /** By path. They take POST only. */
+  /** Commands, keyed by path. They accept only POST. */
   readonly orders: Readonly<Record<string, Order>>;
-  /** An order must carry it, as `authorization: Bearer TOKEN`. */
+  /** The token that commands require, as `authorization: Bearer TOKEN`. */
   readonly token: string;
 }
 
 const BODY_LIMIT = 10_000;
 
-/** Serves status, metrics and orders. */
+/** Creates the HTTP server for the status, metrics and commands. */
 export function statusServer(options: StatusServerOptions): Server {
   return createServer((request, response) => void respond(options, request, response));
 }
@@ -49,7 +49,7 @@ async function respond(
       response.writeHead(200, { 'content-type': page.type }).end(body);
       return;
     }
-    sendJson(response, 200, { ok: true, ...(await obey(options, path, request)) });
+    sendJson(response, 200, { ok: true, ...(await runCommand(options, path, request)) });
   } catch (error) {
     const code = error instanceof RequestError ? error.code : 'OPERATION_FAILED';
     const [status] = API_ERRORS[code];
@@ -57,7 +57,7 @@ async function respond(
   }
 }
 
-async function obey(
+async function runCommand(
   { pages, orders, token }: StatusServerOptions,
   path: string,
   request: IncomingMessage,
@@ -80,7 +80,7 @@ async function obey(
   return order(await readJson(request));
 }
 
-/** Compares two texts in a time that does not depend on them. */
+/** Compares two strings in constant time. */
 function isSame(a: string, b: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));

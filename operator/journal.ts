@@ -1,30 +1,30 @@
 import type { CodeOfLevel, EventCode } from './event-codes.ts';
 
-/** What only some events have. */
+/** The optional fields of an event. */
 export interface EventDetails {
-  /** How long the step took that the event reports. */
+  /** The duration of the step that the event reports. */
   readonly durationMs?: number;
-  /** The members that a fence includes. */
+  /** The members that were fenced. */
   readonly members?: readonly string[];
 }
 
 /** An event, as shown in the status, the log and Kubernetes Events. */
 export interface OperatorEvent extends EventDetails {
-  /** ISO 8601. */
+  /** The time of the event, in ISO 8601 format. */
   readonly at: string;
   /** Stable across releases, unlike the text. */
   readonly code: EventCode;
   readonly text: string;
-  /** The member that it is about: the first one that the text names. */
+  /** The member that the event is about: the first one named in its text. */
   readonly member?: string;
-  /** It may need an administrator's attention. */
+  /** The event may need an administrator's attention. */
   readonly isWarning?: true;
 }
 
 /** How many events are kept. */
 const KEPT = 100;
 
-/** Keeps the last events, and passes each on. */
+/** The operator's event log. Keeps the most recent events, and passes each to a listener. */
 export class Journal {
   readonly #events: OperatorEvent[] = [];
   readonly #member: RegExp;
@@ -32,7 +32,7 @@ export class Journal {
   #lastText = '';
 
   /**
-   * @param members their names
+   * @param members the names of all members
    * @param listen called with each event
    */
   constructor(members: readonly string[], listen: (event: OperatorEvent) => void) {

@@ -21,7 +21,7 @@ async function rowsOf(sql: string): Promise<readonly string[]> {
   return rows.map((row) => Object.values(row).join(' '));
 }
 
-/** The value on each member, after it has applied all transactions. */
+/** Runs a query on each member, after the member has applied all transactions. */
 async function everywhere(sql: string): Promise<unknown[]> {
   const [executed] = await rowsOf('SELECT @@global.gtid_executed');
   await valueOnEach(cluster.members, `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}')`);

@@ -10,12 +10,9 @@ import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';
 import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 
-/** How long the replicas may take to answer once more, when the primary is silent, ms. */
-const SECOND_LOOK_MS = 50;
-/**
- * Pause after a change of the primary that failed, ms. It doubles with each further one, up to the
- * longest.
- */
+/** Timeout for the extra poll of the replicas when the primary is silent, ms. */
+const REPOLL_TIMEOUT_MS = 50;
+/** Backoff after a failed primary change, ms. It doubles with each failure, up to the maximum. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5000;
 
@@ -35,9 +32,11 @@ export class ControlLoop {
   #running = false;
   #again = false;
   #switchover: { readonly to: string | undefined } | undefined;
-  /** Changes of the primary that run: two while a person's replaces the loop's own. */
+  /**
+   * The number of primary changes in flight: two while a forced failover replaces an automatic one.
+   */
   #changes = 0;
-  /** Ends the last change of the primary. */
+  /** Cancels the most recent primary change. */
   #lastChange = new AbortController();
   #failures = 0;
   #notBefore = 0;
@@ -65,10 +64,10 @@ export class ControlLoop {
     this.#running = false;
   }
 
-  /** One round of the loop. */
+  /** Observes the cluster, decides, and acts if this operator may. */
   async #round(): Promise<void> {
     const { clock, locks, platform } = this.#context;
-    // An operator that leads decides at once. Another one must get the locks first.
+    // The active operator decides immediately. A standby first tries to take the locks.
     const maintenance = locks.needCare ? locks.maintain() : undefined;
     if (!locks.leads) await maintenance;
     const observation = await this.#lookTwice(this.observe());
@@ -80,19 +79,20 @@ export class ControlLoop {
     if (mayAct) await this.#act(decision, observation);
   }
 
-  /** All that is known now. */
+  /** Returns the current observation of the cluster, without polling. */
   observe(): ClusterObservation {
     return this.#context.watch.observe({ work: this.repairs.work, switchover: this.#switchover });
   }
 
   /**
-   * When the primary is silent, asks its replicas once more: their last answers may be from before
-   * the silence.
+   * Polls the replicas again when the primary is silent, because their last status may predate the
+   * silence.
    */
   async #lookTwice(observation: ClusterObservation): Promise<ClusterObservation> {
     const primary = lastPrimary(observation.members);
     if (primary?.contact.kind !== 'silent') return observation;
-    // A crash looks like silence until the port refuses, and must not wait for these polls.
+    // Skip the poll while the primary is only suspected. A crash looks like silence until a
+    // connection is refused, and its failover must not be delayed.
     const isLeaving = observation.leaving.includes(primary.name);
     if (!isLeaving && decide(observation).situation === 'suspected') return observation;
     const others = observation.members
@@ -100,7 +100,7 @@ export class ControlLoop {
       .filter((name) => name !== primary.name);
     await Promise.race([
       this.#context.watch.refresh(others),
-      this.#context.clock.sleep(SECOND_LOOK_MS),
+      this.#context.clock.sleep(REPOLL_TIMEOUT_MS),
     ]);
     return this.observe();
   }
@@ -140,7 +140,8 @@ export class ControlLoop {
       await this.#change('the primary is changing', async (context) => {
         winner = await failover(context, plan);
         tally.writeGap(clock.now() - lastResponse);
-        // A late poll may have begun before the promotion, which would then look interrupted.
+        // Poll the winner again. A slow poll that began before the promotion would make the
+        // promotion look interrupted.
         if (!responding(watch.known()).some(({ name }) => name === winner))
           await watch.refresh([winner]);
       });
@@ -149,20 +150,23 @@ export class ControlLoop {
       if (situation === 'switchover') tally.switchover();
       else tally.failover(situation);
     } finally {
-      // Somebody may have asked for another one meanwhile.
+      // Clear only this request: another switchover may have been requested in the meantime.
       if (situation === 'switchover' && this.#switchover === request) this.#switchover = undefined;
     }
   }
 
-  /** Forgets the request for a switchover if the new primary satisfies it, for whatever reason. */
+  /**
+   * Clears a pending switchover request if the new primary satisfies it, whatever caused the
+   * change.
+   */
   #fulfilled(from: string | undefined, winner: string): void {
     const { to = winner } = this.#switchover ?? {};
     if (from !== winner && to === winner) this.#switchover = undefined;
   }
 
   /**
-   * Changes the primary. Ends repairs and an earlier change first. Until it is done, the loop
-   * decides nothing else: half a change looks like other situations.
+   * Runs a primary change, after canceling all repairs and any earlier change. The loop takes no
+   * other action until it finishes, because its intermediate states look like other failures.
    */
   async #change(reason: string, change: (context: Context) => Promise<unknown>): Promise<void> {
     this.repairs.abort(reason);
@@ -174,9 +178,9 @@ export class ControlLoop {
       this.#failures = 0;
       this.#notBefore = 0;
       this.#refused = undefined;
-      // To wait for one that is frozen would hold up the next change.
-      const there = responding(this.#context.watch.known()).map(({ name }) => name);
-      await this.#context.watch.refresh(there);
+      // Poll only the responding members. Waiting for a frozen one would delay the next change.
+      const reachable = responding(this.#context.watch.known()).map(({ name }) => name);
+      await this.#context.watch.refresh(reachable);
     } finally {
       this.#changes -= 1;
     }
@@ -201,7 +205,7 @@ export class ControlLoop {
     );
   }
 
-  /** Keeps the decision for the status, if it is a new one. A new refusal is an event. */
+  /** Stores a changed decision for the status, and logs a new refusal as an event. */
   #record(decision: Decision): void {
     const before = this.#decided;
     const isSame =
@@ -233,8 +237,8 @@ export class ControlLoop {
   }
 
   /**
-   * Asks for a switchover to a member, or to any.
-   * @returns takes the request back, unless somebody has made another one since
+   * Requests a switchover to the named member, or to any member if `to` is undefined.
+   * @returns a function that cancels the request, unless a newer one has replaced it
    */
   requestSwitchover(to: string | undefined): () => void {
     const request = { to };
@@ -245,19 +249,20 @@ export class ControlLoop {
     };
   }
 
-  /** Whether a switchover was asked for and is not done yet. */
+  /** Whether a requested switchover has not finished yet. */
   get isSwitchoverPending(): boolean {
     return this.#switchover !== undefined;
   }
 
   /**
-   * What a failover with loss would do.
-   * @param id of the plan that a person has read
-   * @throws Error when the plan is another one now, nothing is refused, or no member has data
+   * Plans a forced failover that may lose data.
+   * @param id the ID of the plan that an administrator has reviewed
+   * @throws Error when the plan has changed, no failover is being refused, or no member has data
    */
   planLoss(id?: string): LossPlan {
     const { members } = this.observe();
-    // A primary of an older epoch may work, and yet lack what was acknowledged since.
+    // A primary of an older epoch may be serving, and still lack writes that were acknowledged
+    // later.
     const isServed =
       servingPrimary(members) !== undefined && this.#decided?.situation !== 'emptied';
     if (this.#refused === undefined || isServed) {
@@ -282,14 +287,14 @@ export class ControlLoop {
   }
 
   /**
-   * Carries out a plan that a person has read.
-   * @throws Error as {@link planLoss}, or when a step fails
+   * Runs the forced failover whose plan an administrator has reviewed.
+   * @throws Error as {@link planLoss} does, or when a step fails
    */
   async acceptLoss(id: string): Promise<LossPlan> {
     const { locks, journal } = this.#context;
     this.planLoss(id);
     if (!locks.leads) await locks.force();
-    // Meanwhile a member may have come back that has what would be lost.
+    // Check the plan again: a member with the missing transactions may have just come back.
     const plan = this.planLoss(id);
     journal.warn(
       'DATA_LOSS_ACCEPTED',
@@ -313,7 +318,7 @@ export class ControlLoop {
     return kind === 'failover' || situation === 'switchover' || situation === 'leaving';
   }
 
-  /** Ends the loop and its repairs, and gives the locks back. */
+  /** Stops the loop and its repairs, and releases the locks. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.repairs.abort('the operator is shutting down');

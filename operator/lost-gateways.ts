@@ -5,12 +5,15 @@ import { pollMember, type Access } from './mysql/poller.ts';
 import type { AdminSession } from './mysql/session.ts';
 
 const POLL_MS = 1000;
-/** For a member that is unreachable, and an operator that is paused or on standby. */
+/**
+ * How long a revocation is remembered, in case a member is unreachable or this operator is paused
+ * or on standby.
+ */
 const RETAIN_MS = 600_000;
 
 interface Revocation {
   readonly at: number;
-  /** The members on which its sessions have been killed. */
+  /** The members on which the gateway's sessions have been killed. */
   readonly done: Set<string>;
 }
 
@@ -21,7 +24,7 @@ interface Revocation {
  */
 export class LostGateways {
   readonly #context: Context;
-  /** By the ID of the gateway process. */
+  /** The revoked leases, keyed by the ID of the gateway process. */
   readonly #revoked = new Map<string, Revocation>();
   #leases: ReadonlySet<string> = new Set();
 
@@ -48,7 +51,10 @@ export class LostGateways {
     return servingPrimary(this.#context.watch.known())?.name === member;
   }
 
-  /** Only the primary can tell: a lost session may block the applier of a replica. */
+  /**
+   * Finds revoked gateway leases on the primary. A replica's data could be stale, because a lost
+   * gateway's session may be blocking its applier.
+   */
   async #findRevoked(member: string, session: AdminSession): Promise<void> {
     const now = this.#context.clock.now();
     const leases = await readLeases(session);

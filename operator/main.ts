@@ -1,3 +1,15 @@
+/*
+ * The operator keeps one MySQL member writable and the others replicating from it. It fails over,
+ * switches over, and repairs or re-seeds members: see docs/internals/failover.md.
+ *
+ * - loop.ts: the control loop, which polls (observe/), chooses an action (decide/) and runs it (act/)
+ * - mysql/: sessions, leader election locks and SQL statements
+ * - diagnose/: blocked writes and replication lag, for the status and metrics
+ * - scheduler/: keeps MySQL's scheduled events running on the primary
+ * - local/, kubernetes/: the platform adapters
+ * - operator.ts: starts these parts and the HTTP API (http.ts)
+ */
+
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino, type Logger } from 'pino';
@@ -7,8 +19,8 @@ import { localHost } from './local/platform.ts';
 import { startOperator, type Host } from './operator.ts';
 
 /**
- * How long a stopping operator may take to finish a change of the primary, and how
- * long to stop after that, ms.
+ * At shutdown: how long to wait for a primary change to finish, and then for the operator to stop,
+ * ms.
  */
 const FINISH_MS = 10_000;
 const STOP_MS = 5000;
@@ -30,8 +42,8 @@ async function main(config: OperatorConfig): Promise<void> {
 }
 
 /**
- * What only one platform needs is loaded only there: Kubernetes' client alone is
- * larger than the operator.
+ * Creates the platform adapter. The Kubernetes adapter is imported lazily, because its client
+ * library alone is larger than the operator.
  */
 async function hostOf(config: OperatorConfig, log: Logger): Promise<Host> {
   if (config.platform === 'local') return localHost(config);

@@ -14,7 +14,9 @@ import type { Tally } from './ports.ts';
 
 const PREFIX = 'holdfast_operator_';
 
-/** Their series start at 0, so that `increase()` sees the first failover. */
+/**
+ * The counter starts at 0 for each of these causes, so that `increase()` sees the first failover.
+ */
 const FAILOVER_CAUSES: readonly Situation[] = [
   'crashed',
   'stopping',
@@ -26,23 +28,23 @@ const FAILOVER_CAUSES: readonly Situation[] = [
   'leaving',
 ];
 
-/** What the gauges show. */
+/** The state from which the gauges are computed. */
 export interface Snapshot {
   readonly observation: ClusterObservation;
   readonly diagnosis: Diagnosis;
   readonly leads: boolean;
   readonly paused: boolean;
-  /** How long ago each member last answered, ms. */
+  /** How long ago each member last responded, ms. */
   readonly lastContactMs: ReadonlyMap<string, number>;
 }
 
-/** Counters, and the page for Prometheus. */
+/** The operator's counters. `page` renders all metrics for Prometheus. */
 export interface Metrics extends Tally {
   readonly registry: Registry;
   readonly page: () => Promise<string>;
 }
 
-/** @param snapshot called for each page */
+/** @param snapshot called for each scrape */
 export function createMetrics(snapshot: () => Snapshot): Metrics {
   const registry = new Registry();
   const registers = [registry];

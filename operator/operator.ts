@@ -22,35 +22,35 @@ import { statusOf } from './status.ts';
 
 /** A running operator. */
 export interface Operator {
-  /** Serves status, metrics and orders, once the caller lets it listen. */
+  /** The HTTP server for the status, metrics and commands. The caller must call `listen`. */
   readonly server: Server;
   readonly context: Context;
   readonly loop: ControlLoop;
-  /** For sessions outside the control loop. */
+  /** Opens MySQL sessions for work outside the control loop. */
   readonly access: Access;
   /** Waits until no change of the primary is running or needed, or until the deadline. */
   readonly settle: (deadlineMs: number) => Promise<void>;
-  /** Ends all that it does, gives its locks back, and closes its connections. */
+  /** Stops all work, releases the locks, and closes the connections. */
   readonly stop: () => Promise<void>;
 }
 
-/** The place where an operator runs. */
+/** The adapter for the environment in which an operator runs: one machine, or Kubernetes. */
 export interface Host {
   readonly platform: Platform;
   readonly passwords: { readonly operator: string; readonly replication: string };
-  /** The authority that has signed the members' certificates, PEM; '': they have none. */
+  /** The CA certificate (PEM) for the members' TLS certificates; '' if they have none. */
   readonly ca: string;
   /** Whether a member that offers no TLS is accepted although there is a CA. Default: false. */
   readonly allowPlaintext?: boolean;
-  /** Shows people an event, if the platform has a place for that. Never throws. */
+  /** Publishes an event on the platform, such as a Kubernetes Event, if possible. Never throws. */
   readonly report: (event: OperatorEvent) => void;
-  /** Called when the operator runs. */
+  /** Called once the operator has started. */
   readonly attend: (operator: Operator) => void;
   /** Called when the operator has stopped. */
   readonly close: () => Promise<void>;
 }
 
-/** The machine's own time. */
+/** The real clock, as opposed to the simulation's. */
 export const CLOCK: Clock = {
   now: () => performance.now(),
   sleep: (ms, signal) => sleep(ms, undefined, signal === undefined ? {} : { signal }),
@@ -60,12 +60,12 @@ export const CLOCK: Clock = {
   },
 };
 
-/** Between two looks at what is still to be done, ms. */
-const SETTLE_LOOK_MS = 20;
+/** Interval between checks of whether a primary change is still pending, ms. */
+const SETTLE_POLL_MS = 20;
 
-/** What {@link startOperator} needs. */
+/** Options for {@link startOperator}. */
 export interface OperatorOptions {
-  /** In logs and status. */
+  /** The operator's name, as shown in logs and the status. */
   readonly name: string;
   readonly host: Host;
   readonly log: Logger;
@@ -105,7 +105,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
     access,
     settle: async (deadlineMs) => {
       const until = CLOCK.now() + deadlineMs;
-      while (loop.isChangePending && CLOCK.now() < until) await CLOCK.sleep(SETTLE_LOOK_MS);
+      while (loop.isChangePending && CLOCK.now() < until) await CLOCK.sleep(SETTLE_POLL_MS);
     },
     stop: async () => {
       server.close();
@@ -124,11 +124,11 @@ const accessOf = ({ ca, allowPlaintext = false, passwords }: Host): Access => ({
   login: { user: USERS.operator, password: passwords.operator },
 });
 
-interface Parts extends Pick<Operator, 'context' | 'loop'> {
+interface Dependencies extends Pick<Operator, 'context' | 'loop'> {
   readonly diagnostics: Diagnostics;
 }
 
-function snapshotOf({ context, loop, diagnostics }: Parts): Snapshot {
+function snapshotOf({ context, loop, diagnostics }: Dependencies): Snapshot {
   const observation = loop.observe();
   return {
     observation,
@@ -142,7 +142,7 @@ function snapshotOf({ context, loop, diagnostics }: Parts): Snapshot {
 function pagesOf(
   name: string,
   metrics: Metrics,
-  { context, loop, diagnostics }: Parts,
+  { context, loop, diagnostics }: Dependencies,
 ): Readonly<Record<string, Page>> {
   const status = (): string =>
     JSON.stringify(statusOf(name, context, loop, (members) => diagnostics.diagnose(members)));

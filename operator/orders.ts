@@ -7,7 +7,7 @@ import type { JsonResponse, Order } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 import { switchover } from './switchover.ts';
 
-/** What a person may ask for, by path. */
+/** The handlers of the administrator's commands, keyed by HTTP path. */
 export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<string, Order>> => ({
   [OPERATOR_API.pause]: () => pause(context, loop),
   [OPERATOR_API.resume]: () => resume(context, loop),
@@ -47,7 +47,7 @@ async function resume({ journal, platform }: Context, loop: ControlLoop): Promis
   return { text: 'The operator is resumed. Automatic failover and repair are enabled.' };
 }
 
-/** Without a plan's id: says what would be lost. With it: carries the plan out. */
+/** Without a plan ID, describes what a forced failover would lose. With one, runs that plan. */
 async function failover(loop: ControlLoop, id: string | undefined): Promise<JsonResponse> {
   const plan = id === undefined ? loop.planLoss() : await loop.acceptLoss(id);
   const { member, epoch, lost, away } = plan;
@@ -55,7 +55,7 @@ async function failover(loop: ControlLoop, id: string | undefined): Promise<Json
   return { text, plan: plan.id, member, lost: formatGtidSet(lost), lostCount: count(lost), away };
 }
 
-/** A text of the request's JSON; undefined when it is not there. */
+/** Reads a string field of the request's JSON body; undefined if it is absent. */
 function readText(body: unknown, key: string): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   const value = (body as Readonly<Record<string, unknown>>)[key];

@@ -1,30 +1,31 @@
 import type { MemberAddress } from '../common/mysql/members.ts';
 
-/**
- * What the operator needs from the place where it runs. `local/` and `kubernetes/` implement it.
- */
+/** The operator's interface to its platform. `local/` and `kubernetes/` implement it. */
 export interface Platform {
   /** All N members of the whole cluster, in a stable order. */
   readonly members: readonly MemberAddress[];
-  /** Whether the cluster has ever had data. Must be quick: every decision asks. */
+  /** Whether the cluster has ever had data. Called for every decision, so it must be fast. */
   readonly initialized: () => boolean;
   /**
-   * Records durably that the cluster has data from now on. May be repeated.
-   * @throws Error when that fails; the first start must not go on then
+   * Durably records that the cluster has data. Idempotent.
+   * @throws Error when that fails, in which case the bootstrap must not continue
    */
   readonly markInitialized: () => Promise<void>;
-  /** Whether a person has paused the operators. Must be quick: every decision asks. */
+  /**
+   * Whether an administrator has paused the operators. Called for every decision, so it must be
+   * fast.
+   */
   readonly paused: () => boolean;
-  /** Records that for all of them. @throws Error */
+  /** Pauses or resumes all operators. @throws Error */
   readonly recordPause: (paused: boolean) => Promise<void>;
   /**
-   * Whether this operator may end another operator's sessions to take their locks: it must hold
-   * the lease, as read after its last change. Without a lease, as on one machine: never.
+   * Whether this operator may kill another operator's sessions to take their locks. A fresh read
+   * must confirm that it holds the lease. Always false on a single machine, which has no lease.
    */
   readonly mayTakeLocks: () => Promise<boolean>;
   /** Whether another operator holds the lease, and so should get free locks first. */
   readonly yields: () => boolean;
-  /** What the platform knows about a member's process. Must be quick: every decision asks. */
+  /** Whether a member is leaving or outdated. Called for every decision, so it must be fast. */
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
   readonly freeBytes?: (directory: string) => Promise<number>;
@@ -35,31 +36,31 @@ export interface Platform {
 /** A member that has yet to respond to a query. */
 export interface SilentMember {
   readonly address: MemberAddress;
-  /** Its data directory. */
+  /** The member's data directory. */
   readonly directory: string;
   /** How many clients were connected at its last response. */
   readonly sessions: number;
-  /** The age of the first query that it has not responded to. */
+  /** How long the oldest query without a response has been waiting. */
   readonly silentMs: number;
 }
 
-/** What a platform knows about a member's process. */
+/** The lifecycle state of a member's process, according to the platform. */
 export interface MemberNotice {
-  /** Somebody else is about to stop it, or has just removed it. */
+  /** The platform is about to stop the member, or has just removed it. */
   readonly leaving: boolean;
-  /** A rollout will replace it. */
+  /** A rollout has yet to replace the member. */
   readonly outdated: boolean;
 }
 
-/** Nothing is known. */
+/** The default when the platform has no information about a member. */
 export const NO_NOTICE: MemberNotice = { leaving: false, outdated: false };
 
-/** Time. Tests and the simulation have their own. */
+/** The source of time and timers. Tests and the simulation substitute their own. */
 export interface Clock {
-  /** Monotonic, ms. */
+  /** The current time on a monotonic clock, ms. */
   readonly now: () => number;
   /**
-   * Waits.
+   * Resolves after `ms` milliseconds.
    * @param signal ends the wait early; the promise then rejects with its reason
    */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>;
@@ -78,6 +79,6 @@ export interface Tally {
   readonly reseed: (member: string) => void;
   /** Errant transactions that can still be read in the binlogs of a re-seeded member. */
   readonly errantSaved: (member: string, transactions: number) => void;
-  /** From the old primary's last answer until the new one takes writes, ms. */
+  /** Records the time from the old primary's last response until the new one accepts writes, ms. */
   readonly writeGap: (ms: number) => void;
 }

@@ -37,7 +37,7 @@ async function reseedVictim(): Promise<string | undefined> {
 
 test('a re-seed under load clones the replica, although it lags', LIMIT, async () => {
   const load = await runningLoad();
-  // Its applier has work at any moment, as on a busy cluster.
+  // Delay the replica, so that its applier always has a backlog, as on a busy cluster.
   const delay = (seconds: number) =>
     other.run(
       "STOP REPLICA SQL_THREAD FOR CHANNEL ''",
@@ -52,7 +52,7 @@ test('a re-seed under load clones the replica, although it lags', LIMIT, async (
   assert.equal(primaryOf(operator), primary.name);
 });
 
-test('a re-seed clones the primary while the replica gives another clone', LIMIT, async () => {
+test('a re-seed clones the primary while the replica is serving another clone', LIMIT, async () => {
   const [port = 0] = await freePorts(1);
   const link = await Link.open(port, other.port);
   const backup = await primary.connect('operator');
@@ -64,7 +64,8 @@ test('a re-seed clones the primary while the replica gives another clone', LIMIT
   const copied = backup
     .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
     .catch(() => undefined);
-  // Even at the lowest bandwidth, the clone could finish before the re-seed begins.
+  // Cut the link once the clone has started. Even at the lowest bandwidth, it could otherwise
+  // finish before the re-seed begins.
   const progress = await primary.connect('operator');
   await eventually('the first data of the clone', async () => {
     const [rows] = await progress.query(
@@ -79,17 +80,21 @@ test('a re-seed clones the primary while the replica gives another clone', LIMIT
   await copied;
 });
 
-test('a member keeps its data and counts while CLONE would refuse its donors', LIMIT, async () => {
-  const events = watchEvents();
-  await victim.run('SET GLOBAL collation_server = utf8mb4_bin');
-  await writeInto(victim, 'CREATE DATABASE errant');
-  await within(60_000, 'the refusal', () => /would fail.*collation_server/.test(events()));
-  assert.doesNotMatch(events(), /Re-seeding|restarted/);
-  assert.equal(observed(victim).status?.promise?.own, true);
-  await victim.run('SET GLOBAL collation_server = utf8mb4_0900_ai_ci');
-  await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
-  await waitUntilHealthy(operator, 60_000);
-});
+test(
+  'a member keeps its data and stays in the quorum while CLONE would fail with every donor',
+  LIMIT,
+  async () => {
+    const events = watchEvents();
+    await victim.run('SET GLOBAL collation_server = utf8mb4_bin');
+    await writeInto(victim, 'CREATE DATABASE errant');
+    await within(60_000, 'the refusal', () => /would fail.*collation_server/.test(events()));
+    assert.doesNotMatch(events(), /Re-seeding|restarted/);
+    assert.equal(observed(victim).status?.promise?.own, true);
+    await victim.run('SET GLOBAL collation_server = utf8mb4_0900_ai_ci');
+    await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
+    await waitUntilHealthy(operator, 60_000);
+  },
+);
 
 test('a clone that makes no progress is killed', LIMIT, async () => {
   const control = controlOf(operator.context, victim.name);

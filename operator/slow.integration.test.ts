@@ -80,7 +80,8 @@ test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
   await connection.query(locking);
   for (let count = 0; count < 40; count += 1)
     (await clientOf(primary)).query(locking).catch(() => undefined);
-  // Unlike those, a session whose client does not read counts as running.
+  // Unlike the sessions that wait for a row lock, a session whose client does not read its result
+  // counts as running.
   for (let count = 0; count < 40; count += 1) {
     const reader = await clientOf(primary);
     t.after(() => reader.destroy());
@@ -91,7 +92,8 @@ test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
   }
   const running = () => observed(primary).load?.running ?? 0;
   await eventually('the readers to count', () => running() >= 40 && running() < 60);
-  // The sync ends before the operator would give up on a primary that is only busy.
+  // 15 s is less than the timeout for a busy primary, so only detecting the hung disk can cause the
+  // failover.
   t.after(await traceSyncs(primary, 'binlog', 15_000));
   await Promise.race([
     connection.commit().catch(() => undefined),
@@ -100,7 +102,7 @@ test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
   assert.match(events(), /A new primary is needed: .* its disk is stalled/);
 });
 
-test('a failover waits for an applier that needs 13 s, and blames no error', LIMIT, async () => {
+test('a failover waits for an applier that needs 13 s, and reports no error', LIMIT, async () => {
   const { primary, connection, events } = await begin();
   const id = await value<number>(connection, 'SELECT @@server_id');
   await connection.query("SET SESSION binlog_format = 'STATEMENT'");
@@ -124,25 +126,29 @@ test('an idle root session does not block a switchover', LIMIT, async () => {
   assert.equal(await value(await primary.connect('operator'), 'SELECT @@super_read_only'), 1);
 });
 
-test('root gets no OK from a deposed primary, however often it reconnects', LIMIT, async () => {
-  const { primary } = await begin();
-  await primary.freeze();
-  const next = cluster.member(await anotherPrimary(operator, primary.name));
-  const state = { acknowledged: 0, isOver: false };
-  const write = async () => {
-    await asRoot(primary, "INSERT INTO holdfast.slow (data) VALUES ('root')");
-    state.acknowledged += 1;
-  };
-  const writers = [1, 2, 3].map(async () => {
-    while (!state.isOver) await write().catch(() => sleep(5));
-  });
-  await primary.thaw();
-  await eventually('its demotion', () => observed(primary).status?.readOnly === true);
-  state.isOver = true;
-  await Promise.all(writers);
-  const count = "SELECT COUNT(*) FROM holdfast.slow WHERE data = 'root'";
-  assert.deepEqual(
-    [state.acknowledged, await value(await next.connect('operator'), count)],
-    [0, 0],
-  );
-});
+test(
+  'no write by root succeeds on a replaced primary, however often root reconnects',
+  LIMIT,
+  async () => {
+    const { primary } = await begin();
+    await primary.freeze();
+    const next = cluster.member(await anotherPrimary(operator, primary.name));
+    const state = { acknowledged: 0, isOver: false };
+    const write = async () => {
+      await asRoot(primary, "INSERT INTO holdfast.slow (data) VALUES ('root')");
+      state.acknowledged += 1;
+    };
+    const writers = [1, 2, 3].map(async () => {
+      while (!state.isOver) await write().catch(() => sleep(5));
+    });
+    await primary.thaw();
+    await eventually('its demotion', () => observed(primary).status?.readOnly === true);
+    state.isOver = true;
+    await Promise.all(writers);
+    const count = "SELECT COUNT(*) FROM holdfast.slow WHERE data = 'root'";
+    assert.deepEqual(
+      [state.acknowledged, await value(await next.connect('operator'), count)],
+      [0, 0],
+    );
+  },
+);

@@ -11,7 +11,7 @@ import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { summarize, type Findings, type Summary } from './diagnose/summary.ts';
 import type { ControlLoop, Decided } from './loop.ts';
 
-/** A member's role, for people. */
+/** A member's role, as shown in the status. */
 export type Role =
   | 'primary'
   | 'replica'
@@ -89,7 +89,7 @@ function statusOfMember(
   };
 }
 
-/** Transactions that the member lacks, and that only it has. */
+/** The member's missing and errant transactions, compared with the primary. */
 function comparisonOf(
   member: MemberObservation,
   primary: ReachableMember | undefined,

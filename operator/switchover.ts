@@ -7,7 +7,10 @@ import type { ControlLoop } from './loop.ts';
 
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 10;
-/** One late response can let another member win. Each attempt pauses writes, so there are few. */
+/**
+ * A switchover is retried because one late response can let the wrong member win. Each attempt
+ * pauses writes, so there are few.
+ */
 const ATTEMPTS = 2;
 
 const primaryOf = (loop: ControlLoop): string | undefined =>
@@ -47,8 +50,8 @@ export async function switchover(
 }
 
 /**
- * When the loop has handled the request, no primary may be visible yet: a poll can be late, and a
- * change that failed halfway is still to be rolled forward.
+ * Requests one switchover, and waits for a serving primary. None may be visible yet when the loop
+ * has handled the request: a poll can be late, or a failed change may still have to be completed.
  * @returns the member that accepts writes afterward
  */
 async function changePrimary(
@@ -63,7 +66,8 @@ async function changePrimary(
       const primary = primaryOf(loop);
       const isHandled = !loop.isSwitchoverPending || (primary === to && !loop.isChangePending);
       if (primary === undefined || !isHandled) continue;
-      // After a failed change, its last status may be from before the drain.
+      // Confirm with a new poll. After a failed change, the primary's last status may predate the
+      // drain.
       await watch.refresh([primary]);
       if (primaryOf(loop) === primary) return primary;
     }
@@ -78,8 +82,8 @@ async function changePrimary(
 }
 
 /**
- * @throws Error when a switchover could not be done now: one that waits would come when
- * nobody expects it any more
+ * @throws Error when a switchover cannot run now. A queued request could run much later, when the
+ * administrator no longer expects it
  */
 function checkSwitchover(
   { platform, locks }: Context,

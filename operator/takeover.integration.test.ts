@@ -10,7 +10,7 @@ const LIMIT = { timeout: 150_000 };
 
 await operator.stop();
 
-/** A new operator finds whatever there is, and heals it. */
+/** Starts a new operator to repair the cluster, and asserts that no acknowledged write is lost. */
 async function nothingLost(load: Load): Promise<void> {
   const operator = cluster.operate('last');
   await checkNothingLost(cluster, operator, load);
@@ -54,54 +54,62 @@ test('an operator dies during a failover, and the next one finishes it', LIMIT, 
   await nothingLost(load);
 });
 
-test('of two operators one acts, and the other takes over when it is killed', LIMIT, async () => {
-  const load = startLoad(cluster, 2);
-  const first = await spawnOperator(cluster, 'first');
-  await settled(first);
-  const second = await spawnOperator(cluster, 'second');
-  await load.more();
-  assert.deepEqual(
-    [(await first.status())?.acting, (await second.status())?.acting],
-    [true, false],
-  );
-  const old = (await first.status())?.primary ?? '';
-  await cluster.member(old).kill('SIGKILL');
-  first.kill('SIGKILL');
-  await first.ended;
-  await eventually('the second to act', async () => (await second.status())?.acting === true, {
-    deadlineMs: 10_000,
-  });
-  await eventually(
-    'another primary',
-    async () => ![old, null, undefined].includes((await second.status())?.primary),
-    { deadlineMs: 10_000 },
-  );
-  second.kill('SIGTERM');
-  await second.ended;
-  await nothingLost(load);
-});
+test(
+  'only one of two operators is active, and the standby takes over when it is killed',
+  LIMIT,
+  async () => {
+    const load = startLoad(cluster, 2);
+    const first = await spawnOperator(cluster, 'first');
+    await settled(first);
+    const second = await spawnOperator(cluster, 'second');
+    await load.more();
+    assert.deepEqual(
+      [(await first.status())?.acting, (await second.status())?.acting],
+      [true, false],
+    );
+    const old = (await first.status())?.primary ?? '';
+    await cluster.member(old).kill('SIGKILL');
+    first.kill('SIGKILL');
+    await first.ended;
+    await eventually('the second to act', async () => (await second.status())?.acting === true, {
+      deadlineMs: 10_000,
+    });
+    await eventually(
+      'another primary',
+      async () => ![old, null, undefined].includes((await second.status())?.primary),
+      { deadlineMs: 10_000 },
+    );
+    second.kill('SIGTERM');
+    await second.ended;
+    await nothingLost(load);
+  },
+);
 
-test('an operator that thaws during a failover does nothing any more', LIMIT, async () => {
-  const load = startLoad(cluster, 2);
-  const sleeper = await spawnOperator(cluster, 'sleeper');
-  const old = await settled(sleeper);
-  await cluster.member(old).kill('SIGKILL');
-  await new Promise((resolve) => setTimeout(resolve, 30));
-  sleeper.kill('SIGSTOP');
-  const other = cluster.operate('other');
-  await eventually('the other to act', () => other.context.locks.leads, { deadlineMs: 40_000 });
-  const primary = await waitUntilHealthy(other, 60_000);
-  const epoch = epochOf(other);
-  sleeper.kill('SIGCONT');
-  await eventually(
-    'the sleeper to stand by',
-    async () => (await sleeper.status())?.acting === false,
-  );
-  await new Promise((resolve) => setTimeout(resolve, 1500));
-  assert.equal(await waitUntilHealthy(other), primary);
-  assert.equal(epochOf(other), epoch);
-  sleeper.kill('SIGKILL');
-  await sleeper.ended;
-  await other.stop();
-  await nothingLost(load);
-});
+test(
+  'an operator that was frozen during a failover takes no further action when it resumes',
+  LIMIT,
+  async () => {
+    const load = startLoad(cluster, 2);
+    const sleeper = await spawnOperator(cluster, 'sleeper');
+    const old = await settled(sleeper);
+    await cluster.member(old).kill('SIGKILL');
+    await new Promise((resolve) => setTimeout(resolve, 30));
+    sleeper.kill('SIGSTOP');
+    const other = cluster.operate('other');
+    await eventually('the other to act', () => other.context.locks.leads, { deadlineMs: 40_000 });
+    const primary = await waitUntilHealthy(other, 60_000);
+    const epoch = epochOf(other);
+    sleeper.kill('SIGCONT');
+    await eventually(
+      'the sleeper to stand by',
+      async () => (await sleeper.status())?.acting === false,
+    );
+    await new Promise((resolve) => setTimeout(resolve, 1500));
+    assert.equal(await waitUntilHealthy(other), primary);
+    assert.equal(epochOf(other), epoch);
+    sleeper.kill('SIGKILL');
+    await sleeper.ended;
+    await other.stop();
+    await nothingLost(load);
+  },
+);

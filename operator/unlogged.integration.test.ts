@@ -27,10 +27,10 @@ import {
 
 const LIMIT = { timeout: 300_000 };
 /** Under load, a partially received transaction can delay each of two re-seeds by over a minute. */
-const WELL_MS = 180_000;
+const HEALTHY_MS = 180_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 
-const well = (): Promise<string> => waitUntilHealthy(operator, WELL_MS);
+const healthy = (): Promise<string> => waitUntilHealthy(operator, HEALTHY_MS);
 const primary = (): TestMember =>
   cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
 const replica = (index: 0 | 1 = 0): TestMember => replicas(primary())[index];
@@ -41,7 +41,7 @@ const decideOn = (verb: 'keep' | 'discard', { name }: TestMember): Promise<strin
 const everywhere = (sql: string): Promise<unknown[]> => valueOnEach(cluster.members, sql);
 const countOf = (id: number): string => `SELECT COUNT(*) FROM shop.item WHERE id = ${id}`;
 
-/** Waits until the status is not healthy, and gives this reason. */
+/** Waits until the status is not healthy and its reason matches the pattern. */
 const reported = (pattern: RegExp): Promise<void> =>
   within(
     60_000,
@@ -77,7 +77,7 @@ test('dumps piped into mysql as root replicate or fail, and keep the primary', L
   assert.match(await load(withOtherEpoch), /^ERROR 1227 /);
   assert.match(await load(withOtherEpoch, '--init-command=SET ROLE ALL'), /^ERROR 1044 .* 'mysql'/);
   assert.match(await load(withOtherEpoch, '--force'), /INSERT command denied .* 'epoch'/);
-  await well();
+  await healthy();
   await sameEverywhere(cluster.members);
   assert.deepEqual(await everywhere(countOf(1)), [1, 1, 1]);
   assert.deepEqual(await everywhere('SELECT epoch < 999 FROM holdfast_operator.epoch'), [1, 1, 1]);
@@ -100,7 +100,7 @@ test('a dump that bypassed the binlog is reported, and can be kept', LIMIT, asyn
   await assert.rejects(decideOn('keep', source), /still has sql_log_bin = 0/);
   await open.end();
   await decideOn('keep', source);
-  await well();
+  await healthy();
   assert.deepEqual(await everywhere(countOf(2)), [1, 1, 1]);
   await nothingLost(load);
 });
@@ -127,45 +127,52 @@ test('unlogged rows survive a restart, a new operator and a repair', LIMIT, asyn
     /discards any data that exists only on this member/,
   );
   await decideOn('discard', victim);
-  await well();
+  await healthy();
   assert.deepEqual(await everywhere(countOf(4)), [0, 0, 0]);
 });
 
-test('an errant transaction whose binlog was purged is not reported as kept', LIMIT, async () => {
-  const victim = replica();
-  await order('/pause', {});
-  await asRoot(
-    victim,
-    `SET ROLE ALL; SET GLOBAL super_read_only = OFF;
+test(
+  'an errant transaction whose binary log was purged blocks the re-seed, and is not reported as saved',
+  LIMIT,
+  async () => {
+    const victim = replica();
+    await order('/pause', {});
+    await asRoot(
+      victim,
+      `SET ROLE ALL; SET GLOBAL super_read_only = OFF;
     INSERT INTO shop.item VALUES (5); SET GLOBAL super_read_only = ON`,
-  );
-  await purgeBinlogs(victim);
-  await order('/resume', {});
-  await refusedToWipe(victim);
-  assert.deepEqual(await valueOnEach([victim], countOf(5)), [1]);
-  await assert.rejects(decideOn('keep', victim), /mysqldump/);
-  await decideOn('discard', victim);
-  await well();
-  assert.doesNotMatch(textsOf(operator), /are saved/);
-});
+    );
+    await purgeBinlogs(victim);
+    await order('/resume', {});
+    await refusedToWipe(victim);
+    assert.deepEqual(await valueOnEach([victim], countOf(5)), [1]);
+    await assert.rejects(decideOn('keep', victim), /mysqldump/);
+    await decideOn('discard', victim);
+    await healthy();
+    assert.doesNotMatch(textsOf(operator), /are saved/);
+  },
+);
 
-test('after a reset on all members, the remedy in the status works', LIMIT, async () => {
-  const source = primary();
-  await order('/pause', {});
-  for (const member of cluster.members)
-    await asRoot(member, 'SET ROLE ALL; RESET BINARY LOGS AND GTIDS');
-  await order('/resume', {});
-  await reported(new RegExp(`data keep ${source.name}`));
-  await decideOn('keep', source);
-  await well();
-  await asRoot(primary(), 'INSERT INTO shop.item VALUES (6)');
-  await sameEverywhere(cluster.members);
-  assert.deepEqual(await everywhere('SELECT GROUP_CONCAT(id) FROM shop.item WHERE id IN (2, 6)'), [
-    '2,6',
-    '2,6',
-    '2,6',
-  ]);
-});
+test(
+  'after a GTID reset on all members, the remedy in the status recovers the cluster',
+  LIMIT,
+  async () => {
+    const source = primary();
+    await order('/pause', {});
+    for (const member of cluster.members)
+      await asRoot(member, 'SET ROLE ALL; RESET BINARY LOGS AND GTIDS');
+    await order('/resume', {});
+    await reported(new RegExp(`data keep ${source.name}`));
+    await decideOn('keep', source);
+    await healthy();
+    await asRoot(primary(), 'INSERT INTO shop.item VALUES (6)');
+    await sameEverywhere(cluster.members);
+    assert.deepEqual(
+      await everywhere('SELECT GROUP_CONCAT(id) FROM shop.item WHERE id IN (2, 6)'),
+      ['2,6', '2,6', '2,6'],
+    );
+  },
+);
 
 test('a re-seed copies names with backticks, and blocks a switchover', LIMIT, async () => {
   await asRoot(
@@ -183,8 +190,8 @@ test('a re-seed copies names with backticks, and blocks a switchover', LIMIT, as
   await decideOn('discard', victim);
   await assert.rejects(order('/switchover', { to: victim.name }), /is waiting to be re-seeded/);
   cluster.down.clear();
-  await within(WELL_MS, 'the re-seed', async () => (await uuid().catch(() => old)) !== old);
-  await well();
+  await within(HEALTHY_MS, 'the re-seed', async () => (await uuid().catch(() => old)) !== old);
+  await healthy();
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.`café ``x?`'), [1, 1, 1]);
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM `a``b`.plain'), [0, 0, 0]);
 });
@@ -200,12 +207,12 @@ test('a replica with a replication filter is re-seeded', LIMIT, async () => {
   await asRoot(primary(), 'INSERT INTO shop.item VALUES (7)');
   await reported(/it has a replication filter/);
   await order('/resume', {});
-  await well();
+  await healthy();
   assert.deepEqual(await everywhere(countOf(7)), [1, 1, 1]);
 });
 
 slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
-  // As version 0.2.0 allowed it.
+  // Allow MyISAM, as version 0.2.0 did.
   for (const member of cluster.members) {
     await asRoot(member, "SET ROLE ALL; SET PERSIST_ONLY disabled_storage_engines = ''");
   }
@@ -214,7 +221,7 @@ slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
   await order('/resume', {});
   await within(
-    WELL_MS,
+    HEALTHY_MS,
     'all members to follow',
     () =>
       primaryOf(operator) !== undefined &&
@@ -229,7 +236,7 @@ slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   await reported(/`shop`.`legacy` \(MyISAM, rows on/);
   // Each member's catalog is read on its own schedule, so a replica may be reported first.
   await within(
-    WELL_MS,
+    HEALTHY_MS,
     'the mark of the primary',
     () => lastPrimary(operator.loop.observe().members)?.status?.mark.state === 'held',
   );
@@ -238,14 +245,18 @@ slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   const victim = replica();
   const [oldUuid] = await valueOnEach([victim], 'SELECT @@server_uuid');
   await decideOn('discard', victim);
-  await within(WELL_MS, 'the re-seed', () => {
+  await within(HEALTHY_MS, 'the re-seed', () => {
     const { status } = observed(victim);
     return status?.offline === false && status.serverUuid !== oldUuid;
   });
   assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
   await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
 
-  await waitFor('all members to respond', () => decideOn('keep', primary()).then(Boolean), WELL_MS);
-  await well();
+  await waitFor(
+    'all members to respond',
+    () => decideOn('keep', primary()).then(Boolean),
+    HEALTHY_MS,
+  );
+  await healthy();
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
 });

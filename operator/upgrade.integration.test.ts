@@ -6,8 +6,8 @@ import { epochOf, eventually, primaryOf, waitUntilHealthy } from '../proof/harne
 import { startLoad } from './testing/load.ts';
 import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
 
-// Data of version 0.1.0, whose operator kept the epoch row in the service's database, during a
-// rolling update: see mysql/epoch-row.ts.
+// Tests a rolling update from version 0.1.0, whose operator kept the epoch row in the service's
+// database: see mysql/epoch-row.ts.
 
 const LIMIT = { timeout: 120_000 };
 
@@ -20,19 +20,20 @@ async function run(
   return (await connection.query<RowDataPacket[]>(sql))[0];
 }
 
-/** As the old version has left it, with the accounts' old rights. */
+/** Restores the epoch table and the account privileges of version 0.1.0. */
 async function makeOld(): Promise<void> {
-  const rights = 'ON holdfast_operator.* FROM';
+  const scope = 'ON holdfast_operator.* FROM';
   for (const sql of [
     `RENAME TABLE ${EPOCH_TABLE} TO ${OLD_EPOCH_TABLE}`,
     'DROP DATABASE holdfast_operator',
-    `REVOKE SELECT ${rights} ${USERS.service}, ${USERS.migration}`,
-    `REVOKE ALL ${rights} ${USERS.operator}`,
+    `REVOKE SELECT ${scope} ${USERS.service}, ${USERS.migration}`,
+    `REVOKE ALL ${scope} ${USERS.operator}`,
     `REVOKE GRANT OPTION ON *.* FROM ${USERS.operator}`,
-    `REVOKE GRANT OPTION ${rights} ${USERS.operator}`,
+    `REVOKE GRANT OPTION ${scope} ${USERS.operator}`,
   ])
     await run('operator', sql);
-  // An open session keeps its global privileges. On a replica they end with the replicated REVOKE.
+  // Open sessions keep their global privileges, so restart the operator once every member has
+  // applied the REVOKE.
   const executed = (await run('operator', 'SELECT @@gtid_executed AS gtids'))[0]?.['gtids'];
   for (const { name } of cluster.members)
     await run('operator', `DO WAIT_FOR_EXECUTED_GTID_SET('${String(executed)}')`, name);
@@ -53,7 +54,7 @@ const placeOn = (name: string): string | undefined => {
   return status?.row && (status.hasOldTable ? 'old' : 'new');
 };
 
-/** The statement of the old operator. */
+/** The statement with which a 0.1.0 operator writes the epoch row. */
 const OLD_WRITE = `INSERT INTO holdfast.epoch (id, epoch, member, server_uuid, promoted_at)
   VALUES (1, 100, 'mysql-0', @@global.server_uuid, NOW(6)) AS new
   ON DUPLICATE KEY UPDATE
@@ -67,7 +68,8 @@ test('the epoch row moves while clients of both versions write', LIMIT, async ()
   const loads = [startLoad(cluster, 2, OLD_EPOCH_TABLE)];
   await loads[0]?.more();
 
-  // The new version has not started this member yet: its operator lacks the right.
+  // The new version has not started this member yet, so the operator lacks the privileges to move
+  // the row.
   await switchTo('mysql-1');
   assert.equal(placeOn('mysql-1'), 'old');
 
@@ -76,18 +78,18 @@ test('the epoch row moves while clients of both versions write', LIMIT, async ()
   assert.deepEqual(['mysql-0', 'mysql-1', 'mysql-2'].map(placeOn), ['new', 'new', 'new']);
   loads.push(startLoad(cluster, 2));
 
-  // An old operator may still promote.
+  // A 0.1.0 operator must still be able to write the epoch row.
   await run('operator', OLD_WRITE);
   await eventually('its epoch to be seen', () => epochOf(operator) === 100);
 
-  // A member that was never started by the new version has the rights by the binlog.
+  // A member that the new version never started has received the privileges through replication.
   await switchTo('mysql-2');
   assert.equal(placeOn('mysql-2'), 'new');
   await Promise.all(loads.map((load) => load.more()));
   for (const load of loads) await nothingLost(load);
 });
 
-test('the service can write the epoch row under neither name', LIMIT, async () => {
+test('the service cannot write the epoch row under its old or its new name', LIMIT, async () => {
   for (const table of [EPOCH_TABLE, OLD_EPOCH_TABLE]) {
     assert.equal((await run('service', `SELECT member FROM ${table}`))[0]?.['member'], 'mysql-2');
     for (const sql of [

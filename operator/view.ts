@@ -8,46 +8,51 @@ import type { EventDetails } from './journal.ts';
 export interface MemberView {
   readonly name: string;
   readonly role: string;
-  /** The age of the oldest transaction of the primary that it has not applied. */
+  /**
+   * Replication lag: the age of the primary's oldest transaction that the member has not applied.
+   */
   readonly lagSeconds?: number | null;
-  /** Since it last received a transaction or a heartbeat; null: it is the primary, or never did. */
+  /**
+   * Time since the member last received a transaction or heartbeat. Null for the primary, and if it
+   * has never received one.
+   */
   readonly heardSeconds?: number | null;
-  /** Transactions that it has received and not applied. */
+  /** The number of transactions that the member has received but not applied. */
   readonly unappliedCount?: number | null;
-  /** A transaction that it has been applying for a second or more. */
+  /** A transaction that the member has been applying for a second or more. */
   readonly applying?: Applying | null;
-  /** What blocks writes on the primary, or the applier on a replica. */
+  /** The conditions that block writes on the primary, or the applier on a replica. */
   readonly blockers?: MemberDiagnosis['blockers'];
-  /** It was found to have errant transactions, and has not been repaired yet. */
+  /** The member has errant transactions, and has not been repaired yet. */
   readonly markedErrant?: boolean;
-  /** Milliseconds since it last answered the operator. */
+  /** Milliseconds since the member last responded to the operator. */
   readonly lastContactMs?: number;
-  /** The epoch in its data, and the highest that it has promised to follow. */
+  /** The epoch in the member's epoch row. `promised` is the highest epoch that it has promised. */
   readonly epoch?: number;
   readonly promised?: number;
-  /** Whether its acknowledgments count. */
+  /** Whether the member counts toward the quorum. */
   readonly counts?: boolean;
-  /** The `mysql.durability` that it runs with. Operators up to 0.3.0 send none. */
+  /** The member's `mysql.durability` setting. Operators up to 0.3.0 omit it. */
   readonly durability?: Durability | null;
   readonly serverUuid?: string | null;
-  /** Of its mysqld when it last answered, such as `9.7.4`. */
+  /** The MySQL version as of the member's last response, such as `9.7.4`. */
   readonly version?: string | null;
-  /** GTID sets; null: not known. */
+  /** The member's executed GTID set; null if it is unknown. */
   readonly executed?: string | null;
-  /** What the primary has and this member has not. */
+  /** The GTIDs that the primary has and this member lacks. */
   readonly missing?: string | null;
   readonly missingCount?: number | null;
-  /** What this member has and the primary has not. */
+  /** The GTIDs that this member has and the primary lacks. */
   readonly errant?: string;
-  /** Observations, each a few words. */
+  /** Short descriptions of the member's observed state, such as `connection refused`. */
   readonly evidence?: readonly string[];
-  /** What the operator does there now. */
+  /** Describes the repair that is running on the member. */
   readonly work?: string | null;
-  /** Why the operator leaves it alone for now. */
+  /** Why the member's repair is postponed. */
   readonly problem?: string | null;
 }
 
-/** The part of the operator's status that is used here. All of it is passed on. */
+/** The fields of the operator's status that its clients use. Other fields are passed through. */
 export interface OperatorView {
   readonly acting: boolean;
   readonly paused: boolean;
@@ -56,7 +61,10 @@ export interface OperatorView {
   readonly situation?: string;
   readonly decision?: DecisionView | null;
   readonly members: readonly MemberView[];
-  /** If the primary crashed now; null: it could not be replaced. Operators up to 0.3.0 send none. */
+  /**
+   * The estimated pause of writes if the primary crashed now; null if it could not be replaced.
+   * Operators up to 0.3.0 omit it.
+   */
   readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
   readonly keylessTables?: readonly KeylessTable[];
@@ -68,19 +76,19 @@ export interface DecisionView {
   readonly kind?: string;
   readonly situation?: string;
   readonly reason?: string;
-  /** What a person can do about it. */
+  /** How an administrator can resolve the situation. */
   readonly remedy?: string;
-  /** ISO 8601. */
+  /** The time of the decision, in ISO 8601 format. */
   readonly at?: string;
 }
 
 /** An event of the supervisor, the operator or the backup process. */
 export interface EventView extends EventDetails {
-  /** ISO 8601. */
+  /** The time of the event, in ISO 8601 format. */
   readonly at: string;
   /** Stable across releases, unlike the text. Processes older than 0.3.0 send none. */
   readonly code?: string;
   readonly text: string;
-  /** The MySQL member that it is about. */
+  /** The MySQL member that the event is about. */
   readonly member?: string;
 }

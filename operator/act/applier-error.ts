@@ -4,10 +4,10 @@ import { readApplierErrors } from '../mysql/applier.ts';
 import type { MemberControl } from '../mysql/control.ts';
 
 /**
- * Ends a repair whose applier failed for a cause outside the data. The next repair retries the
- * transaction.
- * @param receive lets the member acknowledge meanwhile
- * @throws Error with that cause and its remedy
+ * Postpones a repair if the applier failed for a reason unrelated to the data, such as a full disk.
+ * The next repair retries the transaction.
+ * @param receive starts the receiver, so that the member acknowledges commits in the meantime
+ * @throws Error with the cause and its remedy
  */
 export async function postponeForOutsideCause(
   control: MemberControl,
@@ -16,7 +16,8 @@ export async function postponeForOutsideCause(
 ): Promise<void> {
   const cause = outsideCause(await readApplierErrors(control));
   if (cause === undefined) return;
-  // A repair starts only an applier that has work, and only a start clears the error.
+  // Only starting the applier clears its error, and the next repair would not start an applier that
+  // has nothing to apply.
   if (hasAppliedAll(status)) await control.startApplier(status);
   await receive();
   throw new Error(`its replication applier stopped because ${cause}`);

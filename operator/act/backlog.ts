@@ -12,7 +12,7 @@ const NO_PROGRESS_MS = 3000;
 export interface Transfer {
   readonly member: string;
   readonly primary: string;
-  /** Receives the progress, for the status. */
+  /** Called with a progress message for the cluster status. */
   readonly report?: (text: string) => void;
 }
 

@@ -3,10 +3,10 @@ import { readFreeBytes, readTablespaces } from '../mysql/disk-space.ts';
 import { controlOf, type Context } from './context.ts';
 
 const MIB = 2 ** 20;
-/** For the redo log that is copied with the data, and the first relay and binary logs. */
+/** Extra disk space for the cloned redo log and the first relay and binary logs. */
 const SPARE_BYTES = 128 * MIB;
 
-/** Why a clone of the donor could not replace the member's data; undefined when it could. */
+/** Explains why cloning the donor onto the member would fail; undefined if all checks pass. */
 export const whyNotClone = async (
   context: Context,
   member: string,

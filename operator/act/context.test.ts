@@ -6,7 +6,7 @@ import { settleEnough } from './context.ts';
 
 const never = new Promise<string>(() => undefined);
 
-test('one that hangs holds up nobody once enough have succeeded', async () => {
+test('does not wait for a hung task once enough tasks have succeeded', async () => {
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.resolve('a'), never, Promise.resolve('b')], {
       enough: 2,
@@ -16,7 +16,7 @@ test('one that hangs holds up nobody once enough have succeeded', async () => {
   );
 });
 
-test('those that are nearly as fast are waited for', async () => {
+test('includes tasks that finish within the grace period', async () => {
   const late = sleep(10, 'late');
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.resolve('a'), late], { enough: 1, graceMs: 500 }),
@@ -24,7 +24,7 @@ test('those that are nearly as fast are waited for', async () => {
   );
 });
 
-test('failures count as settled, and not as successes', async () => {
+test('treats a rejected task as settled and omits it from the results', async () => {
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.reject(new Error('gone')), Promise.resolve('b')], {
       enough: 2,

@@ -7,7 +7,7 @@ import { NotLeadingError } from '../mysql/member-lock.ts';
 import type { ClusterWatch } from '../observe/cluster.ts';
 import type { Clock, Platform, Tally } from '../ports.ts';
 
-/** What every step works with. */
+/** The dependencies and shared state of all failover and repair steps. */
 export interface Context {
   readonly platform: Platform;
   readonly clock: Clock;
@@ -15,24 +15,28 @@ export interface Context {
   readonly watch: ClusterWatch;
   readonly journal: Journal;
   readonly tally: Tally;
-  /** Runs statements on a member; by the member's name. */
+  /** The interface for running statements on each member, keyed by member name. */
   readonly controls: ReadonlyMap<string, MemberControl>;
   /**
-   * Members give up their data one after the other: two at once could rely on each other's copy.
+   * Serializes the decisions to wipe a member. Two members that were checked concurrently could
+   * each count the other as the surviving copy of the data.
    */
   readonly wiping: Mutex;
-  /** The last time that a promotion made each member a follower. It does not wait for that. */
+  /**
+   * For each member, the latest background task that a promotion started to make it a replica. The
+   * promotion does not wait for these tasks to finish.
+   */
   readonly followings: Map<string, Promise<void>>;
-  /** N − A: so many members must be fenced, hold a promise, or be locked. */
+  /** N − A: the number of members that must be fenced, hold a promise, or be locked. */
   readonly quorum: number;
-  /** A: so many replicas must acknowledge a commit. */
+  /** A: the number of replicas that must acknowledge each commit. */
   readonly acknowledgments: number;
 }
 
 /**
- * The same context for one task. Its statements are refused once the signal is aborted, or
- * once this operator has lost its locks. Taking them again does not help: another operator
- * may have acted in between.
+ * Derives a context for one task. Its statements are rejected once the signal is aborted or this
+ * operator loses its locks. They stay rejected after the locks are reacquired, because another
+ * operator may have acted in between.
  */
 export function forTask(context: Context, signal: AbortSignal): Context {
   const { term } = context.locks;
@@ -48,7 +52,7 @@ export function forTask(context: Context, signal: AbortSignal): Context {
 }
 
 /**
- * Runs statements on a member.
+ * Returns the interface for running statements on the named member.
  * @throws Error when there is no such member
  */
 export function controlOf({ controls }: Context, name: string): MemberControl {
@@ -59,10 +63,10 @@ export function controlOf({ controls }: Context, name: string): MemberControl {
   );
 }
 
-/** A change of the primary was given up on purpose. */
+/** A failover or switchover was deliberately canceled. */
 export class AbandonedError extends Error {}
 
-/** A step that cannot be taken now. The remedy says what would help. */
+/** A step cannot proceed now. `remedy` tells the administrator how to unblock it. */
 export class RefusedError extends Error {
   override name = 'RefusedError';
   readonly remedy: string;
@@ -73,17 +77,18 @@ export class RefusedError extends Error {
 }
 
 /**
- * How long the others get once enough members have been looked at or fenced, ms. After a drain the
- * old primary is among those and may soon be gone, so a late replica is worth waiting for.
+ * How long to wait for the remaining members once a quorum has been polled or fenced, ms. After a
+ * drain, that quorum includes the old primary, which may stop soon, so a slow replica is worth
+ * waiting for.
  */
 export const graceFor = ({ drain, awaited }: Failover): number =>
   drain || awaited !== undefined ? 1000 : 150;
 
 /** When {@link settleEnough} stops waiting. */
 interface Enough {
-  /** So many tasks must succeed. */
+  /** The number of tasks that must succeed. */
   readonly enough: number;
-  /** How long the others get after that, ms. */
+  /** How long to wait for the remaining tasks once enough have succeeded, ms. */
   readonly graceMs: number;
 }
 
@@ -115,12 +120,12 @@ export async function settleEnough<T>(
   return [...done];
 }
 
-/** One member's way back. */
+/** A task that makes a member a replica of the primary again. */
 export interface Rejoining {
   readonly member: string;
   readonly primary: string;
-  /** Ends the work between two steps. */
+  /** Cancels the task between two steps. */
   readonly signal: AbortSignal;
-  /** Told how far it is, for the status. */
+  /** Called with a progress message for the cluster status. */
   readonly report: (text: string) => void;
 }

@@ -7,33 +7,35 @@ import { errnoOf } from '../mysql/session.ts';
 import { behindWriteBarrier } from '../mysql/write-barrier.ts';
 import { controlOf, type Context } from './context.ts';
 
-/** How long clients may take to be gone once offline_mode is on, ms. */
+/** Timeout for client sessions to end once offline_mode is on, ms. */
 const CLIENTS_GONE_MS = 2000;
-/** offline_mode closes one session after the other, and waits for each one's thread, ms. */
-const PER_SESSION_MS = 3;
-const CLIENTS_LOOK_MS = 20;
 /**
- * super_read_only waits for commits that hang, and for locked tables. After so long mysqld is
- * restarted instead, s.
+ * Extra timeout per session, ms. offline_mode closes sessions one at a time, and waits for each
+ * session's thread.
+ */
+const PER_SESSION_MS = 3;
+const CLIENTS_POLL_MS = 20;
+/**
+ * Timeout for setting super_read_only, which blocks on hung commits and locked tables, in seconds.
+ * When it expires, mysqld is restarted instead.
  */
 const READ_ONLY_S = 3;
-/** How much later the answer may come, ms. */
+/** How much longer than lock_wait_timeout the operator waits for MySQL's response, ms. */
 const RESPONSE_MS = 1000;
-/** lock_wait_timeout of the lock's session otherwise, s. */
+/** The normal lock_wait_timeout of the session that holds the operator's lock, in seconds. */
 const LOCK_WAIT_S = 5;
 const ER_NO_SUCH_THREAD = 1094;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 /**
- * Closes a member that is or was a primary. The order matters:
- * 1. Clients are disconnected. Else those with a hung commit would be told OK by the next step.
- *    Privileged ones can reconnect, so a barrier keeps them from writing until the end.
- * 2. Its commits wait for acknowledgments no more.
- * 3. It becomes read-only. Only the statement's return proves that: the variable
- *    already reads 1 while it hangs.
+ * Closes a current or former primary. The order of the steps matters:
+ * 1. Disconnect the clients, or step 2 would report their hung commits as successful.
+ * 2. Disable semisynchronous replication, so that commits stop waiting for acknowledgments.
+ * 3. Set super_read_only, and wait for the statement: the variable reads 1 even while it blocks.
  *
- * If a step hangs, mysqld is restarted, which is safe without clients.
- * @returns 'restarted' when that was needed: it comes back closed
+ * Privileged clients can reconnect, so a barrier blocks their writes throughout. If a step hangs,
+ * mysqld is restarted, which is safe once the clients are disconnected.
+ * @returns 'restarted' if mysqld had to be restarted, in which case it starts closed
  */
 export async function demote(context: Context, name: string): Promise<'closed' | 'restarted'> {
   const control = controlOf(context, name);
@@ -74,9 +76,9 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
 }
 
 /**
- * Closes a primary whose commits do not hang, and that is not needed as a follower at once. So it
- * can become read-only first, which waits for commits in flight and proves that none hangs. The
- * switch of step 2, which takes mysqld a second, is left for later: `rejoin.ts` does it.
+ * A faster {@link demote} for a primary that has no hung commits and is not needed as a replica
+ * immediately. It sets read-only first, which waits for commits in flight and so proves that none
+ * is hung. Disabling semisynchronous replication takes mysqld a second, and is left to `rejoin.ts`.
  */
 export async function closeQuickly(
   context: Context,
@@ -87,7 +89,7 @@ export async function closeQuickly(
   return (await tryReadOnly(control)) ? 'closed' : demote(context, name);
 }
 
-/** @returns false if a commit or a locked table is still in the way after a second */
+/** @returns false if a commit or a locked table still blocks super_read_only after a second */
 export async function tryReadOnly(control: MemberControl): Promise<boolean> {
   try {
     await becomeReadOnly(control, 1);
@@ -99,8 +101,8 @@ export async function tryReadOnly(control: MemberControl): Promise<boolean> {
 }
 
 /**
- * Returns only when no commit is under way. MySQL itself ends a wait that is too long: a statement
- * without an answer would cost the session, and this operator's lock with it.
+ * Sets super_read_only, which returns only when no commit is in flight. The timeout is enforced by
+ * MySQL, because a client-side timeout would close the session and release this operator's lock.
  */
 async function becomeReadOnly(control: MemberControl, waitS: number): Promise<void> {
   await control.run(`SET SESSION lock_wait_timeout = ${waitS}`);
@@ -112,9 +114,9 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
 }
 
 /**
- * Keeps clients out, and ends all sessions that exist, also those of accounts that may ignore
- * offline_mode. Later sessions are not waited for: mysqld refuses ordinary ones, and a privileged
- * client that reconnects at once would never be gone.
+ * Blocks new client logins and kills all existing client sessions, including those of accounts that
+ * bypass offline_mode. Does not wait for newer sessions: mysqld rejects ordinary ones, and a
+ * privileged client that keeps reconnecting would make the wait endless.
  */
 export async function closeClients(
   { clock, watch }: Context,
@@ -140,7 +142,7 @@ export async function closeClients(
       );
     }
     for (const { id } of left) await endSession(control, id);
-    await clock.sleep(CLIENTS_LOOK_MS);
+    await clock.sleep(CLIENTS_POLL_MS);
   }
 }
 
@@ -153,10 +155,10 @@ async function endSession(control: MemberControl, id: number): Promise<void> {
 }
 
 /**
- * Stops writes on the only member that has data, and lets clients read there. Commits that hang
- * end without an answer, so that its data can be copied. First it records durably that it is the
- * last copy: if it is killed during the copy, it comes back closed, and would look like a primary
- * that was deposed long ago.
+ * Stops writes on the only member that has data, but lets clients read from it. Hung commits end
+ * without a response, so that the member can be cloned. It first records durably that it is the
+ * last copy. Otherwise, if it were killed during the clone, it would restart closed and look like a
+ * primary that was replaced long ago.
  */
 export async function stopWrites(context: Context, name: string): Promise<void> {
   const control = controlOf(context, name);

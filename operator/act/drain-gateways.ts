@@ -3,7 +3,7 @@ import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.t
 import { countThreads } from '../mysql/process-list.ts';
 import { controlOf, type Context } from './context.ts';
 
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /** A gateway holds its lock on the primary while its clients may be in a transaction. */
 export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
@@ -12,8 +12,9 @@ export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
 ).join(', ')}) IS NOT NULL AS busy`;
 
 /**
- * Closes a primary once its gateways hold new transactions, and their open ones have finished.
- * `gateway/switchover.ts` is the other side. Other clients continue to write until `close`.
+ * Calls `close` once the gateways are queuing new transactions and their open transactions have
+ * finished. `gateway/switchover.ts` is the gateway's side of this protocol. Clients that bypass the
+ * gateways continue to write until `close`.
  */
 export async function afterGateways<T>(
   context: Context,
@@ -32,10 +33,10 @@ export async function afterGateways<T>(
     const endsAt = began + releaseMs(await countThreads(control)) + FINISH_MS;
     let isBusy = true;
     while (isBusy && clock.now() < endsAt) {
-      await clock.sleep(LOOK_MS);
+      await clock.sleep(POLL_MS);
       isBusy = await isAnyBusy();
     }
-    // A gateway also releases its lock when their time is over.
+    // A gateway also releases its lock when its open transactions run out of time.
     const result =
       clock.now() < began + FINISH_MS
         ? 'open ones have finished'
@@ -45,7 +46,8 @@ export async function afterGateways<T>(
     });
     return await close();
   } finally {
-    // Also when the change was abandoned. A session that has ended holds no lock.
+    // Release the lock even if the switchover was canceled. Errors are ignored, because a closed
+    // session holds no lock.
     await context.locks
       .of(name)
       .run(`DO RELEASE_LOCK('${SWITCHOVER_LOCK}')`, FINISH_MS)

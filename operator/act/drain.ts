@@ -6,15 +6,15 @@ import { controlOf, type Context } from './context.ts';
 import { closeQuickly, demote } from './demote.ts';
 import { afterGateways } from './drain-gateways.ts';
 
-/** How long the replicas may take to get all that the closed primary has, ms. */
+/** Timeout for the replicas to catch up with the closed primary, ms. */
 const CATCH_UP_MS = 3000;
-/** Between two looks at them, ms. */
-const LOOK_MS = 5;
+/** Interval between polls of the replicas, ms. */
+const POLL_MS = 5;
 
 /**
- * Step 1, only if the old primary still works: closes it in order, and lets its replicas get all
- * that it has. This replaces no later step: its replicas are fenced as in any failover. If they
- * are too slow, the election chooses the old primary again.
+ * Failover step 1, only if the old primary still works: closes it gracefully, and waits for its
+ * replicas to catch up. No later step is skipped: the replicas are fenced as in any failover. If
+ * they are too slow, the election chooses the old primary again.
  * @returns the plan for the remaining steps
  */
 export async function drain(context: Context, plan: Failover): Promise<Failover> {
@@ -22,7 +22,8 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   if (!plan.drain || from === undefined) return plan;
   const { clock, journal } = context;
   let began = clock.now();
-  // With too few others the old primary is fenced as well, and may have to follow at once.
+  // If the other members are not a quorum, the old primary is fenced too. It may then have to
+  // become a replica immediately, which requires a full demotion.
   const close = (): ReturnType<typeof demote> => {
     began = clock.now();
     return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
@@ -42,7 +43,10 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   return caughtUp && plan.situation === 'leaving' ? withoutOldPrimary(context, plan) : plan;
 }
 
-/** A member that is shutting down is slow to fence, and of no use as a follower. */
+/**
+ * Drops the old primary from the plan unless the quorum needs it. A member that is shutting down is
+ * slow to fence, and useless as a replica.
+ */
 function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover {
   const verdict = mayFence(watch.known(), plan.from);
   const isNeeded = verdict.kind !== 'may' || verdict.drain || plan.fence.length < quorum;
@@ -50,8 +54,8 @@ function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover
 }
 
 /**
- * Waits for the preferred member to have applied everything, or else for A members to have
- * received it.
+ * Waits until the preferred member has applied `executed`. Without a preferred member, waits until
+ * as many replicas have received it as must acknowledge a commit.
  */
 async function waitForReplicas(
   context: Context,
@@ -68,11 +72,11 @@ async function waitForReplicas(
     );
   };
   while (context.clock.now() < until) {
-    const responses = await Promise.all(fence.map(hasAll));
-    const ready = fence.filter((_, index) => responses[index] === true);
+    const results = await Promise.all(fence.map(hasAll));
+    const ready = fence.filter((_, index) => results[index] === true);
     const enough = Math.max(1, context.acknowledgments);
     if (prefer === undefined ? ready.length >= enough : ready.includes(prefer)) return true;
-    await context.clock.sleep(LOOK_MS);
+    await context.clock.sleep(POLL_MS);
   }
   return false;
 }

@@ -8,8 +8,9 @@ import { readPrimary } from './read-primary.ts';
 import type { Reseeding } from './reseed.ts';
 
 /**
- * What a rejoining replica must apply. A commit that it has acknowledged and forgotten may still be
- * in flight on the primary, and so not in its GTID set. Another commit ends after all of those.
+ * Returns the GTID set that a rejoining replica must apply. A commit that the replica acknowledged
+ * and then lost in a restart may still be in flight on the primary, and so missing from the
+ * primary's GTID set. A no-op commit waits for all such commits to finish.
  * @param source the primary's status, read after the replica's
  */
 export async function catchUpTarget(
@@ -24,8 +25,9 @@ export async function catchUpTarget(
 }
 
 /**
- * Puts a replica that has reached its {@link catchUpTarget} into its configured mode. One that
- * skipped syncs during the catch-up is left as it is: it may have restarted again.
+ * Applies the configured `mysql.durability` to a replica that has reached its {@link
+ * catchUpTarget}. A replica that already skipped syncs during the catch-up is left unchanged,
+ * because it may have restarted again.
  */
 export async function enterMode(
   context: Context,

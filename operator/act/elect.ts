@@ -13,25 +13,26 @@ import type { Promotion } from './promotion.ts';
 import { ReturningMembers } from './returning-members.ts';
 import { unblockApplier } from './unblock-applier.ts';
 
-/** A member that has applied nothing for so long is not waited for, ms. */
+/** A member that has applied no transaction for this long is considered stuck, ms. */
 const STUCK_MS = 10_000;
 /**
- * Between two looks at members that apply, ms: often at first, later less, since each
- * look takes time from them.
+ * Interval between polls of members that are applying their relay logs, ms. It is short at first
+ * and longer later, because each poll slows the members down.
  */
-const LOOK_MS = 5;
-const LATER_LOOK_MS = 25;
-/** When the looks become fewer, ms. */
+const POLL_MS = 5;
+const LATER_POLL_MS = 25;
+/** Time after which the longer poll interval is used, ms. */
 const LATER_MS = 200;
-/** How often an election that waits looks for what holds it up, ms. */
+/** How often a waiting election checks for blocked appliers and a returned old primary, ms. */
 const SLOW_MS = 1000;
 /** During an upgrade: how long writes wait for a member of the wanted MySQL series, ms. */
 const HAND_OVER_MS = 3000;
 
 /**
- * Step 4: chooses the next primary. Usually a member has already applied all that any of them has,
- * and wins at once. Else they apply what they received until one can be chosen.
- * @throws RefusedError when none can be promoted
+ * Failover step 4: chooses the next primary. Usually one member has already applied every
+ * transaction of the fenced members, and wins immediately. Otherwise the members apply their relay
+ * logs until one can be chosen.
+ * @throws RefusedError when no member can be promoted
  */
 export async function elect(context: Context, plan: Failover, fenced: Fenced): Promise<Promotion> {
   const { clock, journal } = context;
@@ -54,7 +55,8 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     let waitingFor = election.kind === 'wait' ? election.members : [];
     if (election.kind === 'elected') {
       const winner = promotionOf(context, plan, { epoch, members }, election.member);
-      // Those that still apply cannot follow yet. The epoch row may need them.
+      // Members that are still applying their relay logs cannot change source yet. Wait for them if
+      // they are needed to acknowledge the epoch row.
       const hasEnough = winner.followers.length >= context.acknowledgments;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
       const next = planHandOver(winner, members, model);
@@ -75,8 +77,8 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
       const awaited = members.filter(({ name }) => waitingFor.includes(name));
       for (const member of awaited) await unblockApplier(context, member);
     }
-    await clock.sleep(clock.now() - began < LATER_MS ? LOOK_MS : LATER_LOOK_MS);
-    members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
+    await clock.sleep(clock.now() - began < LATER_MS ? POLL_MS : LATER_POLL_MS);
+    members = await pollAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }
 }
@@ -88,10 +90,11 @@ function requireWitnesses({ quorum }: Context, members: readonly ReachableMember
 }
 
 /**
- * A member that is marked as errant may seem to be the only one with the latest transactions, while
- * they still hang on their writer. A demotion commits them there, so that the writer can win.
+ * Demotes old primaries so that a refused election can be retried. An errant member may seem to be
+ * the only one with the latest transactions while they are still hung on the primary that wrote
+ * them. A demotion commits them there, so that the old primary can win.
  * @returns the members with their new status
- * @throws RefusedError with that refusal, when no demotion can help
+ * @throws RefusedError with the given reason and remedy, when no demotion can help
  */
 async function revealHungCommits(
   context: Context,
@@ -103,7 +106,7 @@ async function revealHungCommits(
     throw new RefusedError(`no member can be promoted: ${reason}`, remedy);
   }
   for (const { name } of writers) await demote(context, name);
-  return lookAgain(context, members);
+  return pollAgain(context, members);
 }
 
 /** @throws RefusedError when the epoch row would hang, since no member can follow the winner */
@@ -156,8 +159,8 @@ function promotionOf(
 }
 
 /**
- * Members that cannot follow another one before they have applied what they received, and still do
- * that.
+ * Names the members that are still applying their relay logs, and cannot change source until they
+ * finish.
  */
 const namesOfBusy = (
   members: readonly ReachableMember[],
@@ -170,7 +173,7 @@ const namesOfBusy = (
     )
     .map(({ name }) => name);
 
-const lookAgain = (
+const pollAgain = (
   context: Context,
   members: readonly ReachableMember[],
 ): Promise<readonly ReachableMember[]> =>
@@ -181,7 +184,7 @@ const lookAgain = (
     })),
   );
 
-/** When each member last applied something. */
+/** Tracks when each member last applied a transaction. */
 class Progress {
   readonly #last = new Map<string, { readonly executed: string; readonly at: number }>();
 

@@ -8,10 +8,11 @@ import { promote } from './promote.ts';
 import type { Promotion } from './promotion.ts';
 
 /**
- * Makes another member the primary, in the five steps that `docs/internals/failover.md` explains. Each step
- * may be repeated: a failover that was not finished is begun again, under a new epoch.
+ * Makes another member the primary, in the five steps that `docs/internals/failover.md` explains.
+ * Every step is idempotent: an interrupted failover starts again with a new epoch.
  * @returns the name of the new primary
- * @throws RefusedError when too few members can be fenced (then none is), or none can be promoted
+ * @throws RefusedError when too few members are available to fence (in which case none is fenced),
+ * or no member can be promoted
  */
 export async function failover(context: Context, decided: Failover): Promise<string> {
   const began = context.clock.now();
@@ -29,7 +30,10 @@ export async function failover(context: Context, decided: Failover): Promise<str
   return winner.name;
 }
 
-/** During an upgrade: a member of the wanted series can now win the next election. */
+/**
+ * Plans a second failover during a MySQL upgrade. The first winner has passed its transactions on,
+ * so a member of the wanted series can now win.
+ */
 async function afterRelay(context: Context, plan: Failover, relay: Promotion): Promise<Failover> {
   const followers = relay.followers.map(({ name }) => name);
   for (const name of followers) await context.followings.get(name);

@@ -14,18 +14,18 @@ import {
 } from './context.ts';
 import { closeClients } from './demote.ts';
 
-/** Members that follow nobody, and have promised an epoch. */
+/** Members that are detached from their source and have promised an epoch. */
 export interface Fenced {
   readonly epoch: number;
-  /** With their status as read after the fence. */
+  /** The fenced members, each with its status as read after fencing. */
   readonly members: readonly ReachableMember[];
 }
 
 /**
- * Step 3: fences the members, and has them promise the new epoch. Once N − A members have done so,
- * the old primary can get no acknowledgment any more, however alive it is. A member that is late
- * is left as it is: it may be needed as a follower.
- * @throws RefusedError when fewer than N − A members that count were fenced
+ * Failover step 3: fences the members, and has them promise the new epoch. Once a quorum has done
+ * so, the old primary cannot get a commit acknowledged, even if it is still running. A member that
+ * responds too late is left unchanged, because it may be needed as a replica.
+ * @throws RefusedError when the fenced members do not form a quorum
  */
 export async function fence(
   context: Context,
@@ -61,11 +61,12 @@ export async function fence(
 }
 
 /**
- * Fences one member, and has it promise the epoch. An old primary that still lets clients in
- * is closed first: else, if it is elected again, commits that hang there would be
+ * Fences one member, and has it promise the epoch. If it is an old primary that still accepts
+ * clients, they are disconnected first. Otherwise, if it were reelected, its hung commits would be
  * acknowledged before its epoch row.
- * @returns the member with its status as read after the fence
- * @throws RefusedError when it lost what it had received; it does not count any more then
+ * @returns the member with its status as read after fencing
+ * @throws RefusedError when the member lost received transactions. It then no longer counts toward
+ * the quorum
  */
 export async function fenceMember(
   context: Context,

@@ -4,9 +4,10 @@ import { promote } from './promote.ts';
 const FIRST_EPOCH = 1;
 
 /**
- * The first start of a cluster: every member promises epoch 1, and counts by that. Then the
- * platform records that there is data, and the first member is promoted. If that is not finished,
- * it is begun again: members that lost their data would have no promise of their own.
+ * Bootstraps a new cluster. Every member promises epoch 1, which makes it count toward the quorum.
+ * Then the platform marks the cluster as initialized, and the first member is promoted. An
+ * interrupted bootstrap is retried. The promises distinguish it from data loss, because wiped
+ * members would have no promise of their own.
  */
 export async function firstStart(context: Context, primary: string): Promise<void> {
   const { clock, journal, platform } = context;

@@ -11,23 +11,23 @@ const HALF_RECEIVED = `SELECT QUEUEING_TRANSACTION <> '' AS half
 const busy = (table: string, column: string): string => `EXISTS (SELECT 1
   FROM performance_schema.${table} WHERE CHANNEL_NAME = '' AND ${column} <> '')`;
 /**
- * Whether a replication thread still holds the incomplete transaction: 1 or 0. Asking the workers
- * is not enough, since they get a transaction only when its first row arrives. The table INNODB_TRX
- * would not do either: MySQL refreshes it only when nobody has read it for 100 ms.
+ * Whether a replication thread still holds the incomplete transaction: 1 or 0. Checking the workers
+ * is not enough, since they get a transaction only when its first row arrives. INNODB_TRX is
+ * unsuitable too: MySQL refreshes it only when it has not been read for 100 ms.
  */
 const LEFT_OVER = `SELECT ${busy('replication_connection_status', 'QUEUEING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_worker', 'APPLYING_TRANSACTION')} AS left_over`;
 
-/** How long the promotion waits for the end of that transaction, ms: a large one takes longer. */
+/** How long the promotion waits for the rollback, ms. A large rollback takes longer. */
 const WAIT_MS = 500;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 /**
- * The old primary may have died while it sent a transaction. The next primary's applier waits for
- * the rest, and would keep the rows of the first part locked for ever. It rolls them back as soon as
- * it hears another source. So the member follows one of its followers for a moment, which has
- * nothing that it lacks.
+ * Rolls back a transaction that the old primary sent only partly before it failed. The new
+ * primary's applier would wait for the rest and keep the changed rows locked forever. An applier
+ * rolls back as soon as it receives from another source, so the member briefly replicates from one
+ * of its future replicas that has no additional transactions.
  */
 export async function dropHalfReceived(
   context: Context,
@@ -53,7 +53,7 @@ export async function dropHalfReceived(
   await control.follow(controlOf(context, other.name).address, status);
   const until = clock.now() + WAIT_MS;
   while (Number((await control.run(LEFT_OVER))[0]?.['left_over']) > 0 && clock.now() < until) {
-    await clock.sleep(LOOK_MS);
+    await clock.sleep(POLL_MS);
   }
   await control.fence(await control.status());
 }

@@ -9,7 +9,10 @@ import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf, type Context } from './context.ts';
 import { readPrimary } from './read-primary.ts';
 
-/** A commit is visible a moment before its GTID is, so a gap must last this long, ms. */
+/**
+ * How long a mismatch between data and GTID set must last to be confirmed, ms. A commit is visible
+ * slightly before its GTID is.
+ */
 const GAP_MS = 200;
 
 interface Pair {
@@ -58,8 +61,8 @@ const heldFor = ({ mark, serverUuid }: MemberStatus, cause: string): UnloggedMar
 });
 
 /**
- * Checks that a re-seed would destroy nothing but what the primary or a saved binary log has.
- * @returns why the member must keep its data; undefined when it need not
+ * Checks that a re-seed would destroy only data that the primary or a saved binary log also has.
+ * @returns why the member must keep its data; undefined if the data can be replaced
  */
 export async function whyHold(
   context: Context,
@@ -82,7 +85,7 @@ export async function whyHold(
   return isProtected(own, theirs) ? `an administrator must decide: ${own.mark.cause}` : undefined;
 }
 
-/** Records durably that a member's GTID set does not describe its data: it no longer counts. */
+/** Durably excludes a member from the quorum if its GTID set does not match its data. */
 export async function giveUpForGap(context: Context, member: string): Promise<void> {
   await context.clock.sleep(GAP_MS);
   await context.locks.of(member).take();
@@ -97,8 +100,9 @@ export async function giveUpForGap(context: Context, member: string): Promise<vo
 }
 
 /**
- * Adds the GTIDs to a replica that were only declared on the primary. Otherwise it could never
- * connect to that primary again. The primary's mark stands for the data behind them.
+ * Copies GTIDs that were manually added to the primary's `gtid_purged` to a replica, which could
+ * otherwise never reconnect. The primary is marked as having unlogged data, to protect any data
+ * that belongs to those GTIDs.
  */
 export async function declareGtids(context: Context, { member, primary }: Pair): Promise<void> {
   const control = controlOf(context, member);
@@ -111,7 +115,7 @@ export async function declareGtids(context: Context, { member, primary }: Pair):
   await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(declared)}`]);
 }
 
-/** Clears the mark of a member whose unlogged data all members have now. */
+/** Clears a member's unlogged-data mark once that data has been copied to all members. */
 export async function releaseHold(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
   if (mark.state !== 'keep') return;

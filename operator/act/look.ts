@@ -4,24 +4,24 @@ import { mayFence } from '../decide/quorum.ts';
 import { NotLeadingError } from '../mysql/member-lock.ts';
 import { controlOf, graceFor, RefusedError, settleEnough, type Context } from './context.ts';
 
-/** How long a member may take to answer, ms. */
-const LOOK_MS = 500;
+/** Timeout for each member's status query, ms. */
+const STATUS_TIMEOUT_MS = 500;
 
 /**
- * Step 2: sees that N − A members answer now, in the very sessions that will fence them. Nothing
- * has been changed on them yet.
- * @returns the members that answered
- * @throws RefusedError when they are too few
+ * Failover step 2: checks that a quorum responds right now, using the same sessions that will fence
+ * the members. Changes nothing on them.
+ * @returns the members that responded
+ * @throws RefusedError when too few members respond
  */
 export async function look(context: Context, plan: Failover): Promise<readonly ReachableMember[]> {
   const { from, fence, accept } = plan;
   const names = plan.drain && from !== undefined ? [...fence, from] : fence;
   const members = context.watch.known();
-  const looks = members
+  const polls = members
     .filter(({ name }) => names.includes(name))
-    .map((member) => lookAt(context, member));
+    .map((member) => pollMember(context, member));
   const wait = { enough: context.quorum, graceMs: graceFor(plan) };
-  const seen = await settleEnough(context.clock, looks, wait);
+  const seen = await settleEnough(context.clock, polls, wait);
   const verdict = mayFence(
     members.map(
       (member) => seen.find(({ name }) => name === member.name) ?? { ...member, contact: SILENT },
@@ -36,11 +36,15 @@ export async function look(context: Context, plan: Failover): Promise<readonly R
 
 const SILENT: Contact = { kind: 'silent', forMs: 0 };
 
-async function lookAt(context: Context, member: MemberObservation): Promise<ReachableMember> {
+async function pollMember(context: Context, member: MemberObservation): Promise<ReachableMember> {
   const { name } = member;
   const control = controlOf(context, name);
   const lock = context.locks.of(name);
   if (lock.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
   await lock.take();
-  return { ...member, contact: { kind: 'answers' }, status: await control.status(LOOK_MS) };
+  return {
+    ...member,
+    contact: { kind: 'answers' },
+    status: await control.status(STATUS_TIMEOUT_MS),
+  };
 }

@@ -14,9 +14,9 @@ import { recordEpoch } from './record-epoch.ts';
 import { rotateLongBinlog } from './rotate-binlog.ts';
 
 /**
- * Step 5: makes a fenced member the primary. Its followers connect at the same time, since its
- * epoch row waits for their acknowledgment. Once the row is acknowledged, so is all that came
- * before it. Only then do clients get in.
+ * Failover step 5: makes a fenced member the primary. Its replicas connect concurrently, since its
+ * epoch row needs their acknowledgment. That acknowledgment also covers all earlier transactions.
+ * Only then does the new primary accept clients.
  * @throws Error when the row was not acknowledged in time. The next failover finishes the work.
  */
 export async function promote(context: Context, promotion: Promotion): Promise<void> {
@@ -25,7 +25,8 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   const began = clock.now();
   const control = controlOf(context, name);
   const isForced = acknowledgments < context.acknowledgments;
-  // Half promoted, it still waits for acknowledgments, which nobody may be left to give.
+  // A partly promoted member still waits for acknowledgments, but in a forced failover there may be
+  // no replica left to send them.
   if (isForced && needsDemotion(status) && (await demote(context, name)) === 'restarted') {
     throw new Error(`${name} had to be restarted before its promotion`);
   }
@@ -37,7 +38,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   try {
     if (status.guarantor !== undefined) await resumeSyncs(control);
     await control.becomeSource(acknowledgments, status);
-    // A follower never acknowledges what it receives as a part of its backlog.
+    // Wait for the replicas first: they never acknowledge what they receive in a backlog transfer.
     if (!isForced)
       await settleEnough(context.clock, ready, { enough: acknowledgments, graceMs: 0 });
     // Throws if this operator has lost its locks.
@@ -50,13 +51,14 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
       `${name} recorded epoch ${epoch} as the new primary${acknowledged}`,
       { durationMs: recordedAt - began },
     );
-    // All that clients write from now on needs an acknowledgment again.
+    // Client writes must require an acknowledgment again after a forced promotion.
     if (isForced) await control.fixSettings('primary', context.acknowledgments);
-    // Its history is the valid one now. Its own promise clears the errant mark.
+    // The new primary's history is now authoritative. A promise with its own UUID clears the errant
+    // mark.
     if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
-    // A cluster that was brought back from a backup has had no first start.
+    // A cluster that was restored from a backup never ran the bootstrap that sets this marker.
     if (!context.platform.initialized()) await context.platform.markInitialized();
-    // The next answer of any member may come after its data is lost.
+    // Remember the epoch now, because the members could lose their data before the next poll.
     context.watch.knowEpoch(epoch);
     if (promotion.relayTo !== undefined) return;
     await control.openAsPrimary();
@@ -71,7 +73,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
 }
 
 interface NewPrimary extends PromotionMember {
-  /** Whether clients got in, once that is known. */
+  /** Resolves to true when the new primary accepts clients, or to false if it stays closed. */
   readonly isOpen: Promise<boolean>;
 }
 
@@ -91,14 +93,14 @@ function startFollowing(
   const following = follow(context, follower, { ...primary, caughtUp: resolve });
   context.followings.set(follower.name, following);
   void following.then(reject);
-  // Nobody awaits it if the promotion fails first.
+  // Avoid an unhandled rejection: this promise is never awaited if the promotion fails first.
   caughtUp.catch(() => undefined);
   return caughtUp;
 }
 
 /**
- * Lets a fenced member follow the new primary. Never rejects: a member that fails is repaired
- * later.
+ * Makes a fenced member replicate from the new primary. Never rejects: a member that fails is
+ * repaired later.
  */
 async function follow(
   context: Context,
@@ -115,10 +117,11 @@ async function follow(
     const mustHide =
       !isHalfPromoted && !status.offline && getsUnacknowledged(status, primary.status);
     if (mustHide) await closeClients(context, control);
-    // A demotion lets hung commits complete, so only now does its status list them.
+    // Reread the status after a demotion, which adds the hung commits to the member's GTID set.
     const now = isHalfPromoted ? await control.status() : status;
     if (compare(now, primary.status).kind === 'errant') await control.markErrant(now);
-    // It loses what it received, and counts again once it has received everything anew.
+    // Changing the source discards this member's relay log, so exclude it from the quorum until it
+    // has received everything again.
     if (!isHalfPromoted && !keepsRelayLog(status, address)) await control.giveUp();
     await control.follow(address, now);
     journal.note('REPLICATION_STARTED', `${name} replicates from ${primary.name}`, {
@@ -138,9 +141,9 @@ async function follow(
 }
 
 /**
- * Whether a follower will get transactions that no member has acknowledged: the new primary's own,
- * from an earlier time as primary. Until the epoch row is acknowledged another primary without
- * them may win, so clients must not read them. The follower is closed until then.
+ * Whether a replica will receive unacknowledged transactions that the new primary wrote when it was
+ * primary before. Until the epoch row is acknowledged, a member without those transactions could
+ * still win, so the replica stays closed to readers until then.
  */
 const getsUnacknowledged = ({ executed, received }: MemberStatus, primary: MemberStatus): boolean =>
   !primary.superReadOnly ||

@@ -6,15 +6,18 @@ export interface PromotionMember {
   readonly status: MemberStatus;
 }
 
-/** The member to promote, and those that follow it at once. */
+/** The member to promote, and the members that replicate from it immediately. */
 export interface Promotion extends PromotionMember {
   readonly epoch: number;
   readonly followers: readonly PromotionMember[];
   /**
-   * Acknowledgments that its epoch row needs: A, or 0 where a person accepted a loss,
-   * since there may be no follower left.
+   * The number of acknowledgments that the epoch row needs. It is 0 if an administrator accepted
+   * data loss, since there may be no replica left.
    */
   readonly acknowledgments: number;
-  /** It only passes its transactions on to this member, and lets no client write. */
+  /**
+   * If set, the promoted member accepts no writes, and only passes its transactions on to the
+   * member named here.
+   */
   readonly relayTo?: string | undefined;
 }

@@ -9,7 +9,7 @@ import type { Promotion } from './promotion.ts';
 /** The promotion fails when no follower has received anything for this long, ms. */
 const NO_PROGRESS_MS = 5000;
 const POLL_MS = 250;
-/** A last resort: it is the lack of progress that ends the wait, ms. */
+/** Statement timeout, ms. It is only a backstop: NO_PROGRESS_MS normally ends the wait. */
 const STATEMENT_MS = 3_600_000;
 
 /**
@@ -22,7 +22,8 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
   const { name, epoch, status } = promotion;
   await controlOf(context, name).inOwnSession(async (session) => {
     const write = async (): Promise<void> => {
-      // The row of an earlier attempt may still hang, with its lock. This commit releases it.
+      // An earlier attempt may still be hung and holding the row lock. Getting a no-op commit
+      // acknowledged releases it.
       if (status.source && !status.superReadOnly) await commitNothing(session, STATEMENT_MS);
       await writeEpochRow(session, { member: name, epoch }, STATEMENT_MS);
     };
@@ -35,7 +36,10 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
   });
 }
 
-/** Whether a follower that could acknowledge the row has it already, and so never will. */
+/**
+ * Whether a connected replica already has the hung epoch row, which means that it missed the
+ * acknowledgment and will never send it.
+ */
 const hasMissedRow = (follower: MemberStatus, { executed, serverUuid }: MemberStatus): boolean =>
   follower.acknowledges &&
   follower.receiver.state === 'on' &&

@@ -33,36 +33,37 @@ import {
 } from './reseed.ts';
 import { trySeed } from './seed.ts';
 
-/** Between two looks at a member that applies or catches up, ms. */
-const LOOK_MS = 20;
-/** A wait without any progress for so long is given up, ms. A later round begins anew. */
+/** Interval between polls of a member that is applying its relay log or catching up, ms. */
+const POLL_MS = 20;
+/** A wait fails after this long without progress, ms. The control loop retries it later. */
 const NO_PROGRESS_MS = 15_000;
-/** Characters of an applier's error in an event. */
+/** The maximum number of characters of a replication error to include in a message. */
 const SHOWN = 300;
 
 /**
- * Makes a member a good replica, whatever it was before. One that follows already, and has nothing
- * of its own, only has to do the last step:
- * 1. Close it, if it still is a primary.
- * 2. Stop its receiver, and let it apply what it received.
- * 3. Compare its data with the primary's.
- * 4. Let it follow, or replace its data by a copy first.
- * 5. Open it to readers once it has all that the primary had.
- * @throws Error when a step fails; it may be begun again at any time
+ * Turns a member in any state into a healthy replica. A member that already replicates from the
+ * primary and has no errant transactions needs only the last step.
+ * 1. Demote it, if it is still a primary.
+ * 2. Stop its receiver, and let it apply its relay log.
+ * 3. Compare its GTID set with the primary's.
+ * 4. Start replication, or re-seed it first.
+ * 5. Open it to readers once it has caught up.
+ * @throws Error when a step fails; it is safe to retry at any time
  */
 export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   const { journal } = context;
   const { member, primary, signal } = task;
   const control = controlOf(context, member);
-  // A promotion may still be making it a follower. Both would change its source, and could throw
-  // away what it has just received.
+  // A promotion may still be making this member a replica. Two concurrent source changes could
+  // discard transactions that it has just received.
   await context.followings.get(member);
   await context.locks.of(member).take();
   const before = await control.status();
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  // An interrupted transfer leaves it so. Its acknowledgments may be needed during any step.
+  // An interrupted backlog transfer leaves acknowledgments disabled, and the primary may need them
+  // during any of the following steps.
   if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
@@ -98,10 +99,10 @@ const describe = (set: GtidSet): string =>
   `${counted(count(set), 'transaction')} (${abbreviateGtidSet(set)})`;
 
 /**
- * Compares a replica that receives from this primary, without stopping its receiver: it may be the
- * only one that acknowledges. For the same reason one with errant transactions goes on as it is
- * until its data may be replaced.
- * @returns the primary's status, if the replica only has to catch up and to be opened
+ * Compares a connected replica with its primary without stopping the receiver, because it may be
+ * the only replica that acknowledges commits. For the same reason, an errant replica keeps
+ * replicating until it is safe to re-seed.
+ * @returns the primary's status, if the replica only has to catch up and be opened
  */
 async function compareConnected(
   context: Context,
@@ -128,8 +129,8 @@ async function compareConnected(
 }
 
 /**
- * Stops the receiver, and lets the member apply what it received: only then does it show what it
- * has.
+ * Stops the receiver and waits for the member to apply its relay log, so that its status reflects
+ * all of its data.
  */
 async function stopAndApply(
   context: Context,
@@ -154,7 +155,8 @@ async function stopAndApply(
       };
     });
   } catch (error) {
-    // One large transaction may take longer. Meanwhile nobody else may acknowledge.
+    // A single large transaction can exceed the timeout. Restart the receiver, because there may be
+    // no other replica to acknowledge commits in the meantime.
     const isReplica =
       before.receiver.state === 'on' && follows(before, controlOf(context, task.primary).address);
     if (isReplica) await control.startReceiver();
@@ -163,8 +165,8 @@ async function stopAndApply(
 }
 
 /**
- * Whether a replica of this primary has nothing of its own, and only needs time to apply. It can
- * acknowledge meanwhile.
+ * Whether a replica of this primary has no errant transactions, and only needs time to apply its
+ * relay log. It can acknowledge commits in the meantime.
  */
 async function isOnlyLagging(
   context: Context,
@@ -181,13 +183,13 @@ async function isOnlyLagging(
   );
 }
 
-/** Whether a member's source is this one, whether or not it is connected. */
+/** Whether the endpoint is the member's configured source, connected or not. */
 const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean =>
   receiver.host === host && receiver.port === port;
 
 /**
- * @throws Error while a member that lost its data, and with it its promise, must not
- * acknowledge for the primary
+ * @throws Error while it is unsafe for a wiped member to acknowledge this primary's commits,
+ * because the promise that it lost may have been for a later epoch
  */
 async function checkNoLaterEpoch(
   { watch }: Context,
@@ -203,7 +205,7 @@ async function checkNoLaterEpoch(
     throw new Error(`it cannot safely replicate from ${primary} yet: ${reason}`);
 }
 
-/** The primary has all that the member has. */
+/** Rejoins a member whose transactions are all on the primary, re-seeding it if necessary. */
 async function followPrimary(
   context: Context,
   task: Reseeding,
@@ -213,7 +215,7 @@ async function followPrimary(
   const { member, primary } = task;
   const began = clock.now();
   if (own.isGivenUp) {
-    // MySQL removes the tables first, and the list of executed transactions last.
+    // The GTID set cannot be trusted: CLONE removes the tables first, and the GTID set last.
     journal.note(
       'RESEED_INTERRUPTED',
       `The re-seed of ${member} was interrupted, so its data may be incomplete`,
@@ -230,15 +232,15 @@ async function followPrimary(
 }
 
 /**
- * Replaces the member's data. While that must wait, the member follows, closed for clients: the
- * primary may have no other to acknowledge.
+ * Re-seeds the member. If that is not safe yet, the member replicates while closed to clients,
+ * because the primary may have no other replica to acknowledge its commits.
  */
 const reseedOrFollow = (context: Context, task: Reseeding, own: MemberStatus): Promise<void> =>
   reseedOr(context, task, () =>
     controlOf(context, task.member).follow(controlOf(context, task.primary).address, own),
   );
 
-/** @param meanwhile what the member does while its data may not be replaced yet */
+/** @param meanwhile the fallback to run if a re-seed is not safe yet */
 async function reseedOr(
   context: Context,
   task: Reseeding,
@@ -253,10 +255,10 @@ async function reseedOr(
 }
 
 /**
- * Replaces the data of a member that cannot apply what it received: it would fail at the same
- * transaction again. While that must wait it goes on receiving, since its relay log acknowledges.
- * The receiver is stopped before anything is decided: else the member could acknowledge a commit
- * between the verdict and the deletion of its data.
+ * Re-seeds a member that cannot apply its relay log, since a retry would fail at the same
+ * transaction. Until a re-seed is safe, the member keeps receiving, which is enough to acknowledge
+ * commits. The receiver is stopped before the safety check, or the member could acknowledge a
+ * commit between that check and the deletion of its data.
  */
 async function replaceBroken(
   context: Context,
@@ -288,18 +290,22 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
     const source = controlOf(context, primary);
     const { executed: primarySet } = await source.status();
     await context.watch.refresh();
-    const request = { members: context.watch.known(), victim: member, primary, primarySet };
-    if (mayDiscardRelayLog(request)) await control.follow(source.address, await control.status());
+    const input = { members: context.watch.known(), victim: member, primary, primarySet };
+    if (mayDiscardRelayLog(input)) await control.follow(source.address, await control.status());
   });
 
-/** Waits until the member has all that the primary had. Then it counts, and serves reads. */
+/**
+ * Waits until the member has caught up with `source`, then adds it to the quorum and opens it for
+ * reads.
+ */
 async function catchUp(context: Context, task: Reseeding, source: MemberStatus): Promise<void> {
   const control = controlOf(context, task.member);
   await receiveBacklog(context, task);
   const target = await catchUpTarget(context, task, source);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
-    // Otherwise a login that is refused again would be repaired again and again, without backoff.
+    // After a rejected login, wait until the receiver connects. Otherwise the repair would report
+    // success and be repeated endlessly without backoff.
     const isAdmitted = !task.before.receiver.isRefused || now.receiver.state === 'on';
     if (isAdmitted && contains(now.executed, target)) return { done: now };
     if (now.receiver.error !== '' && now.receiver.state === 'off') {
@@ -319,7 +325,8 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
     };
   });
   if (!contains(status.executed, target)) return replaceBroken(context, task, status);
-  // The primary has all that the member has. Its own promise also clears the errant mark.
+  // The member has no errant transactions, so let it count toward the quorum. A promise with its
+  // own UUID also clears the errant mark.
   if (status.promise?.own !== true || status.isMarkedErrant) {
     await control.promise(
       Math.max(status.row?.epoch ?? 1, status.promise?.epoch ?? 1),
@@ -331,25 +338,25 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
   await control.warmReplicationLogin();
 }
 
-type Look<T> =
+type PollResult<T> =
   | { readonly done: T }
   | {
       readonly left: number;
       readonly what: string;
-      /** It is in the middle of a transaction, which may take any time. */
+      /** The applier is in the middle of a transaction, which counts as progress. */
       readonly isBusy?: boolean;
     };
 
-/** Looks again and again, as long as there is progress. */
+/** Polls until the work is done. Throws after NO_PROGRESS_MS without progress. */
 async function waitFor<T>(
   { clock }: Context,
   { signal, report }: Rejoining,
-  look: () => Promise<Look<T>>,
+  poll: () => Promise<PollResult<T>>,
 ): Promise<T> {
   let best = { left: Infinity, at: clock.now() };
   for (;;) {
     signal.throwIfAborted();
-    const seen = await look();
+    const seen = await poll();
     if ('done' in seen) return seen.done;
     const text = `${seen.what}: ${counted(seen.left, 'transaction')} left`;
     report(text);
@@ -357,6 +364,6 @@ async function waitFor<T>(
     if (clock.now() - best.at > NO_PROGRESS_MS) {
       throw new Error(`${text}, but none was applied for ${NO_PROGRESS_MS / 1000} s`);
     }
-    await clock.sleep(LOOK_MS, signal);
+    await clock.sleep(POLL_MS, signal);
   }
 }

@@ -6,10 +6,10 @@ import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts
 import { rejoin } from './rejoin.ts';
 import { killIfHung } from './rewind.ts';
 
-/** Pause after the first failure, ms. It doubles with each further one, up to the longest. */
+/** Backoff after the first failure, ms. It doubles with each failure, up to the maximum. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 60_000;
-/** After so long without a failure, earlier ones are forgotten, ms. */
+/** The failure count is reset after this long without a failure, ms. */
 const FORGET_MS = 120_000;
 
 interface Running {
@@ -18,13 +18,13 @@ interface Running {
   readonly ended: Promise<void>;
 }
 
-/** What the last repairs of a member came to. */
+/** The results of a member's recent repairs, which determine its backoff. */
 interface Past {
   readonly failures: number;
   readonly failedAt: number;
   /** Why the last repair failed; undefined when it succeeded. */
   readonly problem: string | undefined;
-  /** The next one begins no earlier. */
+  /** The earliest time at which the next repair may start. */
   readonly notBefore: number;
 }
 
@@ -35,7 +35,7 @@ const NO_PAST: Past = {
   notBefore: -Infinity,
 };
 
-/** Repairs of members: at most one on each, and several members at the same time. */
+/** Runs repairs in the background: concurrently across members, but one at a time on each. */
 export class Repairs {
   readonly #context: Context;
   readonly #finished: () => void;
@@ -48,12 +48,12 @@ export class Repairs {
     this.#finished = finished;
   }
 
-  /** What is being done, by member. */
+  /** A description of each running repair, keyed by member name. */
   get work(): ReadonlyMap<string, string> {
     return new Map([...this.#running].map(([name, { text }]) => [name, text]));
   }
 
-  /** Why a member is left alone for now; undefined when it is not. */
+  /** Describes the last failure while a member's repair is in backoff; otherwise undefined. */
   problem(member: string): string | undefined {
     const { failures, problem, notBefore } = this.#past.get(member) ?? NO_PAST;
     const leftMs = notBefore - this.#context.clock.now();
@@ -76,12 +76,12 @@ export class Repairs {
     this.#running.set(member, { text: `${action}: ${reason}`, abort, ended });
   }
 
-  /** Ends the backoff of all members: an administrator has removed what was in the way. */
+  /** Resets the backoff of all members, after an administrator has resolved what blocked them. */
   retryNow(): void {
     this.#past.clear();
   }
 
-  /** Ends all repairs, each between two of its steps. */
+  /** Cancels all repairs. Each one stops before its next step. */
   abort(reason: string): void {
     for (const { abort } of this.#running.values()) abort.abort(new Error(reason));
   }
@@ -133,7 +133,7 @@ export class Repairs {
     return action satisfies never;
   }
 
-  /** Also after a success there is a pause, so that the next decision sees what has changed. */
+  /** Records a success. A short pause follows, so that the next decision sees the changes. */
   #succeeded(member: string): void {
     const now = this.#context.clock.now();
     const past = this.#past.get(member) ?? NO_PAST;

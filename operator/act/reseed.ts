@@ -16,23 +16,23 @@ import { whyNotClone } from './check-clone.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { whyHold } from './hold.ts';
 
-/** A member that has not started with its new data by then is not waited for, ms. */
+/** How long to wait for a member to restart with its cloned data, ms. */
 const START_MS = 15_000;
-/** So often it is looked whether it has, ms. */
-const LOOK_MS = 20;
+/** Interval between checks of whether the member has restarted, ms. */
+const POLL_MS = 20;
 const NO_DONOR = 'no member of its MySQL series is healthy enough to be cloned';
 
-/** A member whose data is replaced. */
+/** A rejoin task, with the details that are needed to re-seed the member. */
 export interface Reseeding extends Rejoining {
   /** Transactions that only this member has. */
   readonly errant: GtidSet;
-  /** Its status before anything was done to it. */
+  /** The member's status before the repair began. */
   readonly before: MemberStatus;
 }
 
 /**
- * Replaces a member's data by a copy.
- * @throws MustWaitError while that could lose the last copy of a write, or the copy would fail
+ * Replaces a member's data with a clone of another member.
+ * @throws MustWaitError while that could lose the last copy of a write, or the clone would fail
  */
 export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { clock, journal } = context;
@@ -43,7 +43,7 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   await killWaitingApplier(controlOf(context, member), clock);
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
-    // A server gives one clone at a time, and a full backup may need this replica for hours.
+    // A donor serves one clone at a time, and a full backup may occupy this replica for hours.
     if (!isDonorBusy(error) || other === undefined) throw error;
     return cloneFrom(context, task, other);
   });
@@ -67,13 +67,15 @@ async function donorsFor(
 }
 
 /**
- * Checks the donors in turn, until one could be cloned. An empty member has nothing to lose.
- * @returns those that could not
- * @throws MustWaitError when none could
+ * Checks the donors in order until one can be cloned. Skipped for an empty member, which has
+ * nothing to lose in a failed clone.
+ * @returns the donors that failed the check
+ * @throws MustWaitError when all donors fail it
  */
 async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
   if (task.before.row === undefined && task.before.executed.size === 0) return [];
-  // The checks can be slow, and the primary may need this member's acknowledgments.
+  // Fail early: the donor checks can be slow, and the primary may need this member's
+  // acknowledgments.
   await checkWipe(context, task);
   const unfit: string[] = [];
   let reason: string | undefined = NO_DONOR;
@@ -100,8 +102,8 @@ async function cloneFrom(context: Context, task: Reseeding, donor: string): Prom
 }
 
 /**
- * Waits until the member answers with its new data. Until then it is at work: where writes wait for
- * its copy, another copy beside it would only make it slower.
+ * Waits until the member responds with its cloned data. This keeps the repair running, so that no
+ * second clone starts and slows this member down while writes are waiting for it.
  */
 async function started(
   { watch, clock }: Context,
@@ -112,12 +114,12 @@ async function started(
     responding(watch.known()).some(
       ({ name, status }) => name === member && status.serverUuid !== before.serverUuid,
     );
-  while (!isBack() && clock.now() < until) await clock.sleep(LOOK_MS, signal);
+  while (!isBack() && clock.now() < until) await clock.sleep(POLL_MS, signal);
 }
 
 /**
- * Lets the member count no more, if its data may go.
- * @returns the members to copy from, best first; none when this member must be restarted first
+ * Checks that the member can be wiped safely, and excludes it from the quorum.
+ * @returns the donors, best first; empty when this member must be restarted first
  */
 async function giveUpData(
   context: Context,
@@ -133,7 +135,8 @@ async function giveUpData(
   const isSaved =
     logged.size === 0 ||
     (!before.wroteSinceStart && !wasWritable(context, member) && contains(before.executed, logged));
-  // After a reset its last commits have GTIDs that the primary has, too, and do not look errant.
+  // After a GTID reset, an old primary's last commits reuse GTIDs that the new primary also has, so
+  // they do not look errant.
   const hasReusedGtids =
     before.isGivenUp && before.wroteSinceStart && before.row?.serverUuid === before.serverUuid;
   if (!isSaved || hasReusedGtids) {
@@ -159,8 +162,8 @@ async function giveUpData(
 }
 
 /**
- * Whether a member that was given up has nothing to save. After a GTID reset it seems never to
- * finish applying what it received.
+ * Whether a member that is marked for a re-seed has no errant transactions to save. Waiting for its
+ * applier is pointless: after a GTID reset, it never appears to finish its relay log.
  */
 export const isOnlyAwaitingCopy = async (
   context: Context,
@@ -172,8 +175,9 @@ export const isOnlyAwaitingCopy = async (
   compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /**
- * Whether a member was reset as the primary, and its relay log has nothing to save. Its applier must
- * stay as it is: a start counts as a write, so the member would be restarted again and again.
+ * Whether a member's GTIDs were reset while it was the primary, and its relay log has nothing to
+ * save. Its applier must not be started: that counts as a write, which would cause a restart before
+ * every re-seed attempt.
  */
 export const isResetPrimary = async (
   context: Context,
@@ -187,18 +191,21 @@ export const isResetPrimary = async (
 const inspectionOf = ({ watch }: Context, member: string): Inspection | undefined =>
   watch.known().find(({ name }) => name === member)?.inspection;
 
-/** An administrator can write to a member that the operator has never let write. */
+/** Detects that an administrator may have made a member writable without the operator. */
 const wasWritable = (context: Context, member: string): boolean =>
   inspectionOf(context, member)?.wasWritable === true;
 
-/** A member's data must be replaced, and may not be yet. Nothing was done to it. */
+/** A member needs a re-seed, but that is not safe yet. Its data is unchanged. */
 export class MustWaitError extends Error {
   constructor(reason: string) {
     super(`it needs a re-seed, which is not safe yet: ${reason}`);
   }
 }
 
-/** Asks all members anew. @throws MustWaitError while the member's data may not be replaced */
+/**
+ * Polls all members again, and checks that this member can be wiped.
+ * @throws MustWaitError while it is unsafe to replace the member's data
+ */
 export async function checkWipe(
   context: Context,
   { member, primary }: Pick<Rejoining, 'member' | 'primary'>,
@@ -213,8 +220,8 @@ export async function checkWipe(
 }
 
 /**
- * The member's promise goes with its data. So the others promise the same first: else two
- * promotions might share an epoch.
+ * Copies the member's promised epoch to the other members, because a wipe erases it. Otherwise two
+ * promotions might use the same epoch.
  */
 async function copyPromise(context: Context, member: string): Promise<void> {
   const known = responding(context.watch.known());

@@ -22,7 +22,7 @@ const CONVERT_MS = 3_600_000;
 const othersOf = ({ platform }: Context, member: string): readonly string[] =>
   platform.members.map(({ name }) => name).filter((name) => name !== member);
 
-/** Allows the re-seed of a replica, whatever unlogged data it has. The control loop does it. */
+/** Marks a replica so that the control loop re-seeds it, even if it has unlogged data. */
 export async function discardData(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
   await writeMark(controlOf(context, member), { ...mark, state: 'discard', origin: serverUuid });
@@ -41,8 +41,8 @@ export async function checkNoUnloggedSession(context: Context, member: string): 
 }
 
 /**
- * Makes the primary's data the data of all members: converts its tables to InnoDB, and starts a new
- * generation. The control loop then re-seeds the replicas. May be repeated.
+ * Prepares to copy the primary's data to all members: converts its tables to InnoDB, and starts a
+ * new data generation. The control loop then re-seeds the replicas. Safe to retry.
  */
 export async function keepData(context: Context, primary: string): Promise<void> {
   const control = controlOf(context, primary);
@@ -77,9 +77,9 @@ export async function keepData(context: Context, primary: string): Promise<void>
 }
 
 /**
- * Goes on with a primary that has lost its GTID history, where no failover is possible. It becomes
- * the last copy, and the control loop re-seeds the others. It takes over all GTIDs that any member
- * knows, so that none is used twice.
+ * Keeps a primary that has lost its GTID history, when no failover is possible. It becomes the last
+ * copy, and the control loop re-seeds the other members. All GTIDs that any member knows are added
+ * to its `gtid_purged`, so that none is reused.
  */
 export async function adoptData(context: Context, primary: string): Promise<void> {
   const control = controlOf(context, primary);
@@ -97,7 +97,8 @@ export async function adoptData(context: Context, primary: string): Promise<void
     await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(missing)}`]);
   };
   const { serverUuid } = await control.status();
-  // First, because its status omits what it received as a replica until it has executed something.
+  // Declare one GTID first: while the executed set is empty, a member's status omits the GTIDs that
+  // it received as a replica.
   await declare(parseGtidSet(`${serverUuid}:1`));
   await declare(
     union(

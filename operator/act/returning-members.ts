@@ -5,9 +5,9 @@ import { demote } from './demote.ts';
 import { fenceMember } from './fence.ts';
 
 /**
- * Members that come back while an election waits. Each is fenced and promises the epoch, and then
- * takes part. That helps: an old primary has already applied all that its replicas still apply.
- * More fenced members than N − A never do harm.
+ * Adds members that come back during a waiting election. Each is fenced, promises the epoch, and
+ * then takes part. This can shorten the wait, because an old primary already has the transactions
+ * that its replicas are still applying. Fencing more members than a quorum is always safe.
  */
 export class ReturningMembers {
   readonly #context: Context;
@@ -17,7 +17,7 @@ export class ReturningMembers {
   /** Members that did not respond when the election began, and were not demoted since. */
   readonly #away: Set<string>;
 
-  /** @param epoch the promise of those that are fenced already */
+  /** @param epoch the epoch that the already fenced members have promised */
   constructor(context: Context, epoch: number) {
     this.#context = context;
     this.#epoch = epoch;
@@ -39,9 +39,9 @@ export class ReturningMembers {
   }
 
   /**
-   * Begins to fence those that have just come back, without waiting for that.
-   * @param members those that take part already
-   * @returns those that were fenced since the last call
+   * Starts fencing, in the background, the members that have just come back.
+   * @param members the members that are already in the election
+   * @returns the members whose fencing has finished since the last call
    */
   fenceReturning(members: readonly ReachableMember[]): readonly ReachableMember[] {
     const isNew = ({ name }: ReachableMember): boolean =>

@@ -14,13 +14,16 @@ import {
 import { controlOf, type Context } from './context.ts';
 import { closeClients, tryReadOnly } from './demote.ts';
 
-/** A pod looks for a kill request once a second. One of an earlier release never does. */
+/**
+ * How long to wait for mysqld to be killed. A pod polls for a kill request once a second, but pods
+ * of earlier releases never do.
+ */
 const KILL_TIMEOUT_MS = 3000;
 
 /**
- * Has a deposed primary killed if commits hang there, so that it can be rewound. A demotion would
- * commit them.
- * @returns whether mysqld has ended
+ * Requests a SIGKILL of an old primary that has hung commits, so that it can be rewound. A demotion
+ * would commit them.
+ * @returns whether mysqld has exited
  */
 export async function killIfHung(context: Context, member: string): Promise<boolean> {
   const members = context.watch.known();
@@ -39,7 +42,7 @@ export async function killIfHung(context: Context, member: string): Promise<bool
     'REWIND_RESTART',
     `${member} is restarted to roll back commits that no replica has acknowledged`,
   );
-  // If the statement fails, either the kill came first or the demotion follows.
+  // Ignore errors: either mysqld was killed before it responded, or a demotion follows.
   await control.run(KILL_STATEMENT).catch(() => undefined);
   await lock.gone(KILL_TIMEOUT_MS);
   if (!lock.held) return true;
@@ -47,7 +50,7 @@ export async function killIfHung(context: Context, member: string): Promise<bool
   return false;
 }
 
-/** Tells crashed members where to cut their binary logs. */
+/** Tells crashed members where to truncate their binary logs. */
 export class Rewinds {
   readonly #context: Context;
   #isPolling = false;
@@ -57,14 +60,14 @@ export class Rewinds {
     this.#context = context;
   }
 
-  /** Looks for a request in the background, if a member is down. */
+  /** Polls the primary for rewind requests in the background, if a member is down. */
   poll(members: readonly MemberObservation[]): void {
     if (this.#isPolling || responding(members).length === members.length) return;
     const primary = servingPrimary(members);
     if (primary === undefined) return;
     this.#isPolling = true;
     void this.#respond(primary.name)
-      // The next poll retries. Without an order, the member starts as it is.
+      // The next poll retries. A member that gets no response starts without a rewind.
       .catch(() => undefined)
       .finally(() => (this.#isPolling = false));
   }

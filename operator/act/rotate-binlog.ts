@@ -5,7 +5,7 @@ import { errnoOf } from '../mysql/session.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
 
-/** A shorter log is read in less time than the syncs of a rotation take. */
+/** The minimum log size to rotate. Scanning a smaller log is faster than a rotation's syncs. */
 const LONG_BYTES = 8 * 2 ** 20;
 const ROTATE_MS = 5000;
 
@@ -19,7 +19,7 @@ export async function rotateLongBinlog(
 ): Promise<void> {
   // A rotation waits for all commits in flight, and those of an old primary may hang.
   if (needsDemotion(status) || !hasAppliedAll(status)) return;
-  // It also purges expired logs, which a follower that lags could need.
+  // A rotation also purges expired logs, which a lagging replica could still need.
   if (!followers.every((one) => contains(everything(one), status.executed))) return;
   const control = controlOf(context, name);
   const [log] = await control.run('SHOW BINARY LOG STATUS');

@@ -4,8 +4,9 @@ import { readPrimary } from './read-primary.ts';
 import { MustWaitError, reseed, type Reseeding } from './reseed.ts';
 
 /**
- * Clones a member that could also catch up by replication.
- * @returns false when that is not safe now. Its receiver is stopped, and its data is unchanged
+ * Re-seeds a member that could also catch up by replication.
+ * @returns false if a re-seed is not safe now. The member's receiver is then stopped, and its data
+ * is unchanged
  */
 export async function trySeed(context: Context, task: Reseeding): Promise<boolean> {
   const control = controlOf(context, task.member);

@@ -50,8 +50,9 @@ export async function unblockApplier(
 }
 
 /**
- * The applier must be stopped for this, and MySQL deletes the relay log if the receiver is stopped
- * too. So the receiver runs meanwhile. It is fenced, and can connect to nothing.
+ * Sets SOURCE_DELAY to 0. That requires a stopped applier, and MySQL deletes the relay log if the
+ * receiver is stopped too, so the receiver runs during the change. The member is fenced, so its
+ * receiver cannot connect to any source.
  */
 async function removeDelay(control: MemberControl): Promise<void> {
   await control.startReceiver();

@@ -8,13 +8,13 @@ const causeOf = (errno: number, message: string) =>
     { errno, message },
   ])?.split('.')[0];
 
-test('finds a cause outside the data in the error of any worker', () => {
+test('recognizes a full disk or too many open files in the error of any applier worker', () => {
   assert.equal(causeOf(1114, "The table 't' is full"), 'its disk is full');
   assert.equal(causeOf(3, "Error writing file 'ML' (OS errno 28 - No space)"), 'its disk is full');
   assert.equal(causeOf(1016, "Can't open file: 't' (errno: 24)"), 'it has too many open files');
 });
 
-test('blames the data for other errors, whatever their rows contain', () => {
+test('finds no external cause for other errors, even if a quoted row looks like an OS error', () => {
   assert.equal(causeOf(1062, "Duplicate entry 'errno 28' for key 'PRIMARY'"), undefined);
   assert.equal(causeOf(1030, 'Got error 194 from storage engine'), undefined);
 });

@@ -2,7 +2,7 @@ interface Cause {
   readonly text: string;
   /** MySQL's error numbers. */
   readonly errors: readonly number[];
-  /** The operating system's, which {@link FILE_ERRORS} quote. */
+  /** Operating system error numbers, as quoted in the messages of {@link FILE_ERRORS}. */
   readonly system: readonly number[];
 }
 
@@ -26,7 +26,10 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
-/** Failed file operations. The messages of other errors can quote rows, and are not searched. */
+/**
+ * MySQL errors for failed file operations. Only their messages are searched for an OS error number,
+ * because other messages can quote row data.
+ */
 const FILE_ERRORS = [1, 3, 29, 1004, 1005, 1006, 1016, 1025, 1026, 1030, 1180, 3680];
 
 /**

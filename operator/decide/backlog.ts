@@ -1,7 +1,7 @@
 import { count, subtract } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
-/** A replica receives a backlog of this many transactions in a moment, even if it syncs each. */
+/** A replica receives up to this many transactions quickly, even if it syncs each one. */
 export const SMALL_BACKLOG = 50;
 
 /** How many of the source's transactions the replica has not received. */

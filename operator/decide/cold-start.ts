@@ -2,12 +2,15 @@ import { responding, type ClusterObservation, type MemberObservation } from './o
 import { lastPrimary } from './roles.ts';
 import { isOlder } from './series.ts';
 
-/** After this long, writes are more important than the way back to the old series. */
+/**
+ * How long a cold start waits for the last primary. After that, restoring writes matters more than
+ * being able to roll back a MySQL upgrade.
+ */
 export const COLD_START_MS = 60_000;
 
 /**
- * The last primary, if a cold start should not elect without it: the order in which the members
- * start must not take an upgrade past its point of no return.
+ * Returns the last primary if an election after a cold start should wait for it. Otherwise an
+ * upgraded member could win just by starting first, which would make the upgrade irreversible.
  */
 export function awaitedPrimary({
   members,

@@ -10,18 +10,18 @@ test("a member with a subset of the primary's transactions can follow", () => {
   assert.deepEqual(compared('0:1-9', '0:1-10,1:1-3'), { kind: 'contained' });
 });
 
-test('transactions that the primary never had are errant, and are named', () => {
+test('reports transactions that the primary never had as errant', () => {
   assert.deepEqual(compared('0:1-12', '0:1-10,1:1-3'), {
     kind: 'errant',
     errant: gtids('0:11-12'),
   });
 });
 
-test('a transaction in a gap of the numbers of the primary is errant', () => {
+test("a transaction that falls in a gap of the primary's GTID sequence is errant", () => {
   assert.equal(compared('0:1-10,1:2', '0:1-10,1:1:3').kind, 'errant');
 });
 
-test('commits that still hang on the primary are no reason not to follow it', () => {
+test('commits that are still hung on the primary are not errant', () => {
   assert.deepEqual(compared('0:1-10,1:1-5', '0:1-10,1:1-3'), { kind: 'contained' });
 });
 
@@ -32,7 +32,7 @@ test('a member that lacks purged transactions cannot follow', () => {
   });
 });
 
-test('errant transactions come first, since they have to be saved', () => {
+test('errant transactions take precedence over purged ones, since they must be saved', () => {
   assert.equal(compared('0:1-5,2:1', '0:1-10', '0:1-7').kind, 'errant');
 });
 

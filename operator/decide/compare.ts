@@ -4,24 +4,22 @@ import { everything, type MemberStatus } from './observation.ts';
 /** A member's data compared with the primary's. */
 export type Comparison =
   /**
-   * The primary has all of it: the member can follow. So it can with commits that still hang on the
-   * primary. No other member may be there to acknowledge them.
+   * The primary has all of the member's transactions, so the member can replicate from it. This
+   * includes commits that are still hung on the primary, since there may be no other member to
+   * acknowledge them.
    */
   | { readonly kind: 'contained' }
-  /**
-   * It has transactions that the primary's history never had. They are saved, then its data is
-   * replaced.
-   */
+  /** The member has transactions that the primary never had. They are saved before its re-seed. */
   | { readonly kind: 'errant'; readonly errant: GtidSet }
-  /** It lacks transactions that the primary no longer has in its binlogs. Its data is replaced. */
+  /** The member lacks transactions that the primary has purged, so it needs a re-seed. */
   | { readonly kind: 'behind-binlogs'; readonly missing: GtidSet };
 
 /**
- * Compares all that a member has executed or received with the primary. A commit that waits for its
- * acknowledgment can be on a replica before the primary counts it as executed. So a transaction of
- * the primary's own, with a number above all that it has executed, is not errant. Each GTID
- * tag has its own sequence of numbers.
- * @param primary read after the member's status: else commits made in between would look errant
+ * Compares a member's executed and received transactions with the primary's. A commit that is
+ * waiting for its acknowledgment can reach a replica before it is in the primary's executed set. So
+ * a GTID with the primary's UUID is not errant if its number is higher than any that the primary
+ * has executed. Each GTID tag has its own sequence of numbers.
+ * @param primary must be read after the member's status, or commits in between would look errant
  */
 export function compare(member: MemberStatus, primary: MemberStatus): Comparison {
   const own = everything({ status: member });
@@ -34,8 +32,8 @@ export function compare(member: MemberStatus, primary: MemberStatus): Comparison
 }
 
 /**
- * Whether the member has commits of the primary that still wait there, maybe for this
- * member's acknowledgment.
+ * Whether the member has received commits that are still pending on the primary, possibly waiting
+ * for this member's acknowledgment.
  */
 export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: string): boolean =>
   ofServer(subtract(member, primary), primaryUuid)
@@ -44,7 +42,7 @@ export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: s
 
 const lastNumber = (set: GtidSet, key: string): number => set.get(key)?.at(-1)?.last ?? 0;
 
-/** Whether all of these, which the primary has not executed, are commits that hang there. */
+/** Whether every GTID in `extra`, which the primary has not executed, is a hung commit there. */
 function areHung(extra: GtidSet, primary: GtidSet, primaryUuid: string): boolean {
   const own = ofServer(extra, primaryUuid);
   return [...extra].every(

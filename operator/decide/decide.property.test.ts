@@ -12,7 +12,7 @@ import type {
   MemberObservation,
 } from './observation.ts';
 
-/** What a member's mysqld is like; `index` is the member's. */
+/** Builds the member with the given index in each state that its mysqld can be in. */
 const ROLES: Readonly<Record<string, (index: number, sketch: Sketch) => ReachableMember>> = {
   open: (index, sketch) => primary(index, { row: [1, 0], ...sketch }),
   stalled: (index, sketch) =>
@@ -34,7 +34,7 @@ const ROWS: readonly Sketch['row'][] = [
   [1, 0],
   [2, 1],
 ];
-/** Negative is a copy's, which does not count. */
+/** A negative epoch is a promise inherited through CLONE, which does not make a member count. */
 const PROMISES: readonly Sketch['promise'][] = [1, 2, -2, null];
 const CONTACTS: readonly Contact[] = [
   { kind: 'refused' },
@@ -44,7 +44,7 @@ const CONTACTS: readonly Contact[] = [
   { kind: 'unusable', problem: 'Access denied' },
 ];
 
-/** Everything that a member may look like here. */
+/** All states of one member that these tests cover. */
 function statesOf(index: number): readonly ReachableMember[] {
   const responding = Object.values(ROLES).flatMap((role) =>
     ROWS.flatMap((row = null) => PROMISES.map((promise = null) => role(index, { row, promise }))),
@@ -77,7 +77,7 @@ const named = (
   names: readonly string[],
 ): readonly MemberObservation[] => members.filter(({ name }) => names.includes(name));
 
-/** All combinations of three members, with and without the mark. */
+/** All combinations of three member states, in an initialized and an uninitialized cluster. */
 function* observations(): Generator<ClusterObservation> {
   const first = statesOf(0);
   const second = statesOf(1);
@@ -91,7 +91,7 @@ function* observations(): Generator<ClusterObservation> {
   }
 }
 
-/** What must hold of a failover, by counting alone. */
+/** Checks a failover's invariants by counting members. Returns the violation, if any. */
 function checkFailover(observation: ClusterObservation, decision: Failover): string | undefined {
   const { members } = observation;
   const fenced = named(members, decision.fence);
@@ -112,7 +112,7 @@ function checkFailover(observation: ClusterObservation, decision: Failover): str
   return undefined;
 }
 
-/** What must hold of every decision, by counting alone; a sentence where it does not. */
+/** Checks any decision's invariants by counting members. Returns the violation, if any. */
 function problemOf(observation: ClusterObservation, decision: Decision): string | undefined {
   const { members, initialized } = observation;
   if (decision.reason === '') return 'gives no reason';
@@ -145,7 +145,7 @@ function problemOf(observation: ClusterObservation, decision: Decision): string 
   return decision satisfies never;
 }
 
-/** A member that works as it should under the primary that an epoch row names. */
+/** A healthy primary or replica, depending on which member the epoch row names. */
 const inPlace = (
   index: number,
   row: readonly [number, number],
@@ -155,7 +155,7 @@ const inPlace = (
     ? primary(index, { row, promise })
     : member(index, { row, promise, receiver: { port: 3000 + row[1] } });
 
-/** What is seen when a failover has done its work. */
+/** The expected observation after the failover has completed. */
 function afterFailover(
   { members, ...rest }: ClusterObservation,
   { fence, from, drain, prefer }: Failover,

@@ -13,10 +13,10 @@ const healthy = [primary(0), member(1), member(2)];
 /** A member without data. */
 const empty = (index: number, sketch: Sketch = {}): ReachableMember =>
   closed(index, { executed: '', row: null, promise: null, receiver: NO_SOURCE, ...sketch });
-/** The only member with data, when it takes no writes. */
+/** The only member with data, after it has stopped accepting writes. */
 const lastCopy = (sketch: Sketch = {}): ReachableMember =>
   member(0, { purged: '0:1-5', promise: 2, isLastCopy: true, ...sketch });
-/** A primary whose first binlogs are gone. */
+/** A primary whose oldest binary logs have been purged. */
 const purged = primary(0, { purged: '0:1-5' });
 const silent = (forMs: number, sketch: Sketch = {}): ReachableMember =>
   primary(0, { contact: { kind: 'silent', forMs }, ...sketch });
@@ -52,7 +52,7 @@ type Case = readonly [title: string, members: Members, expected: string, rest?: 
 const FAILURES: readonly Case[] = [
   ['all is well', healthy, 'nothing (healthy)'],
   [
-    'the primary is gone: nothing listens there, and its replicas lost it',
+    'the primary refuses connections, and its replicas have lost it',
     [gone(0), lost(1), lost(2)],
     'failover crashed: fence 1+2',
   ],
@@ -78,17 +78,17 @@ const FAILURES: readonly Case[] = [
   ],
   ['the primary is silent for a moment', [silent(700), lost(1), lost(2)], 'wait (suspected)'],
   [
-    'the primary is silent for a second, here and at its replicas',
+    'the primary is silent for a second to both the operator and its replicas',
     [silent(1100), lost(1), lost(2)],
     'failover silent: fence 1+2',
   ],
   [
-    'the primary is silent here, but a replica hears it',
+    'the primary is silent to the operator, but a replica hears it',
     [silent(5000), member(1), lost(2)],
     'nothing (unreachable-from-here)',
   ],
   [
-    'the primary runs, but turns the operator away',
+    'the primary runs, but rejects connections from the operator',
     [
       primary(0, { contact: { kind: 'unusable', problem: 'Too many connections' } }),
       member(1),
@@ -112,12 +112,12 @@ const FAILURES: readonly Case[] = [
     'failover stalled: fence 1+2',
   ],
   [
-    'the primary accepts logins and answers nothing, though the replicas hear it: its disk hangs',
+    'the primary accepts logins and sends heartbeats, but completes no query: its disk hangs',
     [silent(3200, { stalledMs: 3100 }), member(1), member(2)],
     'failover stalled: fence 1+2',
   ],
   [
-    'the same, but not for long enough',
+    'the primary completes no query, but the stall timeout has not expired',
     [silent(3200, { stalledMs: 2900 }), member(1), member(2)],
     'nothing (unreachable-from-here)',
   ],
@@ -132,7 +132,7 @@ const FAILURES: readonly Case[] = [
     'refuse (stalled)',
   ],
   [
-    'commits hang, and only one replica answers: too few to take over',
+    'commits hang, and only one replica responds: too few to take over',
     [primary(0, { stalledMs: 9000 }), lost(1), gone(2, { row: null })],
     'refuse (stalled)',
   ],
@@ -142,7 +142,7 @@ const FAILURES: readonly Case[] = [
     'rejoin mysql-1, rejoin mysql-2',
   ],
   [
-    'the primary is silent, and only one other member answers: none is fenced',
+    'the primary is silent, and only one other member responds: none is fenced',
     [silent(2000), lost(1), refusing(2)],
     'refuse (silent)',
   ],
@@ -169,12 +169,12 @@ const HALF_DONE: readonly Case[] = [
     'failover half-done: fence 1+2',
   ],
   [
-    'an epoch is promised; a member that is away may have its row',
+    'an epoch is promised, but no member has its epoch row',
     [primary(0), member(1, { promise: 2 }), member(2, { promise: 2 })],
     'failover half-done: fence 1+2',
   ],
   [
-    'an epoch is promised; the member that may have its row is away',
+    'an epoch is promised, and the member that may have its row is unreachable',
     [primary(0), member(1, { promise: 2 }), gone(2, { row: null, promise: null })],
     'failover half-done: fence 1; drain',
   ],
@@ -213,7 +213,7 @@ const REPAIRS: readonly Case[] = [
     'rejoin mysql-1',
   ],
   [
-    'two replicas have such transactions: one is compared while the other acknowledges',
+    'two replicas look errant: one is compared while the other acknowledges',
     [primary(0), member(1, { errantMs: 1200 }), member(2, { errantMs: 1200 })],
     'rejoin mysql-1',
   ],
@@ -233,12 +233,12 @@ const REPAIRS: readonly Case[] = [
     'release commits mysql-0',
   ],
   [
-    'the second one has to wait for the first',
+    'a second errant replica waits until the first is repaired',
     [primary(0), member(1, { errantMs: 1200, work: 'rejoin' }), member(2, { errantMs: 1200 })],
     'nothing (degraded)',
   ],
   [
-    'the only replica that acknowledges has such transactions: it must go on',
+    'the only replica that acknowledges looks errant: it keeps replicating',
     [primary(0), member(1, { errantMs: 1200 }), gone(2)],
     'nothing (degraded)',
   ],
@@ -271,7 +271,7 @@ const REPAIRS: readonly Case[] = [
     'rejoin mysql-0',
   ],
   [
-    'somebody has made a replica writable',
+    'a replica was made writable',
     [primary(0), member(1, { superReadOnly: false }), member(2)],
     'rejoin mysql-1',
   ],
@@ -281,7 +281,7 @@ const REPAIRS: readonly Case[] = [
     'nothing (degraded)',
   ],
   [
-    'the commits of the primary wait for no acknowledgement',
+    'semisynchronous replication is disabled on the primary',
     [primary(0, { source: false }), member(1), member(2)],
     'fix settings mysql-0',
   ],
@@ -397,7 +397,7 @@ const LAST_COPY: readonly Case[] = [
     'stop writes mysql-0',
   ],
   [
-    'one replica is empty, and one that does not answer may have data',
+    'one replica is empty, and an unreachable one may have data',
     [purged, empty(1), gone(2, { row: null })],
     'rejoin mysql-1',
   ],
@@ -407,22 +407,22 @@ const LAST_COPY: readonly Case[] = [
     'failover half-done: fence 1+2; drain',
   ],
   [
-    'the primary takes no writes: one member gets a copy',
+    'the primary has stopped writes: one member is re-seeded',
     [lastCopy(), empty(1), empty(2)],
     'rejoin mysql-1',
   ],
   [
-    'while that copy is made, nothing else is begun',
+    'no other repair starts while a member is being re-seeded',
     [lastCopy(), empty(1, { work: 'rejoin' }), empty(2)],
     'wait (last-copy)',
   ],
   [
-    'nor while the member restarts with the cloned data',
+    'no other repair starts while a member restarts with its cloned data',
     [lastCopy(), gone(1, { work: 'rejoin' }), empty(2)],
     'wait (last-copy)',
   ],
   [
-    'the member that is back with its copy follows first, since writes wait for it',
+    'the re-seeded member rejoins first, since writes wait for it',
     [lastCopy(), empty(1), closed(2, { executed: '0:1-5', promise: null })],
     'rejoin mysql-2',
   ],
@@ -432,7 +432,7 @@ const LAST_COPY: readonly Case[] = [
     'stop writes mysql-0',
   ],
   [
-    'the copy is there: an ordinary failover follows',
+    'a re-seeded member has caught up: an ordinary failover follows',
     [lastCopy(), member(1, { promise: 1 }), empty(2)],
     'failover last-copy: fence 0+1+2',
   ],
@@ -544,7 +544,7 @@ for (const [group, cases] of Object.entries(GROUPS)) {
   }
 }
 
-test('a refusal says what would help', () => {
+test('a refusal includes a remedy', () => {
   const decision = decide(cluster([silent(2000), lost(1), refusing(2)]));
   assert.equal(
     decision.kind === 'refuse' && decision.remedy,
@@ -552,25 +552,25 @@ test('a refusal says what would help', () => {
   );
 });
 
-/** The failover that is decided on. */
+/** Asserts that the decision is a failover, and returns it. */
 function failoverOf(members: Members, rest: Rest = {}): Failover {
   const decision = decide(cluster(members, rest));
   assert.ok(decision.kind === 'failover');
   return decision;
 }
 
-test('a switchover prefers the member that the person named', () => {
+test('a switchover prefers the requested member', () => {
   assert.equal(failoverOf(healthy, { switchover: { to: 'mysql-2' } }).prefer, 'mysql-2');
 });
 
-test('in a rollout the primary hands over to a member that is renewed already', () => {
+test('during a rollout, the primary switches over to a member that is already updated', () => {
   assert.equal(
     failoverOf(healthy, { leaving: ['mysql-0'], outdated: ['mysql-0', 'mysql-1'] }).prefer,
     'mysql-2',
   );
 });
 
-test('a failover prefers a member that nobody is about to stop', () => {
+test('a failover prefers a member that is not about to be stopped', () => {
   assert.equal(
     failoverOf([gone(0), lost(1), lost(2)], { leaving: ['mysql-0', 'mysql-1'] }).prefer,
     'mysql-2',

@@ -19,17 +19,20 @@ import { repairsFor } from './repair.ts';
 import { hears, isClosed, isHalfDone, isOpen, lastPrimary } from './roles.ts';
 import { planSwitchover } from './switchover.ts';
 
-/** A primary that has answered neither the operator nor its replicas for so long is silent, ms. */
+/** A primary is silent after this long without responding to the operator or its replicas, ms. */
 export const SILENCE_MS = 1000;
-/** Commits that hang for so long are a reason for a failover, ms. */
+/** Commits that hang for this long trigger a failover, ms. */
 export const STALL_MS = 1500;
-/** The same while replicas still hear from the primary: it may be one huge transaction, ms. */
+/**
+ * Replaces STALL_MS while replicas still hear from the primary, because the cause may be one huge
+ * transaction, ms.
+ */
 export const HEARD_STALL_MS = 3000;
 
 /**
- * What to do next. Pure: the same observation always gives the same decision. Observing only helps
- * to avoid needless failovers. Even after a wrong observation no write is lost: the fences see to
- * that.
+ * Chooses the operator's next action. Pure: the same observation always gives the same decision.
+ * Accurate observations only avoid needless failovers. Fencing ensures that no write is lost even
+ * if an observation is wrong.
  */
 export function decide(observation: ClusterObservation): Decision {
   const { members } = observation;
@@ -68,9 +71,9 @@ const isEmpty = ({ status }: ReachableMember): boolean =>
   status.executed.size === 0 && status.received.size === 0;
 
 /**
- * No member that answers has data. Three wiped disks look like a first start, and so do
- * two wiped disks beside a slow third member. So all N must answer, and the cluster
- * must never have had data.
+ * Decides when no responding member has data. Three wiped disks look like a new cluster, and so do
+ * two wiped disks and a slow third member. So a bootstrap requires that all members respond and
+ * that the cluster has never had data.
  */
 function withoutData({ members, initialized }: ClusterObservation): Decision {
   const there = responding(members);
@@ -101,7 +104,10 @@ function withoutData({ members, initialized }: ClusterObservation): Decision {
   };
 }
 
-/** Only older data is left. To go on with it would silently drop what was acknowledged since. */
+/**
+ * Refuses to continue with data of an older epoch, which would silently lose the writes that were
+ * acknowledged since.
+ */
 function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number): Decision {
   const behind = responding(members).filter(({ status }) => !hasAppliedAll(status));
   const names = behind.map(({ name }) => name).join(' or ');
@@ -114,7 +120,7 @@ function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number):
   };
 }
 
-/** The last primary answers. */
+/** Decides when the last primary responds. */
 function whenResponding(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { members, leaving } = observation;
   const { name: from } = primary;
@@ -170,7 +176,10 @@ function waitIfStalledByLoad(
   });
 }
 
-/** It is neither open nor closed: it is shutting down, or somebody promoted or demoted it half. */
+/**
+ * Decides when the primary is neither open nor closed: it is shutting down, or its promotion or
+ * demotion was interrupted.
+ */
 function whenHalfOpen(
   observation: ClusterObservation,
   { name: from, status }: ReachableMember,
@@ -184,8 +193,8 @@ function whenHalfOpen(
 }
 
 /**
- * Whether its commits hang though enough other members answer, follow it, and could take over.
- * Where a replica needs a repair, that may be all that is missing.
+ * Whether the primary's commits hang although enough replicas respond and could take over. False
+ * while a replica needs a repair, because that repair may be enough to unblock the commits.
  */
 function isCutOff(
   observation: ClusterObservation,
@@ -202,7 +211,10 @@ function isCutOff(
 const describeStall = ({ name, stalledMs }: MemberObservation): string =>
   `commits on ${name} have been stalled for ${Math.round(stalledMs)} ms`;
 
-/** An unacknowledged CREATE USER or GRANT keeps a lock that every login needs, also the operator's. */
+/**
+ * Suggests killing a silent old primary. An unacknowledged CREATE USER or GRANT holds a lock that
+ * blocks every login, including the operator's.
+ */
 function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?: string } {
   const hung = members.find(({ contact, status }) => contact.kind === 'silent' && status?.source);
   if (hung === undefined) return {};
@@ -211,7 +223,7 @@ function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?:
   };
 }
 
-/** The primary works, and there is nothing to repair. */
+/** Decides when the primary is open and there is nothing to repair. */
 function whenWorking(members: readonly MemberObservation[], primary: ReachableMember): Decision {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   if (primary.stalledMs >= STALL_MS) {
@@ -251,7 +263,10 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
   };
 }
 
-/** Its port refuses connections. No second opinion is needed: nothing listens there any more. */
+/**
+ * Fails over when the primary refuses connections. The replicas need not confirm the failure,
+ * because nothing is listening on its port.
+ */
 function whenCrashed(observation: ClusterObservation, from: string): Decision {
   const isHeard = replicasThatHear(observation, from).length > 0;
   const alsoLost = isHeard ? '' : ', and its replicas have lost their connections to it';

@@ -1,47 +1,47 @@
 /** The named states of the cluster. `docs/internals/failover.md` has a table of them. */
 export type Situation =
   | 'healthy'
-  /** The primary works. Some member does not follow it as it should. */
+  /** The primary works, but a member does not replicate from it correctly. */
   | 'degraded'
-  /** All N members answer and are empty, and the cluster has never had data. */
+  /** All members respond and are empty, and the cluster has never had data. */
   | 'first-start'
-  /** Members are empty, though the cluster has had data. They never become a new cluster. */
+  /** The members are empty, but the cluster has had data, so it is never bootstrapped again. */
   | 'emptied'
   /** The primary's process is gone. */
   | 'crashed'
-  /** The primary says that it shuts down, or it has disconnected its clients by itself. */
+  /** The primary reports that it is shutting down, or has disconnected its clients by itself. */
   | 'stopping'
-  /** The primary answers neither the operator nor its replicas. */
+  /** The primary responds to neither the operator nor its replicas. */
   | 'silent'
   /** The primary's commits hang: it is cut off from its replicas, or its disk hangs. */
   | 'stalled'
   /** The operator cannot reach the primary, but replicas can. */
   | 'unreachable-from-here'
-  /** The primary has not answered for a moment. */
+  /** The primary is slow or has just stopped responding, but no timeout has expired yet. */
   | 'suspected'
   /**
-   * Only the primary has data, so no replica can acknowledge a write. Another member gets a copy
-   * first.
+   * Only the primary has data, so no write can be acknowledged until another member is re-seeded.
    */
   | 'last-copy'
   /** There is no primary: all members were down, or the last primary is back and closed. */
   | 'no-primary'
   /** An earlier failover was not finished. */
   | 'half-done'
-  /** A person wants another primary. */
+  /** An administrator requested another primary. */
   | 'switchover'
-  /** Somebody is about to stop the primary, or has removed it. Another one takes over first. */
+  /** The primary is about to be stopped, or was deleted. Another member takes over first. */
   | 'leaving';
 
-/** What a member needs. */
+/** A corrective action on one member. */
 export interface Repair {
   readonly member: string;
   /**
-   * - `rejoin`: compare it with the primary, then let it follow, or replace its data.
+   * What to do with the member:
+   * - `rejoin`: compare it with the primary, then start replication or re-seed it.
    * - `detach`: close it and stop its receiver, since it runs an older MySQL than the primary.
-   * - `fix settings`: set what acknowledgments rely on.
-   * - `release commits`: write something, so that a replica acknowledges it and all before it.
-   * - `stop writes`: it is the only member with data. It serves reads until another has a copy.
+   * - `fix settings`: restore the settings that acknowledgments rely on.
+   * - `release commits`: commit a no-op, whose acknowledgment also covers all earlier commits.
+   * - `stop writes`: make the only member with data read-only until another is re-seeded.
    * - `hold`, `release hold`: set or clear its mark for unlogged data.
    * - `give up`: record that its GTID set no longer describes its data.
    * - `declare GTIDs`: add the GTIDs that were added to the primary's `gtid_purged` manually.
@@ -61,7 +61,7 @@ export interface Repair {
 
 interface Base {
   readonly situation: Situation;
-  /** Why, in words for a person. */
+  /** A human-readable explanation of the decision. */
   readonly reason: string;
 }
 
@@ -70,21 +70,24 @@ export interface Failover extends Base {
   readonly kind: 'failover';
   /** Name of the old primary; undefined when it is unknown. */
   readonly from: string | undefined;
-  /** The old primary still works: close it in order first. */
+  /** The old primary still works, and must be closed gracefully first. */
   readonly drain: boolean;
-  /** Members to fence: all that answer. An old primary that is drained is added by `look.ts`. */
+  /** The responding members, which are fenced. `look.ts` adds a drained old primary. */
   readonly fence: readonly string[];
-  /** Takes over if it is as good as the others. */
+  /** The member that wins the election in a tie. */
   readonly prefer: string | undefined;
-  /** There is no election without this member: see `cold-start.ts`. */
+  /** A member that must be fenced before the election can start: see `cold-start.ts`. */
   readonly awaited?: string;
-  /** A person wants this member, and accepts that transactions are lost. */
+  /** The member to promote after an administrator has accepted data loss. */
   readonly accept?: string;
-  /** The second round, after a member of another series has passed its transactions on: see `series.ts`. */
+  /**
+   * True for the second failover during an upgrade, after a member of another MySQL series has
+   * passed its transactions on: see `series.ts`.
+   */
   readonly isRelayed?: boolean;
 }
 
-/** The command with which a person accepts that transactions are lost. */
+/** The command with which an administrator forces a failover and accepts data loss. */
 export const ACCEPT_LOSS =
   'npx holdfast failover --accept-loss (on Kubernetes with --target kubernetes)';
 

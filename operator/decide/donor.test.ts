@@ -13,7 +13,7 @@ function donorsWith(replica: Sketch, recipient: Sketch = {}): readonly string[] 
   });
 }
 
-test('prefers a replica, also one that lags slightly', () => {
+test('prefers a replica as the donor, even if it lags slightly', () => {
   assert.deepEqual(donorsWith({ executed: '0:1-20000' }), ['mysql-1', 'mysql-0']);
   assert.deepEqual(donorsWith({ executed: '0:1-19000', received: '0:1-19990' }), [
     'mysql-1',

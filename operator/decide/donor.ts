@@ -10,16 +10,16 @@ import {
 import { isSameSeries } from './series.ts';
 import { isEquivalent } from './unlogged.ts';
 
-/** A replica that lags by more transactions is no donor: its clone would lag as much. */
+/** A donor's maximum replication lag, in transactions. The clone starts with the same lag. */
 const MAX_LAG = 10_000;
 
-/** What {@link pickDonors} needs. */
+/** The input of {@link pickDonors}. */
 export interface DonorInput {
   readonly members: readonly MemberObservation[];
   /** The member whose data is replaced. */
   readonly recipient: string;
   readonly primary: string;
-  /** Read after the status of the other members: else recent commits would look errant. */
+  /** Must be read after the other members' status, or recent commits would look errant. */
   readonly primaryStatus: MemberStatus;
 }
 
@@ -27,8 +27,8 @@ export interface DonorInput {
  * The members that may be cloned, best first: a replica before the primary, so that the primary has
  * no extra load. The list is empty only during an upgrade, since CLONE does not cross MySQL series.
  */
-export function pickDonors(request: DonorInput): readonly string[] {
-  const { members, recipient, primary, primaryStatus } = request;
+export function pickDonors(input: DonorInput): readonly string[] {
+  const { members, recipient, primary, primaryStatus } = input;
   const own = { name: recipient, status: members.find(({ name }) => name === recipient)?.status };
   const replicas = responding(members).filter(
     (member) =>
@@ -46,7 +46,7 @@ export function pickDonors(request: DonorInput): readonly string[] {
 function canStandIn(replica: ReachableMember, primary: MemberStatus): boolean {
   const { status } = replica;
   const lag = count(subtract(primary.executed, status.executed));
-  // It goes on applying during the clone, so what it has received counts too.
+  // The replica keeps applying during the clone, so include the transactions in its relay log.
   const isErrant = !contains(primary.executed, everything(replica));
   return (
     !isErrant &&

@@ -5,13 +5,13 @@ import { fenced } from './fixtures.ts';
 import type { ReachableMember } from './observation.ts';
 
 const BROKEN = { running: false, error: 'Duplicate entry' };
-/** An old primary with a transaction of its own that follows the new one, and so has its row. */
+/** An old primary with an errant transaction, which has replicated the new primary's epoch row. */
 const errant = (rest: Parameters<typeof fenced>[1] = {}): ReachableMember =>
   fenced(0, { executed: '0:1-11,1:1-4', row: [2, 1], ...rest });
-/** The same when it cannot apply all that it received from there. */
+/** An errant old primary whose applier failed on transactions from the new primary. */
 const errantAndBroken = (received: string): ReachableMember =>
   errant({ executed: '0:1-11,1:1-2', received, applier: BROKEN });
-/** A member with the row of mysql-1, and so many of its transactions. */
+/** A member with the epoch row of mysql-1, and its transactions 1 to `last`. */
 const follower = (index: number, last: number): ReachableMember =>
   fenced(index, { executed: `0:1-10,1:1-${last}`, row: [2, 1] });
 const BACKLOG = 'mysql-1 still has to apply 1 transactions';
@@ -77,24 +77,24 @@ const CASES: readonly (readonly [
     { stuck: ['mysql-1'] },
   ],
   [
-    'among equals, one wins whose binlogs have what the others lack',
+    'in a tie, a member whose binary logs can serve all others wins',
     [fenced(1, { purged: '0:1-9' }), fenced(2), fenced(3, { executed: '0:1-5' })],
     'mysql-2',
   ],
   [
-    'among equals, one wins that is half promoted',
+    'in a tie, a partly promoted member wins',
     [fenced(1), fenced(2, { superReadOnly: false })],
     'mysql-2',
   ],
   [
-    'a person may prefer another one',
+    'in a tie, the preferred member wins over a partly promoted one',
     [fenced(1), fenced(2, { superReadOnly: false })],
     'mysql-1',
     { prefer: 'mysql-1' },
   ],
   ['a member that does not count never wins', [fenced(1, { promise: -2 }), fenced(2)], 'mysql-2'],
   [
-    'nor does one with unsafe settings',
+    'a member with unsafe settings never wins',
     [fenced(1, { unsafe: ['sync_binlog must be 1'] }), fenced(2)],
     'mysql-2',
   ],
@@ -103,7 +103,11 @@ const CASES: readonly (readonly [
     [errantAndBroken('1:3-4'), follower(2, 4), follower(1, 4)],
     'mysql-2',
   ],
-  ['nor to refuse the writer of that row', [errantAndBroken('1:3-4'), follower(1, 4)], 'mysql-1'],
+  [
+    'an errant member does not keep the writer of the epoch row from winning',
+    [errantAndBroken('1:3-4'), follower(1, 4)],
+    'mysql-1',
+  ],
   [
     'the latest transactions of the primary matter more than an errant one',
     [errant(), follower(2, 3)],
@@ -131,7 +135,7 @@ const CASES: readonly (readonly [
     'mysql-1',
   ],
   [
-    'the last primary ends that refusal when it is back',
+    'the returning last primary wins over an errant member with the latest epoch row',
     [errant({ isMarkedErrant: true }), fenced(2), follower(1, 4)],
     'mysql-1',
   ],
@@ -146,7 +150,7 @@ const CASES: readonly (readonly [
     /^refused/,
   ],
   [
-    'the member that a person chose applies its relay log first',
+    'in a forced failover, the chosen member applies its relay log first',
     [fenced(1, { received: '0:11' })],
     `wait: ${BACKLOG}`,
     { accept: 'mysql-1' },
@@ -158,7 +162,7 @@ const CASES: readonly (readonly [
     { accept: 'mysql-1' },
   ],
   [
-    'the member that a person chose wins, whatever the others have',
+    'in a forced failover, the chosen member wins even if others have more transactions',
     [fenced(1), fenced(2, { executed: '0:1-99' })],
     'mysql-1',
     { accept: 'mysql-1' },
@@ -174,7 +178,7 @@ for (const [title, members, expected, options] of CASES) {
   });
 }
 
-test('a refusal says what would help, and a wait names the members', () => {
+test('a refusal includes a remedy, and a wait lists the awaited members', () => {
   const behind = fenced(1, { received: '0:11' });
   const other = fenced(2);
   const refused = chooseWinner([behind, other], { stuck: ['mysql-1'] });

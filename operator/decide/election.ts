@@ -19,22 +19,22 @@ type Members = readonly ReachableMember[];
 /** The outcome of an election among fenced members. */
 export type Election =
   | { readonly kind: 'elected'; readonly member: string; readonly reason: string }
-  /** Ask again when one of these has applied more. */
+  /** Retry the election when one of these members has applied more transactions. */
   | { readonly kind: 'wait'; readonly members: readonly string[]; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string; readonly remedy: string };
 
-/** What {@link chooseWinner} may be told. */
+/** Options for {@link chooseWinner}. */
 export interface ElectionOptions {
-  /** Wins among equals. */
+  /** The member that wins a tie. */
   readonly prefer?: string | undefined;
-  /** Among equals, the winner has the MySQL series of this member. */
+  /** In a tie, a candidate with the same MySQL series as this member wins. */
   readonly model?: VersionedMember | undefined;
   /**
    * Members that have finished no transaction for a long time. One that is in the middle of a
    * transaction is still waited for when the only alternative is a refusal.
    */
   readonly stuck?: readonly string[];
-  /** A person wants this member, and accepts that transactions are lost. */
+  /** The member to elect after an administrator has accepted data loss. */
   readonly accept?: string | undefined;
 }
 
@@ -51,9 +51,10 @@ const isEligible = ({ status }: ReachableMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
- * Treats a member as marked if the others show that it is errant. It can have received its epoch row
- * through an errant member that it still followed, before any operator compared it. The evidence is
- * a transaction that the row's writer lacks, or else that it has all that a marked member has.
+ * Treats a member as errant if the other members' GTID sets show that it is. It may have received
+ * its epoch row through an errant source before any operator compared it with the primary. The
+ * evidence is a transaction that the row's writer lacks or, if the writer is absent, that the
+ * member has the transactions of a member already marked as errant.
  */
 function withErrantFound(member: ReachableMember, fenced: Members): ReachableMember {
   const { status } = member;
@@ -72,17 +73,18 @@ function withErrantFound(member: ReachableMember, fenced: Members): ReachableMem
 }
 
 /**
- * Chooses the next primary among members that can receive nothing more.
- * 1. A member that has applied all that any of them has wins at once.
- * 2. Else all apply what they received first: the latest epoch row may still be in a relay log.
- * 3. Then the highest epoch row wins, and among those with it the one with all transactions. To
- *    ask for all transactions alone would fail for ever where an old primary has some of its own,
- *    and to ask for the most might choose that one.
- * @param members at least N − A members that count, with their status as read after the fence
+ * Chooses the next primary among fenced members.
+ * 1. A member that has applied every transaction of all members wins immediately.
+ * 2. Otherwise all members first apply their relay logs, which may hold the latest epoch row.
+ * 3. The highest epoch row then wins, and within that epoch the member with all transactions.
+ *
+ * GTID sets alone are not enough when an old primary has errant transactions: requiring a superset
+ * would never succeed, and choosing the largest set might elect that old primary.
+ * @param members at least a quorum, each with its status as read after fencing
  */
 export function chooseWinner(members: Members, options: ElectionOptions = {}): Election {
   const { stuck = [], accept } = options;
-  if (accept !== undefined) return acceptedByPerson(members, accept);
+  if (accept !== undefined) return electAccepted(members, accept);
   const fenced = members.map((member) => withErrantFound(member, members));
   const voters = fenced.filter(counts);
   const complete = voters
@@ -105,8 +107,8 @@ const waitFor = (members: Members): Election => ({
   reason: members.map(describeBacklog).join(', '),
 });
 
-/** The member that a person chose, once it has applied what it received. */
-function acceptedByPerson(members: Members, name: string): Election {
+/** Elects the member that an administrator accepted, once it has applied its relay log. */
+function electAccepted(members: Members, name: string): Election {
   const member = members.find((one) => one.name === name);
   if (member === undefined) {
     return {
@@ -151,11 +153,11 @@ function byEpoch(voters: Members, fenced: Members, options: ElectionOptions): El
 }
 
 /**
- * Chooses where each member with the epoch row has a transaction that another lacks. A
- * member with the row has all that was acknowledged before it, in the order of the writer's
- * binlog. So a transaction that another such member lacks, and that the writer did not
- * make, was never acknowledged: it is errant, and no reason to refuse. Members with the
- * fewest errant transactions win.
+ * Chooses candidates when no member with the highest epoch row has all transactions of the others.
+ * Replication is ordered, so a member with that row has every write that was acknowledged before
+ * it. A transaction that one such member lacks, and that the row's writer did not create, was
+ * therefore never acknowledged. It is errant, and no reason to refuse the election. The members
+ * with the fewest errant transactions win.
  */
 function withWholeHistory(contenders: Members): Members {
   const writers = new Set(contenders.map(({ status }) => status.row?.serverUuid));
@@ -171,8 +173,9 @@ function withWholeHistory(contenders: Members): Members {
 }
 
 /**
- * Among equals: first one whose binlogs serve all others, then one of the wanted MySQL series, then
- * the preferred one, then one without unlogged data, then one that is half promoted.
+ * Breaks a tie. In order of priority, the winner has the binary logs that all other members need,
+ * runs the wanted MySQL series, is the preferred member, has no unlogged data, and is already
+ * partly promoted.
  */
 function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOptions): Election {
   const servesAll = ({ status }: ReachableMember): boolean =>

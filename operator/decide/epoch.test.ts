@@ -25,6 +25,6 @@ test('the highest row names the primary', () => {
   assert.equal(highestRow(rows.map((row, index) => member(index, { row })))?.member, 'mysql-2');
 });
 
-test('where members have lost their data, epochs that only they knew are skipped', () => {
+test('after data loss, skips epoch numbers that only the wiped members may have known', () => {
   assert.equal(epochAfterLoss([primary(0, { row: [3, 0], promise: 3 }), empty]), 1004);
 });

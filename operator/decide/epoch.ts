@@ -22,12 +22,12 @@ export const highestPromise = (members: Members): number =>
 export const nextEpoch = (members: Members): number =>
   1 + Math.max(highestRow(members)?.epoch ?? 0, highestPromise(members));
 
-/** More epochs than can have been forgotten. */
+/** How many epoch numbers to skip after data loss: more than the lost data can have used. */
 const SKIPPED = 1000;
 
 /**
- * The epoch of the next promotion where members have lost their data. Maybe nobody
- * remembers the last epochs, so their numbers are skipped: pages and cookies of a forgotten
- * epoch must not look current.
+ * The epoch of the next promotion after members have lost their data. No record of the latest
+ * epochs may remain, so their numbers are skipped: cached responses and cookies from a lost epoch
+ * must not look current.
  */
 export const epochAfterLoss = (members: Members): number => nextEpoch(members) + SKIPPED;

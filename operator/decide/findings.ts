@@ -13,8 +13,8 @@ import { isHeld } from './unlogged.ts';
 const SHOWN = 5;
 
 /**
- * Adds what only an administrator can resolve to a decision about a working primary. The cluster is
- * not healthy while a member has data that replication does not protect.
+ * Extends a decision about a working primary with problems that only an administrator can resolve.
+ * The cluster is not healthy while a member has data that replication does not protect.
  */
 export function withFindings(
   decision: Decision,
@@ -22,13 +22,13 @@ export function withFindings(
   primary: ReachableMember,
 ): Decision {
   if (decision.situation !== 'healthy' && decision.situation !== 'degraded') return decision;
-  const there = responding(members);
+  const reachable = responding(members);
   const problems = [
-    ...there.flatMap((member) => describeMark(member, primary)),
-    ...describeEngines(there),
-    ...there.flatMap(describePersisted),
-    ...there.flatMap(describeOutsideReplicas),
-    ...there.flatMap(describeChannels),
+    ...reachable.flatMap((member) => describeMark(member, primary)),
+    ...describeEngines(reachable),
+    ...reachable.flatMap(describePersisted),
+    ...reachable.flatMap(describeOutsideReplicas),
+    ...reachable.flatMap(describeChannels),
     ...describeSource(primary, members),
   ];
   const advice = describeAdvice(inspectionOf(primary));
@@ -48,7 +48,10 @@ const list = (names: readonly string[]): string =>
   names.slice(0, SHOWN).join(', ') +
   (names.length > SHOWN ? ` and ${names.length - SHOWN} more` : '');
 
-/** How to resolve a hold. An errant member cannot become the primary. */
+/**
+ * Tells the administrator how to resolve a member's unlogged data. `data keep` is not offered for
+ * an errant member, which cannot become the primary.
+ */
 export const remedyFor = (
   member: string,
   { isMarkedErrant }: Pick<MemberStatus, 'isMarkedErrant'>,
@@ -121,7 +124,10 @@ function describeChannels(member: ReachableMember): readonly string[] {
   );
 }
 
-/** The operator repairs the default channel only on replicas. */
+/**
+ * Reports a primary that replicates from outside the cluster. The operator repairs the default
+ * channel only on replicas.
+ */
 function describeSource(
   { name, status: { receiver } }: ReachableMember,
   members: readonly MemberObservation[],
@@ -136,7 +142,7 @@ function describeSource(
   ];
 }
 
-/** What endangers no data. */
+/** Describes findings that put no data at risk. */
 function describeAdvice(inspection: Inspection | undefined): readonly string[] {
   const { wildcardGrants = [] } = inspection ?? {};
   return wildcardGrants.length === 0

@@ -23,9 +23,7 @@ export function gtids(short: string): MemberStatus['executed'] {
 
 type Described = 'executed' | 'received' | 'purged' | 'row' | 'promise' | 'receiver' | 'applier';
 
-/**
- * How a test describes a member. What it leaves out is as on a good replica of mysql-0 in epoch 1.
- */
+/** Overrides for a test member. The defaults describe a healthy replica of mysql-0 in epoch 1. */
 export interface Sketch extends Partial<Omit<MemberStatus, Described>> {
   readonly contact?: Contact;
   readonly executed?: string;
@@ -35,14 +33,14 @@ export interface Sketch extends Partial<Omit<MemberStatus, Described>> {
   readonly row?: readonly [epoch: number, index: number] | null;
   /** The promised epoch, negative when the promise is not the member's own; null for none. */
   readonly promise?: number | null;
-  /** It was the last member with data when it promised. */
+  /** The member was the last one with data when it made its promise. */
   readonly isLastCopy?: boolean;
   readonly receiver?: Partial<MemberStatus['receiver']>;
   readonly applier?: Partial<MemberStatus['applier']>;
   readonly stalledMs?: number;
   readonly errantMs?: number;
   readonly work?: string;
-  /** It has never answered. */
+  /** The member has never responded, so it has no status. */
   readonly unknown?: true;
 }
 
@@ -58,7 +56,7 @@ const SYNCED = {
   guarantor: undefined,
 } as const;
 
-/** A good replica of mysql-0, or what the sketch says. */
+/** Builds a healthy replica of mysql-0, with the given overrides. */
 export function member(index: number, sketch: Sketch = {}): ReachableMember {
   const {
     contact = { kind: 'answers' },
@@ -132,7 +130,7 @@ export function member(index: number, sketch: Sketch = {}): ReachableMember {
 
 const NO_RECEIVER = { state: 'off', host: '', port: 0, heardMs: undefined } as const;
 
-/** A primary that works. */
+/** A healthy primary. */
 export const primary = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     readOnly: false,
@@ -144,7 +142,7 @@ export const primary = (index: number, sketch: Sketch = {}): ReachableMember =>
     ...sketch,
   });
 
-/** Closed, as after a start of mysqld. */
+/** A member that is offline and read-only, as after a start of mysqld. */
 export const closed = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     offline: true,
@@ -154,7 +152,7 @@ export const closed = (index: number, sketch: Sketch = {}): ReachableMember =>
     ...sketch,
   });
 
-/** Fenced by a failover; it applies what it received. */
+/** A member that a failover has fenced. Its applier is still running. */
 export const fenced = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     receiver: { state: 'off', host: FENCED_HOST, port: 3306 },

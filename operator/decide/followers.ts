@@ -12,9 +12,10 @@ import { needsDemotion } from './roles.ts';
 import { isOlder } from './series.ts';
 
 /**
- * Whether the member can get another source without losing what it received. MySQL deletes the
- * relay log when the source changes under a stopped applier, and an applier that was just started
- * may stop again at the next transaction. A fence changes the source only where that is safe.
+ * Whether the member can change its source without losing unapplied transactions. MySQL deletes the
+ * relay log if the source changes while the applier is stopped, and an applier that was just
+ * started may stop again at the next transaction. Fencing changes the source only when that is
+ * safe.
  */
 export const mayChangeSource = (status: MemberStatus): boolean =>
   hasAppliedAll(status) || (status.applier.running && status.receiver.host === FENCED_HOST);
@@ -26,19 +27,20 @@ export const keepsRelayLog = (status: MemberStatus, { host, port }: Endpoint): b
 interface Choice {
   /** The member that will be promoted. */
   readonly primary: ReachableMember;
-  /** Followers that its epoch row needs. */
+  /** The number of replicas that must acknowledge the epoch row. */
   readonly needed: number;
-  /** All members that answer, fenced or not. */
+  /** All responding members, fenced or not. */
   readonly known: readonly ReachableMember[];
 }
 
 /**
- * The members that follow the new primary at once. Best are those that have nothing
- * that it lacks, and that its binlogs can serve. If they are too few to acknowledge the
- * epoch row, more are taken:
- * 1. members with transactions of their own, closed for clients. What they receive is in their
- *    relay logs, and nobody can repair them before there is a primary.
- * 2. members that lose what they received and cannot apply, if enough others have it.
+ * Chooses the members that replicate from the new primary immediately. Prefers members that have no
+ * errant transactions and need no purged binary logs.
+ *
+ * If those are too few to acknowledge the epoch row, errant members are added, closed to clients.
+ * Their relay logs still store what they acknowledge, and they cannot be repaired until there is a
+ * primary. The last resort is members that must discard a relay log that they cannot apply, if
+ * enough other members have its transactions.
  *
  * Members of an older MySQL series are left out, unless the epoch row needs them.
  */
@@ -76,7 +78,7 @@ function ableFollowers(
   return [...counting, ...replaceable];
 }
 
-/** Whether the new primary and enough others have all that the member has. */
+/** Whether the new primary and enough other members have all of this member's transactions. */
 function othersHaveAllOf(member: ReachableMember, { primary, needed, known }: Choice): boolean {
   const own = everything(member);
   const others = known.filter(

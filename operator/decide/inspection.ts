@@ -1,20 +1,23 @@
 /** A large table that a replica must scan to apply an UPDATE or a DELETE. */
 export interface KeylessTable {
-  /** Qualified and quoted. */
+  /** The schema-qualified, quoted table name. */
   readonly table: string;
-  /** InnoDB's estimate. */
+  /** InnoDB's estimate of the row count. */
   readonly rows: number;
   /** The SQL that adds a primary key with the same values on all members. */
   readonly statement: string;
 }
 
-/** A member's durable record of unlogged data. CLONE copies it, as it copies that data. */
+/**
+ * A member's durable record that it may have data that is in no binary log. CLONE copies the mark
+ * along with that data.
+ */
 export interface UnloggedMark {
   /**
-   * - `held`: it may have unlogged data, and is not re-seeded until an administrator decides.
-   * - `keep`: an administrator keeps that data, and not all members have it yet.
+   * - `held`: the member is not re-seeded until an administrator decides about its data.
+   * - `keep`: an administrator chose to keep the data, and not all members have it yet.
    * - `discard`: an administrator allows the re-seed.
-   * - `none`: nothing is open.
+   * - `none`: there is nothing to resolve.
    */
   readonly state: 'none' | 'held' | 'keep' | 'discard';
   /** Completes the sentence "It may have data that the other members lack: …". */
@@ -40,16 +43,16 @@ export interface Bypass {
 
 /** A table that CLONE would copy without its rows. */
 export interface ForeignTable {
-  /** Qualified and quoted. */
+  /** The schema-qualified, quoted table name. */
   readonly name: string;
   readonly engine: string;
   readonly hasRows: boolean;
 }
 
-/** What is too expensive to read with every status. */
+/** Facts about a member that are too expensive to read in every status poll. */
 export interface Inspection {
   readonly serverUuid: string;
-  /** The latest one. */
+  /** The most recent change of a variable that lets writes bypass replication. */
   readonly bypass: Bypass | undefined;
   /** Someone has set `read_only` or `super_read_only` since mysqld started. */
   readonly wasWritable: boolean;
@@ -59,7 +62,7 @@ export interface Inspection {
   readonly keylessTables: readonly KeylessTable[];
   /** Schema patterns in grants. They match nothing, since `partial_revokes` is on. */
   readonly wildcardGrants: readonly string[];
-  /** Accounts of replicas that acknowledge commits, but are no members. MySQL counts them too. */
+  /** Accounts of replicas outside the cluster whose acknowledgments MySQL also counts. */
   readonly outsideReplicas: readonly string[];
   /** Replication channels that are not holdfast's, as SQL strings. */
   readonly channels: readonly string[];

@@ -10,8 +10,8 @@ import { isOpen } from './roles.ts';
 import { declaredOnly, markFor, mustBeCopied } from './unlogged.ts';
 
 /**
- * What to do when a GTID set no longer describes a member's data. It comes before all other
- * decisions, since they rest on these sets.
+ * Plans the repair of a GTID set that no longer describes its member's data. This takes precedence
+ * over other decisions, since they rely on the GTID sets.
  * @returns undefined when all sets can be trusted
  */
 export function planGtidRepair(
@@ -47,7 +47,10 @@ export const repairing = (repairs: readonly Repair[]): Decision => ({
   reason: repairs.map(({ member, reason }) => `${member}: ${reason}`).join('; '),
 });
 
-/** The primary has lost its history: it would reuse GTIDs, which its replicas would skip. */
+/**
+ * Replaces a primary that has lost its GTID history. It would reuse GTIDs, and its replicas would
+ * skip those transactions.
+ */
 function replacePrimary(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { name: from } = primary;
   const reason = `the GTID history of ${from} is lost, as after RESET BINARY LOGS AND GTIDS`;
@@ -61,7 +64,10 @@ function replacePrimary(observation: ClusterObservation, primary: ReachableMembe
   };
 }
 
-/** Adds to the ordinary repairs. To record a finding comes first: a repair may erase its traces. */
+/**
+ * Adds the repairs for unlogged data and GTID gaps. Recording a finding takes precedence, because
+ * an ordinary repair may erase the evidence.
+ */
 export function withIntegrityRepairs(
   repairs: readonly Repair[],
   members: readonly MemberObservation[],
@@ -88,9 +94,10 @@ function decisionRepairs(
   members: readonly MemberObservation[],
   primary: ReachableMember,
 ): readonly Repair[] {
-  const there = responding(members);
-  if (there.length < members.length || there.some(({ work }) => work !== undefined)) return [];
-  const next = there.find(
+  const reachable = responding(members);
+  if (reachable.length < members.length || reachable.some(({ work }) => work !== undefined))
+    return [];
+  const next = reachable.find(
     ({ name, status }) => name !== primary.name && mustBeCopied(status, primary.status),
   );
   if (next !== undefined) {
@@ -99,8 +106,8 @@ function decisionRepairs(
     ];
   }
   const { generation } = primary.status.mark;
-  if (there.some(({ status }) => status.mark.generation !== generation)) return [];
-  return there
+  if (reachable.some(({ status }) => status.mark.generation !== generation)) return [];
+  return reachable
     .filter(({ status }) => status.mark.state === 'keep')
     .map(({ name }) => ({
       member: name,

@@ -14,9 +14,9 @@ import { isOpen } from './roles.ts';
 import { mustBeCopied } from './unlogged.ts';
 
 /**
- * What to do when only the primary has data. No replica can acknowledge its commits, and MySQL
- * cannot copy its data while a commit hangs there. So the primary takes no writes, one member gets
- * a copy, and then the ordinary failover is possible again.
+ * Plans the recovery when only the primary has data. No replica can acknowledge its commits, and
+ * CLONE cannot finish while a commit hangs. So the primary stops accepting writes, one member is
+ * re-seeded, and then an ordinary failover is possible again.
  * @returns undefined when enough other members have data
  */
 export function planCopy(
@@ -39,32 +39,33 @@ const canFailOver = (members: readonly MemberObservation[]): boolean =>
   responding(members).filter(counts).length >= quorum(members.length);
 
 /**
- * Whether an open primary has too few replicas to acknowledge its commits, and needs a copy to get
- * one. All others must answer, since one that does not may have data. None may know a later epoch.
+ * Whether an open primary cannot get its commits acknowledged until a member is re-seeded. All
+ * other members must respond, since an unreachable one may have data, and none may have promised a
+ * later epoch.
  */
 function hasNoAcknowledger(
   primary: ReachableMember,
   others: readonly MemberObservation[],
 ): boolean {
-  const there = responding(others);
-  if (!isOpen(primary) || there.length < others.length) return false;
+  const reachable = responding(others);
+  if (!isOpen(primary) || reachable.length < others.length) return false;
   if (highestPromise(others) > (primary.status.row?.epoch ?? 0)) return false;
   return (
-    there.filter((member) => !needsCopy(member, primary)).length <
+    reachable.filter((member) => !needsCopy(member, primary)).length <
     acknowledgments(others.length + 1)
   );
 }
 
-/** Whether the member can follow this primary only with a copy of its data. */
+/** Whether the member must be re-seeded before it can replicate from this primary. */
 const needsCopy = (member: ReachableMember, primary: ReachableMember): boolean =>
   member.status.isGivenUp ||
   !contains(everything(member), primary.status.purged) ||
   (everything(member).size === 0 && mustBeCopied(member.status, primary.status));
 
 /**
- * First the primary stops writes. Then one member gets a copy, if possible one that loses nothing
- * by it. As soon as that one is back it follows the primary: the other copy can wait until writes
- * go on.
+ * First the primary stops writes. Then one member is re-seeded, preferably an empty one. That
+ * member starts replicating as soon as it has restarted. The other member's re-seed can wait until
+ * writes have resumed.
  */
 function nextStep(
   primary: ReachableMember,
@@ -76,8 +77,8 @@ function nextStep(
     return [{ member: primary.name, action: 'stop writes', reason: 'no other member has data' }];
   }
   if (others.some(({ work }) => work !== undefined)) return [];
-  const there = responding(others);
-  const copied = there.find((member) => !needsCopy(member, primary));
+  const reachable = responding(others);
+  const copied = reachable.find((member) => !needsCopy(member, primary));
   if (copied !== undefined) {
     return [
       {
@@ -87,7 +88,7 @@ function nextStep(
       },
     ];
   }
-  const next = there.find(({ status }) => status.executed.size === 0) ?? there[0];
+  const next = reachable.find(({ status }) => status.executed.size === 0) ?? reachable[0];
   return next === undefined
     ? []
     : [

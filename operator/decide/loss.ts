@@ -17,29 +17,29 @@ import {
 import { counts } from './quorum.ts';
 import { mayHaveForgotten } from './witness.ts';
 
-/** What a failover with loss would do. A person must read it first. */
+/** The effects of a forced failover, for an administrator to review before accepting data loss. */
 export interface LossPlan {
   /** The member that would be promoted. */
   readonly member: string;
   readonly epoch: number;
   /**
-   * Transactions that would be lost, as far as known: another member has them, or had
-   * them when it last answered.
+   * The known transactions that would be lost: another member has them, or had them when it last
+   * responded.
    */
   readonly lost: GtidSet;
-  /** Members that do not answer, and may have more. */
+  /** Unreachable members, which may have further transactions. */
   readonly away: readonly string[];
   /** Changes whenever the plan does. */
   readonly id: string;
-  /** The whole plan, in words. */
+  /** A human-readable description of the plan. */
   readonly text: string;
 }
 
 /**
- * Chooses the best member that is left when an ordinary failover is refused: of those that
- * answer and have data, the one with the highest epoch row; then one that counts; then the one
- * with the most transactions.
- * @returns undefined when no member that answers has data
+ * Chooses the best remaining member when an ordinary failover is refused. Responding members with
+ * data are ranked by their epoch row, then by whether they count toward the quorum, then by their
+ * number of transactions.
+ * @returns undefined when no responding member has data
  */
 export function planLoss(members: readonly MemberObservation[]): LossPlan | undefined {
   const able = responding(members).filter(
@@ -55,7 +55,7 @@ export function planLoss(members: readonly MemberObservation[]): LossPlan | unde
   return { member, epoch, lost, away, id, text: describe(best, lost, away) + doubtOf(members) };
 }
 
-/** How a plan is carried out. */
+/** Converts an accepted plan into a failover decision. */
 export const failoverWithLoss = (
   { member, text: reason }: LossPlan,
   members: readonly MemberObservation[],
@@ -76,7 +76,7 @@ const rankOf = (member: ReachableMember): readonly number[] => [
   count(everything(member)),
 ];
 
-/** Compares the first numbers that differ. */
+/** Compares two ranks lexicographically. */
 const compareRanks = (a: readonly number[], b: readonly number[]): number =>
   a.map((value, index) => value - (b[index] ?? 0)).find((difference) => difference !== 0) ?? 0;
 

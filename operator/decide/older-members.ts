@@ -18,7 +18,10 @@ import { isOlder, isSameSeries, seriesName } from './series.ts';
 const isDetached = (member: ReachableMember): boolean =>
   isClosed(member) && member.status.receiver.state === 'off';
 
-/** Whether writes need no older member: now, and after the planned stop of any pod. */
+/**
+ * Whether commits can be acknowledged without a member of an older MySQL series, both now and after
+ * the terminating pods have stopped.
+ */
 function hasOwnReplicas(
   { members, leaving }: ClusterObservation,
   primary: ReachableMember,
@@ -57,7 +60,7 @@ export function withOlderDetached(
   return [...others, ...detaching];
 }
 
-/** Adds an unfinished upgrade to a decision about a working primary. */
+/** Adds a note about an unfinished MySQL upgrade to a decision about a working primary. */
 export function withUpgradeNote(
   decision: Decision,
   members: readonly MemberObservation[],

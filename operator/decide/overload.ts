@@ -1,13 +1,13 @@
 import type { Decision } from './decision.ts';
 import type { ClusterObservation, Load, MemberObservation } from './observation.ts';
 
-/** Fewer running sessions cannot keep a commit from a CPU for seconds. */
+/** The overload threshold. Fewer running sessions cannot starve a commit of CPU for seconds. */
 const MANY_SESSIONS = 32;
 /** A file operation that has lasted this long explains a stall, whatever the load. */
 const DISK_WAIT_MS = 1000;
 /** Sessions also pile up in a deadlocked mysqld, so a busy one must make progress this often. */
 const BUSY_MS = 20_000;
-/** The least wait for a busy primary after one recent failover on a timeout. */
+/** The minimum wait for a busy primary after a timeout has recently caused one failover. */
 const DAMPING_MS = 5000;
 const MAX_DOUBLINGS = 4;
 
@@ -15,13 +15,13 @@ const MAX_DOUBLINGS = 4;
 export const isBusy = ({ running, diskWaitMs }: Load): boolean =>
   running >= MANY_SESSIONS && diskWaitMs < DISK_WAIT_MS;
 
-/** Why a primary would be replaced. */
+/** The expired timeout that would normally trigger a failover. */
 interface Timeout {
-  /** How long it has been silent or stalled. */
+  /** How long the primary has been silent or stalled. */
   readonly forMs: number;
-  /** The timeout that this exceeds. */
+  /** The normal timeout for that condition. */
   readonly timeoutMs: number;
-  /** It responds to the operator, but no replica hears from it. */
+  /** The primary responds to the operator, but no replica hears from it. */
   readonly isCutOff?: boolean;
 }
 

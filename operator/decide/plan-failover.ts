@@ -3,14 +3,14 @@ import type { Decision, Situation } from './decision.ts';
 import type { ClusterObservation } from './observation.ts';
 import { mayFence } from './quorum.ts';
 
-/** Why there must be another primary. */
+/** The reason for a failover, and its options. */
 interface Reason {
   readonly reason: string;
   /** The old primary, where one is known. */
   readonly from?: string;
-  /** The old primary still answers, and clients may be connected to it. */
+  /** The old primary still responds, and clients may be connected to it. */
   readonly isOpen?: boolean;
-  /** Close the old primary in order, whether the fences need that or not. */
+  /** Close the old primary gracefully first, even if fencing does not require that. */
   readonly drain?: boolean;
   readonly prefer?: string | undefined;
 }
@@ -51,7 +51,9 @@ export function planFailover(
   };
 }
 
-/** A member that nobody is about to stop; undefined when that is true of all. */
+/**
+ * The first of these members that is not about to be stopped; undefined if no member is leaving.
+ */
 const firstToStay = (
   { leaving }: ClusterObservation,
   names: readonly string[],

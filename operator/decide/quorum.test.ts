@@ -4,7 +4,7 @@ import { closed, gone, member, primary } from './fixtures.ts';
 import type { MemberObservation } from './observation.ts';
 import { mayFence, whyNotReceive } from './quorum.ts';
 
-/** `1+2`: mysql-1 and mysql-2 may be fenced; else why not. */
+/** Returns the members to fence, such as `1+2` for mysql-1 and mysql-2, or the refusal's reason. */
 function verdictOn(members: readonly MemberObservation[], openPrimary?: string): string {
   const verdict = mayFence(members, openPrimary);
   if (verdict.kind === 'too-few') return verdict.reason;
@@ -78,7 +78,7 @@ const FENCES: readonly (readonly [
     'mysql-0',
   ],
   [
-    'it is not if the errant member can follow',
+    'a primary is not drained if the errant member can replicate from the winner',
     [primary(0, { row: [2, 0] }), withRow('0:1-9'), errant],
     /^1\+2$/,
     'mysql-0',
@@ -90,7 +90,7 @@ const FENCES: readonly (readonly [
     'mysql-0',
   ],
   [
-    'it is not if they have received what they need',
+    'a primary is not drained if the others have already received the purged transactions',
     [primary(0), purged, member(2, { executed: '0:1-8', received: '0:9' })],
     /^1\+2$/,
     'mysql-0',
@@ -107,7 +107,7 @@ const CONFIRMATIONS: readonly (readonly [
   expected: string | undefined,
 ])[] = [
   [
-    'nothing while one of the others is away',
+    'nothing while another member is unreachable',
     [gone(1)],
     'mysql-2 has lost its data, so 2 other members must confirm that there is no later epoch, ' +
       'but the operator cannot reach mysql-1: start mysql-1, even if its data directory is empty',
@@ -122,10 +122,14 @@ const CONFIRMATIONS: readonly (readonly [
     [member(1, { promise: 2 })],
     'mysql-1 has recorded a later epoch than 1',
   ],
-  ['from the primary that is left, like another one', [empty(1)], undefined],
-  ['of five, once three others confirm that', [member(1), member(3), gone(4)], undefined],
+  ['from the primary even if the other replica is also empty', [empty(1)], undefined],
   [
-    'of five, nothing while only two confirm that',
+    'transactions once three others of five confirm that there is no later epoch',
+    [member(1), member(3), gone(4)],
+    undefined,
+  ],
+  [
+    'nothing while only two others of five confirm that there is no later epoch',
     [member(1), gone(3), gone(4)],
     'mysql-2 has lost its data, so 3 other members must confirm that there is no later epoch, ' +
       'but the operator cannot reach mysql-3 and mysql-4: start mysql-3 or mysql-4, even if ' +

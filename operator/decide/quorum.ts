@@ -12,9 +12,9 @@ import {
 import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
- * Whether a member counts: its acknowledgments can be relied on. Its promise is its
- * own, so it has had all the primary's data since it was last empty, and its settings
- * keep what it acknowledges.
+ * Whether a member counts toward a quorum, meaning that its acknowledgments are reliable. It needs
+ * a promise of its own, which shows that it has caught up since it was last empty, and settings
+ * that make acknowledged commits durable.
  */
 export const counts = ({ status }: ReachableMember): boolean =>
   status.promise?.own === true && status.unsafe.length === 0 && status.gap === undefined;
@@ -28,41 +28,39 @@ export type FenceVerdict =
   | { readonly kind: 'too-few'; readonly reason: string; readonly remedy: string };
 
 /**
- * Looks before anything is fenced: N − A members that count must answer. Fewer could
- * not keep the old primary from getting acknowledgments, and to fence them would only
- * stop a primary that works.
+ * Checks, before any member is fenced, that a quorum responds. Fencing fewer members would not
+ * guarantee that the old primary gets no acknowledgments, and could only block a working primary.
  *
- * An old primary that still works is fenced only if the others do not suffice: too few
- * of them count, could win the election, or could follow the one that is promoted.
- * It must be drained first.
- * @param members all N
- * @param openPrimary name of a primary that answers and is open for clients
+ * An old primary that still works is fenced only if too few other members count toward the quorum,
+ * could win the election, or could replicate from the winner. It must then be drained first.
+ * @param members all members of the cluster
+ * @param openPrimary name of a primary that responds and accepts clients
  */
 export function mayFence(
   members: readonly MemberObservation[],
   openPrimary: string | undefined,
 ): FenceVerdict {
   const needed = quorum(members.length);
-  const there = responding(members);
-  const doubt = whyNoWitnesses(there.filter(counts), needed);
+  const reachable = responding(members);
+  const doubt = whyNoWitnesses(reachable.filter(counts), needed);
   if (doubt !== undefined) return { kind: 'too-few', ...doubt };
-  const others = there.filter(({ name }) => name !== openPrimary);
+  const others = reachable.filter(({ name }) => name !== openPrimary);
   const fence = others.map(({ name }) => name);
   const counting = witnessesAmong(others.filter(counts));
-  const isPrimaryThere = there.some((member) => member.name === openPrimary && counts(member));
+  const isPrimaryThere = reachable.some((member) => member.name === openPrimary && counts(member));
   const canTakeOver =
     counting.filter(canWin).length >= needed &&
     canFollow(counting, acknowledgments(members.length));
   if (counting.length >= needed && (canTakeOver || !isPrimaryThere)) {
     return { kind: 'may', fence, drain: false };
   }
-  if (there.filter(counts).length >= needed) return { kind: 'may', fence, drain: true };
+  if (reachable.filter(counts).length >= needed) return { kind: 'may', fence, drain: true };
   return { kind: 'too-few', reason: describeTooFew(members, needed), remedy: remedyFor(members) };
 }
 
 /**
- * Whether enough members could follow the one that would be promoted, given what it has purged
- * from its binlogs. That is the member with everything, or else one with the highest epoch row.
+ * Whether enough members could replicate from the likely winner, given its purged binary logs. The
+ * likely winner is the member with all transactions, or else one with the highest epoch row.
  */
 function canFollow(members: readonly ReachableMember[], needed: number): boolean {
   const complete = members.filter((one) =>
@@ -77,13 +75,14 @@ function canFollow(members: readonly ReachableMember[], needed: number): boolean
 }
 
 /**
- * Why a member that lost its data, and with it its promise, may not receive from this primary yet,
- * and so acknowledge its commits. Maybe it promised a later epoch, and the primary of that epoch is
- * away: then this primary must get no acknowledgment. Some member of that later quorum is among
- * any A + 1 others. So that many must answer, and know no later epoch.
+ * Checks whether a wiped member may replicate from this primary, and so acknowledge its commits.
+ * The promise that it lost may have been for a later epoch whose primary is unreachable. In that
+ * case this primary must get no acknowledgment. Any A + 1 other members include one from that later
+ * quorum (A is the number of acknowledgments per commit), so that many must respond and know no
+ * later epoch.
  *
- * A primary that is the last copy needs no such answer: see {@link EpochPromise.isLastCopy}.
- * @returns the reason in words; undefined when it may receive
+ * A primary that is the last copy needs no confirmation: see {@link EpochPromise.isLastCopy}.
+ * @returns why the member may not replicate yet; undefined if it may
  */
 export function whyNotReceive(
   members: readonly MemberObservation[],
@@ -97,9 +96,9 @@ export function whyNotReceive(
   );
   if (later !== undefined) return `${later.name} has recorded a later epoch than ${epoch}`;
   const needed = acknowledgments(members.length) + 1;
-  const there = responding(others).map(({ name }) => name);
-  if (there.length >= needed) return undefined;
-  const away = others.filter(({ name }) => !there.includes(name)).map(({ name }) => name);
+  const reachable = responding(others).map(({ name }) => name);
+  if (reachable.length >= needed) return undefined;
+  const away = others.filter(({ name }) => !reachable.includes(name)).map(({ name }) => name);
   return (
     `${member} has lost its data, so ${needed} other members must confirm that there is no` +
     ` later epoch, but the operator cannot reach ${away.join(' and ')}:` +

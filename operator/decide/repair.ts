@@ -11,22 +11,22 @@ import {
 } from './observation.ts';
 import { isInItsMode } from './witness.ts';
 
-/** A replica that has had transactions of its own for so long is compared with the primary, ms. */
+/** A replica that has appeared errant for this long is compared with the primary, ms. */
 export const ERRANT_MS = 1000;
 /**
- * When a commit hangs for so long though a connected replica has it, its acknowledgment was lost,
- * ms.
+ * An acknowledgment is considered lost when a commit hangs for this long although a connected
+ * replica has it, ms.
  */
 export const LOST_ACKNOWLEDGMENT_MS = 300;
 /**
- * A connected replica that has not received this many transactions gets them without syncs. A
- * smaller difference may only mean that the two members were polled at different times.
+ * A connected replica that is missing more transactions than this receives them without relay log
+ * syncs. A smaller difference may only mean that the two members were polled at different times.
  */
 const LARGE_BACKLOG = 2000;
 
 /**
- * What the members need while a primary works. Members that the operator is working on are left
- * out.
+ * Lists the repairs that members need under a working primary. Skips members that already have a
+ * repair running.
  */
 export function repairsFor(
   members: readonly MemberObservation[],
@@ -45,8 +45,8 @@ export function repairsFor(
       repairs.push(...repairOfPrimary(member, needed));
       continue;
     }
-    // While commits hang, the replicas have them and the primary does not count them yet. That is no
-    // reason to stop a replica.
+    // Hung commits make a replica look errant, because they are not yet in the primary's executed
+    // set. That is no reason to stop the replica.
     const mayStop =
       member.errantMs === 0 ||
       (primary.stalledMs < LOST_ACKNOWLEDGMENT_MS &&
@@ -56,7 +56,7 @@ export function repairsFor(
   return repairs;
 }
 
-/** The same member as if it had no transactions of its own: a mere suspicion can wait. */
+/** Treats the member as not errant, which postpones the check of suspected errant transactions. */
 const withoutSuspicion = (member: ReachableMember): ReachableMember => ({ ...member, errantMs: 0 });
 
 function repairOfPrimary({ name, status }: ReachableMember, needed: number): readonly Repair[] {
@@ -76,9 +76,9 @@ function repairOfPrimary({ name, status }: ReachableMember, needed: number): rea
 }
 
 /**
- * Whether commits hang that a connected replica has. When a connection ends before the replica has
- * acknowledged a transaction, MySQL never asks it again: only the next transaction is acknowledged,
- * and all others with it. On a quiet cluster nobody may write one.
+ * Whether commits hang although a connected replica has them. If a connection drops before the
+ * replica has acknowledged a transaction, MySQL never requests the acknowledgment again. The next
+ * transaction's acknowledgment covers it, but an idle cluster may have no next transaction.
  */
 function isAcknowledgmentLost(
   members: readonly MemberObservation[],
@@ -117,14 +117,14 @@ function repairOfReplica(member: ReachableMember, primary: ReachableMember): rea
 interface Others {
   readonly members: readonly MemberObservation[];
   readonly primary: ReachableMember;
-  /** Repairs that are decided on already, and will begin at the same time. */
+  /** Repairs that are already planned, and will start at the same time. */
   readonly repairs: readonly Repair[];
 }
 
 /**
- * How many other replicas can acknowledge. To compare a replica with the primary, its
- * receiver is stopped until it has applied everything. If that were done with all at
- * once, every write would hang.
+ * Counts the other replicas that can acknowledge commits. Comparing a replica with the primary
+ * stops its receiver until its relay log is applied, so comparing all replicas at once would block
+ * every write.
  */
 function acknowledgersWithout(
   member: ReachableMember,

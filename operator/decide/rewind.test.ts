@@ -27,7 +27,7 @@ const plan = (tail: Partial<BinlogTail>, successor: Sketch = {}, replica: Sketch
     },
   );
 
-test('cuts after the last transaction that the primary has', () => {
+test('truncates the binary log after the last transaction that the primary has', () => {
   assert.deepEqual(plan({}), { kind: 'cut', offset: 11_000, dropped: gtids('0:11-12') });
   assert.deepEqual(plan({}, { executed: '0:1-10:12' }), { kind: 'keep' });
 });
@@ -36,13 +36,13 @@ test('leaves an incomplete transaction to crash recovery', () => {
   assert.deepEqual(plan({ size: 12_500 }, { executed: '0:1-11' }), { kind: 'keep' });
 });
 
-test('asks for more transactions unless the file has no others', () => {
+test('requests earlier transactions unless the tail covers the whole file', () => {
   const transactions = [11, 12].map(head);
   assert.equal(plan({ transactions }).kind, 'more');
   assert.equal(plan({ transactions, isWhole: true }).kind, 'cut');
 });
 
-test('asks for more bytes of a compressed transaction, up to a limit', () => {
+test('requests more bytes of a compressed transaction, up to a limit', () => {
   const withHead = (headBytes: number) =>
     plan({ transactions: [head(10), head(11), { ...head(12), headBytes, isTooShort: true }] });
   assert.deepEqual([withHead(900).kind, withHead(9_000_000).kind], ['read', 'refuse']);

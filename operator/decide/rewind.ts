@@ -6,15 +6,15 @@ import { responding, type ReachableMember, type MemberObservation } from './obse
 import { counts } from './quorum.ts';
 import { isHalfDone, servingPrimary } from './roles.ts';
 
-/* Whether an old primary drops the end of its binary log. See docs/internals/rewind.md. */
+/* Decides whether an old primary truncates its binary log. See docs/internals/rewind.md. */
 
 /** The end of the last binary log of a member that has crashed, and has not started since. */
 export interface BinlogTail {
   readonly member: string;
   readonly serverUuid: string;
-  /** Bytes of the file. */
+  /** The size of the binary log file, in bytes. */
   readonly size: number;
-  /** In the order of the log. */
+  /** The last transactions of the file, in log order. */
   readonly transactions: readonly TransactionHead[];
   /** The file has no earlier transactions. */
   readonly isWhole: boolean;
@@ -22,9 +22,9 @@ export interface BinlogTail {
 
 export type RewindOrder =
   | { readonly kind: 'cut'; readonly offset: number; readonly dropped: GtidSet }
-  /** The primary has all its transactions. */
+  /** Nothing to truncate: the primary has all of the member's transactions. */
   | { readonly kind: 'keep' }
-  /** The tail does not reach back to a transaction that the primary has. */
+  /** Send earlier transactions: the tail does not reach back to one that the primary has. */
   | { readonly kind: 'more' }
   /** Send these transactions again, each with its `headBytes`. */
   | { readonly kind: 'read'; readonly transactions: readonly TransactionHead[] }
@@ -32,7 +32,10 @@ export type RewindOrder =
 
 /** A crash can tear the last GTID event, which is never longer than this. */
 const TORN_BYTES = 160;
-/** Enough for 60 large transactions. In hexadecimal it must fit into `max_allowed_packet`. */
+/**
+ * The most bytes to request from a member, enough for 60 large transactions. Their hex encoding
+ * must fit into `max_allowed_packet`.
+ */
 const MOST_BYTES = 8_000_000;
 
 /**
@@ -49,7 +52,10 @@ export function successorOf(
   return witnesses.find(({ name }) => name === primary?.name);
 }
 
-/** @param members as they responded after the tail was read, when its member was already down */
+/**
+ * @param members their status must have been read after the tail, while the tail's member was
+ * already down
+ */
 export function planRewind(members: readonly MemberObservation[], tail: BinlogTail): RewindOrder {
   const primary = successorOf(members, tail.member);
   if (primary === undefined) return refuse('no quorum confirms a primary of a later epoch');
@@ -93,8 +99,8 @@ const isContiguous = (transactions: readonly TransactionHead[], size: number): b
   });
 
 /**
- * Leaves out what a member wrote before a rewind. If such a transaction is errant and in none of its
- * binary logs, it was cut after it had been committed, and is in the saved tail.
+ * Removes the GTIDs that a member wrote before a rewind. If such a transaction is errant and in
+ * none of its binary logs, it was truncated after it had been committed, and is in the saved tail.
  */
 export const withoutRewound = (set: GtidSet, serverUuid: string): GtidSet =>
   new Map(

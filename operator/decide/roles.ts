@@ -7,24 +7,25 @@ import {
   type MemberStatus,
 } from './observation.ts';
 
-/** Whether clients can write there. */
+/** Whether the member accepts writes from clients. */
 export const isOpen = ({ status }: ReachableMember): boolean => !status.readOnly && !status.offline;
 
-/** Whether it is closed, as after a start or a demotion: no clients, no writes. */
+/** Whether the member is offline and read-only, as after a start or a demotion. */
 export const isClosed = ({ status }: ReachableMember): boolean =>
   status.offline && status.superReadOnly && !status.source;
 
-/** Whether it follows nobody, for good. */
+/** Whether the member is durably detached from any source. */
 export const isFenced = ({ status }: ReachableMember): boolean =>
   status.receiver.host === FENCED_HOST;
 
 /**
- * Whether it still is a primary in some way, and must be demoted before its data means anything.
+ * Whether the member still has any setting of a primary. Its GTID set is not reliable until it has
+ * been demoted.
  */
 export const needsDemotion = (status: MemberStatus): boolean =>
   !status.superReadOnly || status.source || !status.readOnly;
 
-/** A replica that has heard nothing for so long has lost its source, ms. */
+/** A replica is considered to have lost its source after this long without hearing from it, ms. */
 const HEARD_MS = 1000;
 
 /**
@@ -51,17 +52,17 @@ export function lastPrimary(members: readonly MemberObservation[]): MemberObserv
   return hasOtherData ? undefined : named;
 }
 
-/** The primary that works: promoted last, open for writes, and answering. */
+/** The most recently promoted member, if it responds and accepts writes. */
 export function servingPrimary(members: readonly MemberObservation[]): ReachableMember | undefined {
   const last = lastPrimary(members);
   return responding(members).find((member) => member.name === last?.name && isOpen(member));
 }
 
 /**
- * Whether a failover stopped between its first promise and its epoch row: an epoch is promised,
- * and no member shows its row. A member that does not answer may have that row, unacknowledged. It
- * would come back with the highest epoch, and win over all that the old primary acknowledges until
- * then. So a new epoch comes first, even where the old primary works and no member is fenced.
+ * Whether a failover was interrupted: an epoch is promised, but no member shows its epoch row. An
+ * unreachable member may have that row, unacknowledged. It would return with the highest epoch and
+ * win, discarding every write that the old primary acknowledged in the meantime. So a new epoch is
+ * needed, even if the old primary works and no member is fenced.
  */
 export const isHalfDone = (members: readonly MemberObservation[]): boolean =>
   highestPromise(members) > (highestRow(members)?.epoch ?? 0);

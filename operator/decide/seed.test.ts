@@ -16,7 +16,7 @@ test('clones an emptied member only if it lacks most of a long history', () => {
   assert.equal(isCloned({ executed: '0:1-5000' }), false);
 });
 
-test('does not clone a member that counts, was just cloned, or has to acknowledge', () => {
+test('does not clone a member that counts toward the quorum, was just cloned, or is needed for acknowledgments', () => {
   assert.equal(isCloned({ promise: 1 }), false);
   assert.equal(isCloned({ purged: '0:1-40' }), false);
   assert.equal(isCloned({}, { receiver: { state: 'off' } }), false);

@@ -2,7 +2,7 @@ import { count, subtract } from '../../common/gtid/set.ts';
 import { responding, type MemberObservation, type MemberStatus } from './observation.ts';
 import { whyRejoin } from './repair.ts';
 
-/** Fewer transactions are applied sooner than a clone and its two restarts finish. */
+/** Replaying up to this many transactions is faster than a clone and its two restarts. */
 const LONG_HISTORY = 2000;
 
 /**

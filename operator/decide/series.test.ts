@@ -9,7 +9,7 @@ import { whyNotWipe } from './wipe.ts';
 
 const OLD = { version: '8.4.2' };
 
-test('among equals, the winner has the series of the last primary', () => {
+test("in a tie, the member with the last primary's MySQL series wins", () => {
   const members = [fenced(1, OLD), fenced(2)];
   const winner = (last: Sketch, order = members): unknown => {
     const model = seriesModel([gone(0, last), ...members], undefined);
@@ -37,7 +37,7 @@ test('the target of a switchover decides the series', () => {
   assert.equal(seriesModel(members, 'mysql-2')?.name, 'mysql-2');
 });
 
-test('the series never outweighs a transaction', () => {
+test('a member with more transactions wins regardless of its MySQL series', () => {
   const members = [fenced(1, OLD), fenced(2, { executed: '0:1-11' })];
   assert.partialDeepStrictEqual(chooseWinner(members, { model: gone(0, OLD) }), {
     member: 'mysql-2',
@@ -60,7 +60,7 @@ for (const [name, sketch, expected] of [
     assert.deepEqual(planHandOver(winner, members, gone(0, OLD)), expected);
   });
 
-test('an older winner hands over to the newer series after the point of no return', () => {
+test('an older winner hands over to the newer series if the last primary was already upgraded', () => {
   const winner = fenced(0, { ...OLD, executed: '0:1-11' });
   assert.deepEqual(planHandOver(winner, [winner, fenced(2)], gone(1)), {
     kind: 'relay',
@@ -88,7 +88,7 @@ test('an older member follows a new primary only if no other can', () => {
   assert.deepEqual(followers(old, next), ['mysql-0']);
 });
 
-test('a switchover to the newer series needs a second upgraded member, and none leads back', () => {
+test('a switchover to a newer series needs a second upgraded member, and one to an older series is refused', () => {
   const source = primary(0, OLD);
   const next = member(2);
   assert.equal(whyNotSwitchTo(next, source, [source, member(1), next]), undefined);

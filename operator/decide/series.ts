@@ -11,30 +11,30 @@ import { counts } from './quorum.ts';
 import { lastPrimary } from './roles.ts';
 
 /*
- * Who may be the primary while the members run different MySQL series, during an upgrade. MySQL
- * supports replication only to the same or a newer series. These rules only choose among members
- * that have every acknowledged write.
+ * Rules for choosing the primary during an upgrade, while the members run different MySQL series.
+ * MySQL supports replication only to the same or a newer series. These rules only choose among
+ * members that have every acknowledged write.
  */
 
 /** A member, with its last status if it ever had one. */
 export type VersionedMember = Pick<MemberObservation, 'name' | 'status'>;
 
-/** A member that has never answered is neither older nor newer. */
+/** Compares MySQL series. A member that has never responded is neither older nor newer. */
 export const isOlder = ({ status: a }: VersionedMember, { status: b }: VersionedMember): boolean =>
   a !== undefined && b !== undefined && compareSeries(a.version, b.version) < 0;
 
 export const isSameSeries = (a: VersionedMember, b: VersionedMember): boolean =>
   !isOlder(a, b) && !isOlder(b, a);
 
-/** Such as `MySQL 8.4`. */
+/** The display name of the member's series, such as `MySQL 8.4`. */
 export const seriesName = ({ status }: VersionedMember): string =>
   `MySQL ${seriesOf(status?.version ?? '')}`;
 
 /**
- * The member whose series the next primary should have: the target of a switchover, or else the last
- * primary. So a failover neither passes the point of no return nor goes back behind it, if it can
- * avoid that.
- * @param known all N members, with their last status
+ * The member whose MySQL series the next primary should have: the target of a switchover, or else
+ * the last primary. Where possible, a failover then neither makes an upgrade irreversible nor
+ * downgrades the primary.
+ * @param known all members, with their last status
  */
 export const seriesModel = (
   known: readonly MemberObservation[],
@@ -44,9 +44,9 @@ export const seriesModel = (
 /** How the winner of an election makes way for a member of the wanted series. */
 export type HandOver =
   | { readonly kind: 'none' }
-  /** That member has received everything. It wins once it has applied that. */
+  /** `member` has received every transaction, and wins once it has applied them. */
   | { readonly kind: 'wait'; readonly member: string }
-  /** The winner is promoted without clients, to pass on what that member lacks. */
+  /** The winner is promoted but stays closed, to send `member` the transactions that it lacks. */
   | { readonly kind: 'relay'; readonly member: string };
 
 /**

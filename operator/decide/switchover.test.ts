@@ -13,7 +13,7 @@ test('a switchover waits while its target applies a large transaction', () => {
   assert.equal(whenPrimaryHas('0:1-10'), 'failover', 'a target that lacks nothing is ready');
 });
 
-test('a switchover waits until the remaining replica is close', () => {
+test('a switchover waits until the remaining replica has nearly caught up', () => {
   const ahead = { executed: '0:1-900' };
   const withThird = (received: string) =>
     decide(cluster([primary(0, ahead), member(1, ahead), member(2, { received })], TO_1));

@@ -8,15 +8,15 @@ import { whyRejoin } from './repair.ts';
 import { hears } from './roles.ts';
 import { whyNotSwitchTo } from './series.ts';
 
-/** When a switchover begins, the next primary may lack so many transactions at most. */
+/** The maximum lag of the target when a switchover begins, in transactions. */
 const MAY_LACK = 500;
-/** It may not have been applying one transaction for longer than this, ms. */
+/** A switchover waits if its target has been applying one transaction for longer than this, ms. */
 const MAY_APPLY_MS = 1000;
 
 /**
- * Another member should take over from a primary that works: a person asked for it, or the
- * primary is about to be stopped.
- * @returns undefined when neither is so
+ * Plans the replacement of a working primary, if an administrator requested it or the primary is
+ * about to be stopped.
+ * @returns undefined when no switchover is needed
  */
 export function planSwitchover(
   observation: ClusterObservation,
@@ -43,20 +43,20 @@ export function planSwitchover(
 const unmarkedFirst = (a: ReachableMember, b: ReachableMember): number =>
   Number(a.status.mark.state !== 'none') - Number(b.status.mark.state !== 'none');
 
-interface Wish {
+interface SwitchoverRequest {
   readonly situation: 'switchover' | 'leaving';
   readonly to: string | undefined;
   readonly reason: string;
 }
 
 /**
- * Hands over to a replica that stays and has nearly everything, since writes wait while it gets
- * the rest. In a rollout, one that was already renewed comes first.
+ * Switches over to a replica that is not terminating and has nearly caught up, since writes wait
+ * while it applies the rest. During a rollout, prefers a replica that is already updated.
  */
 function handOver(
   observation: ClusterObservation,
   primary: ReachableMember,
-  { situation, to, reason }: Wish,
+  { situation, to, reason }: SwitchoverRequest,
 ): Decision {
   const { leaving, outdated } = observation;
   const { name: from, status } = primary;
@@ -96,11 +96,14 @@ function handOver(
   return planFailover(observation, situation, { from, isOpen: true, drain: true, prefer, reason });
 }
 
-/** The members whose MySQL series allows it. A primary that must go takes any, if there is none. */
+/**
+ * The replicas whose MySQL series allows a switchover. If there are none and the primary is about
+ * to be stopped, any series is accepted.
+ */
 function candidates(
   { members, leaving }: ClusterObservation,
   primary: ReachableMember,
-  situation: Wish['situation'],
+  situation: SwitchoverRequest['situation'],
 ): readonly ReachableMember[] {
   const staying = responding(members).filter(
     ({ name }) => name !== primary.name && !leaving.includes(name),
@@ -110,8 +113,9 @@ function candidates(
 }
 
 /**
- * The remaining replicas, if none of them could acknowledge for the next primary at once. An old
- * primary that stays can do that itself, so then only a replica that is catching up is waited for.
+ * Names the remaining replicas to wait for, if none could acknowledge the next primary's commits
+ * immediately. An old primary that keeps running can acknowledge them itself, so in that case only
+ * a replica that is catching up is waited for.
  */
 function lateFollowers(
   { members, leaving }: ClusterObservation,
@@ -121,7 +125,7 @@ function lateFollowers(
   const remaining = members.filter(
     ({ name }) => name !== primary.name && name !== next && !leaving.includes(name),
   );
-  // A switchover would interrupt the repair that transfers its backlog.
+  // Allow less lag during a repair, because a switchover would interrupt its backlog transfer.
   const mayLack = ({ work }: ReachableMember): number =>
     work === undefined ? MAY_LACK : SMALL_BACKLOG;
   const isClose = (member: ReachableMember): boolean =>

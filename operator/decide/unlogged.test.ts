@@ -9,7 +9,7 @@ test('a member that is promoted before its data was discarded is held again', ()
   assert.equal(markFor(primary(0, { mark }).status, undefined)?.state, 'held');
 });
 
-test('a replica or a drained primary still waits for its re-seed', () => {
+test('a replica or a drained primary keeps its discard mark', () => {
   assert.equal(markFor(member(1, { mark }).status, undefined), undefined);
   assert.equal(markFor(primary(0, { mark, readOnly: true }).status, undefined), undefined);
 });

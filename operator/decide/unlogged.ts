@@ -16,22 +16,25 @@ export const NO_MARK: UnloggedMark = {
   generation: '',
 };
 
-/** Whether the member may have unlogged data that nobody has given up. */
+/** Whether the member may have unlogged data that no administrator has agreed to discard. */
 export const isHeld = ({ mark }: MemberStatus): boolean =>
   mark.state === 'held' || mark.state === 'keep';
 
-/** Whether a re-seed could destroy unlogged data. A copy of the primary's has nothing of its own. */
+/**
+ * Whether a re-seed could destroy unlogged data. Data that was cloned from the primary needs no
+ * protection, because the primary still has it.
+ */
 export const isProtected = (member: MemberStatus, primary: MemberStatus): boolean =>
   isHeld(member) && member.mark.origin !== primary.serverUuid;
 
-/** Whether only a copy of the primary can give the member the right data. */
+/** Whether an administrator's `data keep` or `data discard` requires a re-seed of the member. */
 export function mustBeCopied(member: MemberStatus, primary: MemberStatus): boolean {
   const { generation } = primary.mark;
   const isOtherGeneration = generation !== '' && member.mark.generation !== generation;
   return member.mark.state === 'discard' || (isOtherGeneration && !isProtected(member, primary));
 }
 
-/** Whether a replica's data can stand in for the primary's, as far as unlogged data goes. */
+/** Whether a replica's data is equivalent to the primary's with respect to unlogged data. */
 export const isEquivalent = (
   { mark, gap, isGivenUp }: MemberStatus,
   primary: MemberStatus,
@@ -42,13 +45,13 @@ export const isEquivalent = (
   gap === undefined &&
   !isGivenUp;
 
-/** The mark that an inspection calls for; undefined when the present one accounts for it. */
+/** The new mark that an inspection requires; undefined if the current mark is sufficient. */
 export function markFor(
   { mark, serverUuid, readOnly, row }: MemberStatus,
   inspection: Inspection | undefined,
 ): UnloggedMark | undefined {
   const held = { ...mark, state: 'held', origin: serverUuid } as const;
-  // Its copies would inherit `discard`, and be re-seeded again and again.
+  // Clones of this primary would inherit `discard`, and be re-seeded endlessly.
   if (mark.state === 'discard' && !readOnly && row?.serverUuid === serverUuid) {
     return { ...held, cause: 'a failover promoted it before its data was discarded' };
   }
@@ -62,7 +65,7 @@ export function markFor(
   return hasRows && mark.state === 'none' ? { ...held, cause: FOREIGN_ROWS } : undefined;
 }
 
-/** The one cause that a copy does not inherit. */
+/** The only cause of a mark that a clone does not inherit, since CLONE skips those rows. */
 export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
 
 /**

@@ -9,7 +9,7 @@ const victim = closed(0, { executed: '0:1-11', row: [1, 0] });
 const promoted = primary(1, { executed: SET, row: [2, 1], promise: 2 });
 const copy = member(2, { executed: SET, row: [2, 1], promise: 2 });
 const FAILED = { running: false, error: 'Could not execute' };
-/** It cannot apply, and so never counts. */
+/** A member whose applier has failed, so it can never count toward the quorum. */
 const broken = member(0, { executed: '', received: SET, promise: null, applier: FAILED });
 const received = (last: string): ReachableMember =>
   member(2, { executed: '0:1-5', received: `0:6-10,${last}`, promise: -2, applier: FAILED });
@@ -43,41 +43,56 @@ const CASES: readonly (readonly [
   ],
   ['none is reachable', victim, gone(2), needs('none is reachable')],
   ['the other does not count', victim, member(2, { executed: SET, promise: -2 }), UNCOUNTED],
-  ['neither of two can apply, and so counts', broken, received('1:1-5'), undefined],
-  ['neither of two can apply, and the other lacks something', broken, received('1:1-4'), BEHIND],
   [
-    'neither of two counts, and the other was given up',
+    'both replicas have broken appliers, so neither counts toward the quorum',
+    broken,
+    received('1:1-5'),
+    undefined,
+  ],
+  [
+    'both replicas have broken appliers, and the other lacks a transaction',
+    broken,
+    received('1:1-4'),
+    BEHIND,
+  ],
+  [
+    'neither replica counts toward the quorum, and the other is marked for a re-seed',
     broken,
     member(2, { executed: SET, promise: -2, isGivenUp: true }),
     UNCOUNTED,
   ],
   [
-    'neither of two counts, and the other has an unsafe setting',
+    'neither replica counts toward the quorum, and the other has an unsafe setting',
     broken,
     member(2, { executed: SET, promise: -2, unsafe: ['sync_binlog is 0'] }),
     UNCOUNTED,
   ],
-  ['a commit hangs that it has', closed(0, { executed: '0:1-10,1:1-6', row: [2, 1] }), copy, HUNG],
   [
-    'a commit hangs that it has received',
+    'it has applied a hung commit',
+    closed(0, { executed: '0:1-10,1:1-6', row: [2, 1] }),
+    copy,
+    HUNG,
+  ],
+  [
+    'it has received a hung commit',
     closed(0, { executed: '0:1-10,1:1-4', received: '1:1-6', row: [2, 1] }),
     copy,
     HUNG,
   ],
   [
-    'a commit hangs that it has, and it has transactions of its own',
+    'it has a hung commit and errant transactions',
     closed(0, { executed: '0:1-12,1:1-6', row: [2, 1] }),
     copy,
     HUNG,
   ],
   [
-    'it has transactions of its own only',
+    'it has errant transactions, but no hung commit',
     closed(0, { executed: '0:1-12,1:1-5', row: [2, 1] }),
     copy,
     undefined,
   ],
   [
-    'it still receives: this is asked again once its receiver has stopped',
+    'its receiver is running, so the check for hung commits is deferred',
     member(0, { executed: '0:1-12,1:1-6', row: [2, 1] }),
     copy,
     undefined,

@@ -13,35 +13,39 @@ import { counts } from './quorum.ts';
 import { isOpen } from './roles.ts';
 import { isSameSeries, seriesName } from './series.ts';
 
-/** What {@link whyNotWipe} asks. */
+/** The input of {@link whyNotWipe}. */
 export interface WipeInput {
   readonly members: readonly MemberObservation[];
   /** The member whose data would be replaced. */
   readonly victim: string;
   readonly primary: string;
-  /** Executed by the primary, read after the victim's receiver had stopped. */
+  /** The primary's executed GTID set, read after the victim's receiver had stopped. */
   readonly primarySet: GtidSet;
 }
 
 /**
- * Why a member's data may not be replaced yet: the last copy of an acknowledged write could be lost.
- * The primary has all that the victim acknowledged, but may die the next moment. So:
- * 1. The primary is promoted in the current epoch.
- * 2. No commit hangs on the primary that the victim may have acknowledged: no other member shows
- *    it yet. That is certain only once the victim's receiver has stopped, and is asked again then.
- * 3. A other members have all that the primary has. If the victim counts, they must count as well,
- *    since it is one of those that elect. If it does not, they need only keep what they have: two
- *    members that cannot apply, and so never count, can be replaced one after the other.
+ * Checks that wiping a member (the victim) cannot lose the last copy of an acknowledged write. The
+ * primary has every write that the victim acknowledged, but could fail at any time. So:
+ * 1. The primary must be promoted in the current epoch.
+ * 2. No commit that the victim may have acknowledged may still be hung on the primary.
+ * 3. As many other replicas as must acknowledge a commit must have all the primary's transactions.
  *
- * An empty member is a copy of nothing. Any member needs a donor of its own MySQL series.
- * @returns the reason in words; undefined when the data may be replaced
+ * Rule 2 covers commits that no other member shows yet. It is conclusive only once the victim's
+ * receiver has stopped, and is checked again then.
+ *
+ * If the victim counts toward the quorum, the replicas of rule 3 must count too, since they replace
+ * it in elections. Otherwise they need only keep their data. That lets two members with broken
+ * appliers, which never count, be re-seeded one after the other.
+ *
+ * An empty member has no write to lose. Every member needs a donor of its own MySQL series.
+ * @returns why the data may not be replaced yet; undefined if it may
  */
-export const whyNotWipe = (request: WipeInput): string | undefined =>
-  whyLastCopy(request) ?? whyNoDonor(request);
+export const whyNotWipe = (input: WipeInput): string | undefined =>
+  whyLastCopy(input) ?? whyNoDonor(input);
 
 function whyLastCopy({ members, victim, primary, primarySet }: WipeInput): string | undefined {
-  const there = responding(members);
-  const current = there.find(({ name }) => name === primary);
+  const reachable = responding(members);
+  const current = reachable.find(({ name }) => name === primary);
   if (
     current === undefined ||
     !isPromoted(current) ||
@@ -49,7 +53,7 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeInput): strin
   ) {
     return `${primary} is not the promoted primary of the current epoch`;
   }
-  const own = there.find(({ name }) => name === victim)?.status;
+  const own = reachable.find(({ name }) => name === victim)?.status;
   const data = everything({ status: own });
   if (own !== undefined && data.size === 0) return undefined;
   if (isLastCopy(current) && areAllGivenUp(members, primary)) return undefined;
@@ -60,7 +64,7 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeInput): strin
   ) {
     return `${victim} may have acknowledged a commit that is still pending on ${primary}`;
   }
-  const others = there.filter(({ name }) => name !== victim && name !== primary);
+  const others = reachable.filter(({ name }) => name !== victim && name !== primary);
   const isRelied = own === undefined || own.promise?.own === true;
   const isCopy = isRelied ? counts : keepsItsData;
   const copies = others.filter((member) => isCopy(member) && contains(synced(member), primarySet));
@@ -84,14 +88,15 @@ function whyNoDonor({ members, victim }: WipeInput): string | undefined {
 
 /**
  * Whether a member may discard its relay log and receive it again from the primary, as it must to
- * change its source while its applier is stopped. The primary and A others have to hold all of it.
+ * change its source while its applier is stopped. All its transactions must be on the primary, and
+ * on as many other replicas as must acknowledge a commit.
  */
 export function mayDiscardRelayLog({ members, victim, primary, primarySet }: WipeInput): boolean {
-  const there = responding(members);
-  const [own, source] = [victim, primary].map((name) => there.find((one) => one.name === name));
+  const reachable = responding(members);
+  const [own, source] = [victim, primary].map((name) => reachable.find((one) => one.name === name));
   if (own === undefined || source === undefined || !isOpen(source)) return false;
   const data = everything(own);
-  const copies = there.filter(
+  const copies = reachable.filter(
     (member) =>
       member !== own && member !== source && keepsItsData(member) && contains(synced(member), data),
   );
@@ -102,11 +107,14 @@ export function mayDiscardRelayLog({ members, victim, primary, primarySet }: Wip
   );
 }
 
-/** What a power cut would leave of its transactions. */
+/** The member's transactions that would survive a power loss. */
 const synced = (member: ReachableMember): GtidSet =>
   member.status.acknowledges ? everything(member) : member.status.executed;
 
-/** Then none would ever have a copy if each waited for another. */
+/**
+ * Whether every replica is empty or marked for a re-seed. Requiring another replica with a copy
+ * would then block all re-seeds forever.
+ */
 const areAllGivenUp = (members: readonly MemberObservation[], primary: string): boolean =>
   responding(members).filter(
     (member) =>
@@ -117,7 +125,7 @@ const areAllGivenUp = (members: readonly MemberObservation[], primary: string): 
 const keepsItsData = ({ status }: ReachableMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;
 
-/** Whether it is open for writes, or takes none only until another member has a copy. */
+/** Whether the member accepts writes, or has only suspended them because it is the last copy. */
 const isPromoted = (member: ReachableMember): boolean => isOpen(member) || isLastCopy(member);
 
 function describeOthers(others: readonly ReachableMember[], primarySet: GtidSet): string {

@@ -1,21 +1,24 @@
 import { ACCEPT_LOSS } from './decision.ts';
 import type { ReachableMember, MemberStatus } from './observation.ts';
 
-/* Who can vouch for acknowledged writes. See docs/internals/durability.md. */
+/*
+ * Decides which members can form a failover quorum when replicas may have lost unsynced writes. See
+ * docs/internals/durability.md.
+ */
 
 type Members = readonly ReachableMember[];
 
-/** Whether it acknowledged without syncs before it restarted, and has not caught up since. */
+/** Whether the member acknowledged unsynced commits, restarted, and has not caught up since. */
 export const mayHaveForgotten = ({ guarantor, skipsSyncs }: MemberStatus): boolean =>
   guarantor !== undefined && !skipsSyncs;
 
-/** Whether a replica acknowledges in its configured mode, and has all that it acknowledged. */
+/** Whether a replica runs with its configured durability, and has every commit it acknowledged. */
 export const isInItsMode = (status: MemberStatus): boolean =>
   status.durability === 'received' ? status.skipsSyncs : !mayHaveForgotten(status);
 
 /**
- * The members whose acknowledged writes are all within this group.
- * @param counting members that count
+ * The members whose acknowledged writes are all stored somewhere within this group.
+ * @param counting members that count toward the quorum
  */
 export const witnessesAmong = (counting: Members): Members =>
   counting.filter(
@@ -24,9 +27,10 @@ export const witnessesAmong = (counting: Members): Members =>
   );
 
 /**
- * Why a failover among these members could lose a write that one of them has forgotten.
- * @param counting members that count
- * @param needed N − A
+ * Explains why a failover among these members could lose a write that one of them acknowledged and
+ * then lost in a restart.
+ * @param counting members that count toward the quorum
+ * @param needed the size of a quorum
  */
 export function whyNoWitnesses(
   counting: Members,

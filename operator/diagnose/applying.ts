@@ -14,7 +14,7 @@ export interface Applying {
   readonly rows: number;
   /** MySQL's estimate for an ALTER TABLE; null when it has none. */
   readonly percent: number | null;
-  /** All of this in words. */
+  /** A human-readable summary of the other fields. */
   readonly text: string;
 }
 

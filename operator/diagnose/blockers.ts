@@ -27,17 +27,17 @@ export interface Blocker {
   readonly kind: (typeof BLOCKER_KINDS)[number];
   /** The connection ID of the session that is responsible, if there is one. */
   readonly session: number | null;
-  /** How many sessions wait for it. */
+  /** The number of sessions that are waiting because of this blocker. */
   readonly waiting: number;
   readonly reason: string;
   readonly remedy: string;
 }
 
-/** What may be a {@link Blocker}: it is one when it lasts. */
+/** A possible {@link Blocker}, which is reported if it persists across samples. */
 export interface Suspect extends Blocker {
-  /** The same in every sample while the cause is the same. */
+  /** Identifies the same cause across samples. */
   readonly key: string;
-  /** It blocks an applier worker. */
+  /** Whether the suspect blocks an applier worker. */
   readonly blocksApplier: boolean;
 }
 
@@ -47,7 +47,7 @@ export interface MemberSample extends Sample {
   readonly freeBytes: number;
 }
 
-/** Everything in one sample that keeps a write waiting, or would. Pure. */
+/** Finds every condition in a sample that blocks a write, or would block the next one. Pure. */
 export const suspectsIn = (sample: MemberSample): readonly Suspect[] => [
   ...fullDisk(sample),
   ...lockHolders(sample),
@@ -88,7 +88,7 @@ function lockHolders(sample: MemberSample): readonly Suspect[] {
 interface Holding {
   readonly holder: number;
   readonly waits: readonly Wait[];
-  /** Its locks that exclude writes. */
+  /** The holder's metadata locks that block writes. */
   readonly excluding: readonly MetadataLock[];
 }
 
@@ -103,7 +103,8 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
   // A worker that waits for another worker is ordinary lag.
   const workers = sample.workers.map(({ session }) => session);
   const blocksApplier = !workers.includes(holder) && workers.some((worker) => queue.has(worker));
-  // Row locks end with their transaction. A session that runs many short ones blocks nothing.
+  // Track row locks by transaction, so that a session with many short transactions is not reported
+  // as a blocker.
   const key = kind === 'row-lock' ? rowLockKey(transaction?.id ?? '') : `${kind} ${holder} ${held}`;
   const common = { kind, key, waiting: queue.size, blocksApplier };
   if (holder === 0) {
@@ -159,7 +160,7 @@ export function some(names: readonly string[]): string {
 const accountOf = ({ user, host }: SessionInfo): string =>
   printable(`${user}@${host.replace(/:\d+$/, '')}`);
 
-/** Such as `session 42 (app@10.0.0.7, idle for 12 s, in a transaction for 15 s)`. */
+/** Describes a session: `session 42 (app@10.0.0.7, idle for 12 s, in a transaction for 15 s)`. */
 function describe(id: number, { sessions, transactions }: Sample): string {
   const session = sessions.find((one) => one.id === id);
   if (session === undefined) return `session ${id}`;
@@ -238,7 +239,9 @@ function connectionLimit(sample: MemberSample): readonly Suspect[] {
   ];
 }
 
-/** InnoDB extends a large table by this much at a time. */
+/**
+ * A disk with less free space counts as full: InnoDB extends a large table in steps of this size.
+ */
 const FULL_BELOW_BYTES = 4 * 2 ** 20;
 
 function fullDisk(sample: MemberSample): readonly Suspect[] {

@@ -1,14 +1,16 @@
 import type { Applying } from './applying.ts';
 import type { Blocker } from './blockers.ts';
 
-/** What is known of a member beyond what the control loop needs. */
+/** Details about a member for the status and metrics. The control loop does not use them. */
 export interface MemberDiagnosis {
-  /** The age of the oldest transaction of the primary that it has not applied. */
+  /**
+   * Replication lag: the age of the primary's oldest transaction that the member has not applied.
+   */
   readonly lagSeconds: number;
   readonly applying: Applying | null;
-  /** What blocks writes on the primary, or the applier on a replica, and for how long. */
+  /** The conditions that block the primary's writes or a replica's applier, with their duration. */
   readonly blockers: readonly (Blocker & { readonly seconds: number })[];
 }
 
-/** By member name. */
+/** The diagnosis of each member, keyed by member name. */
 export type Diagnosis = ReadonlyMap<string, MemberDiagnosis>;

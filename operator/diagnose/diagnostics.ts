@@ -13,18 +13,21 @@ import { LastingSuspects } from './lasting.ts';
 import type { Sample } from './sample.ts';
 import { takeSample } from './take-sample.ts';
 
-/** Between two samples of a member: normally, and while something may be blocked, ms. */
+/** Interval between samples of a member, ms. It is shorter while something may be blocked. */
 const POLL_MS = 1000;
 const SUSPECT_POLL_MS = 500;
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** The control loop has its own events for commits. A dump locks every table that it loads. */
+/**
+ * Whether a blocker is logged as an event. The control loop already reports stalled commits, and
+ * table locks without waiters are normal while a dump is loaded.
+ */
 const isEvent = ({ kind, waiting }: Blocker): boolean =>
   kind !== 'commit' && (kind !== 'table-lock' || waiting > 0);
 
 interface Sampled {
   readonly sample: Sample;
-  /** On the operator's monotonic clock, ms. */
+  /** When the sample was taken, on the operator's monotonic clock, ms. */
   readonly at: number;
   readonly suspects: LastingSuspects;
 }
@@ -70,7 +73,7 @@ export class Diagnostics {
       (blocker) =>
         !known.has(blocker.key) && isEvent(blocker) && (isPrimary || blocker.blocksApplier),
     );
-    // A demotion blocks writes on purpose.
+    // Warn only while a primary is serving, because a demotion blocks writes on purpose.
     if (fresh !== undefined && locks.leads && servingPrimary(members) !== undefined) {
       journal.warn(
         isPrimary ? 'WRITES_BLOCKED' : 'APPLIER_BLOCKED',
@@ -107,7 +110,7 @@ export class Diagnostics {
     return clock.now() - (watch.lastContactMs().get(member) ?? 0);
   }
 
-  /** What is known now. Sends no query. */
+  /** Builds the diagnosis from the latest samples, without sending a query. */
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);
     return new Map(

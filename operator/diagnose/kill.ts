@@ -8,7 +8,7 @@ import { printable } from './text.ts';
 const DEADLINE_MS = 5000;
 
 /**
- * The order behind `holdfast kill`: ends one client session on any member. It is safe at any time,
+ * Handles `holdfast kill`, which ends one client session on any member. It is safe at any time,
  * since a killed session is never told that its commit succeeded.
  */
 export const killOrder =

@@ -10,7 +10,7 @@ const position = (last: number, at: number): LagPosition => ({
   at,
 });
 
-test('the lag is the age of the oldest missing transaction, also after hours', () => {
+test('the lag is the age of the oldest missing transaction, even after hours', () => {
   const history = new PrimaryHistory();
   for (let second = 1; second <= 10_000; second += 1) {
     history.record('mysql-0', position(second, second * 1000));
@@ -20,21 +20,21 @@ test('the lag is the age of the oldest missing transaction, also after hours', (
   assert.equal(history.lagMs({ executed: new Map(), at: 10_000_000 }), 9_999_000);
 });
 
-test('pruning keeps what the slowest member lacks', () => {
+test('pruning keeps the entries that the slowest member has not applied', () => {
   const history = new PrimaryHistory();
   for (const second of [1, 2, 3]) history.record('mysql-0', position(second, second * 1000));
   history.prune([position(3, 0).executed, position(1, 0).executed]);
   assert.equal(history.lagMs(position(1, 5000)), 3000);
 });
 
-test('what only a former primary had is no lag', () => {
+test('transactions that only a former primary had do not count as lag', () => {
   const history = new PrimaryHistory();
   history.record('mysql-0', position(9, 1000));
   history.record('mysql-1', position(8, 2000));
   assert.equal(history.lagMs(position(8, 9000)), 0);
 });
 
-test("follows a set of 25,000 tags under the operator's heap limit", async () => {
+test("tracks a GTID set with 25,000 tags within the operator's heap limit", async () => {
   const script = `import { readFileSync } from 'node:fs';
     const { parseGtidSet } = await import(process.argv[1]);
     const { PrimaryHistory } = await import(process.argv[2]);

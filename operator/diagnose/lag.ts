@@ -3,7 +3,7 @@ import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../c
 /** Above this length, the history keeps every second entry. */
 const MOST_ENTRIES = 1000;
 
-/** What a member had executed at a time on the operator's monotonic clock, ms. */
+/** A member's executed GTID set, and when it was read (ms, on the operator's monotonic clock). */
 export interface LagPosition {
   readonly executed: GtidSet;
   readonly at: number;
@@ -39,7 +39,9 @@ export class PrimaryHistory {
     this.#entries = this.#entries.slice(needed);
   }
 
-  /** For how long the primary had had a transaction that a member lacked, at least, ms. */
+  /**
+   * A lower bound on the age of the oldest transaction that a member lacked at this position, ms.
+   */
   lagMs({ executed, at }: LagPosition): number {
     const applied = this.#appliedIn(executed);
     const oldest = this.#entries.find(({ transactions }) => transactions > applied);

@@ -1,9 +1,12 @@
 import { rowLockKey, type Suspect } from './blockers.ts';
 import type { Transaction } from './sample.ts';
 
-/** A suspect that lasts so long is a blocker, ms. Ordinary locks and commits are shorter. */
+/**
+ * A suspect that lasts this long is reported as a blocker, ms. Normal locks and commits are
+ * shorter.
+ */
 const LASTING_MS = 900;
-/** These need not last: ordinary work never causes them. */
+/** These kinds are reported immediately, because a normal workload never causes them. */
 const AT_ONCE: readonly Suspect['kind'][] = [
   'global-read-lock',
   'connections',
@@ -11,8 +14,8 @@ const AT_ONCE: readonly Suspect['kind'][] = [
   'read-only',
 ];
 /**
- * Row lock waits may time out within a second, and the next one may come later. Their holder stays a
- * suspect for so long after the last wait, unless its transaction ends, ms.
+ * How long a row lock's holder stays a suspect after the last wait, unless its transaction ends,
+ * ms. A wait may time out within a second, well before the next one begins.
  */
 const ROW_LOCK_MEMORY_MS = 30_000;
 
@@ -22,12 +25,12 @@ interface Tracked {
   readonly lastAt: number;
 }
 
-/** Tells blockers from passing waits, over the samples of one member. Pure. */
+/** Distinguishes blockers from transient waits by tracking one member's samples over time. Pure. */
 export class LastingSuspects {
   #tracked = new Map<string, Tracked>();
   #now = 0;
 
-  /** @param now monotonic, ms */
+  /** @param now the time on a monotonic clock, ms */
   update(suspects: readonly Suspect[], open: readonly Transaction[], now: number): void {
     const before = this.#tracked;
     this.#now = now;
@@ -50,7 +53,7 @@ export class LastingSuspects {
     return this.#tracked.size > 0;
   }
 
-  /** Those that have lasted, and for how long they have been observed. */
+  /** The suspects that qualify as blockers, with how long each has been observed. */
   get blockers(): readonly (Suspect & { readonly seconds: number })[] {
     return [...this.#tracked.values()].flatMap(({ suspect, firstAt }) => {
       const ms = this.#now - firstAt;

@@ -1,13 +1,15 @@
 import { USERS } from '../../common/names.ts';
 
-/** A session on a member. Its texts come from users: show them only through `text.ts`. */
+/**
+ * A session on a member. Users control its strings, so sanitize them with `text.ts` for display.
+ */
 export interface SessionInfo {
   /** The connection ID, as `KILL` takes it. */
   readonly id: number;
   readonly user: string;
   readonly host: string;
   readonly command: string;
-  /** Since its statement began, or since it became idle. */
+  /** Time since the session's statement began, or since the session became idle. */
   readonly seconds: number;
   readonly state: string | null;
   /** The beginning of its statement. */
@@ -17,7 +19,7 @@ export interface SessionInfo {
 /** A row of `performance_schema.metadata_locks`. */
 export interface MetadataLock {
   readonly session: number;
-  /** Such as `TABLE` or `GLOBAL`. */
+  /** The type of the locked object, such as `TABLE` or `GLOBAL`. */
   readonly scope: string;
   readonly schema: string | null;
   readonly name: string | null;
@@ -44,22 +46,22 @@ export interface RowLockWait {
 export interface Worker {
   readonly session: number;
   readonly gtid: string;
-  /** Since the worker began it. */
+  /** Time since the worker began the transaction. */
   readonly seconds: number;
   /** MySQL's estimate of how much of an ALTER TABLE is done, from 0 to about 1. */
   readonly progress: number | null;
-  /** When the source committed it, by the source's clock, seconds since 1970. */
+  /** When the source committed the transaction, by the source's clock, in Unix seconds. */
   readonly committedAt: number;
 }
 
-/** What is read at every poll. */
+/** The inexpensive part of a sample, which is read at every poll. */
 export interface Overview {
   /** The member's clock, seconds since 1970. */
   readonly now: number;
   readonly executed: string;
   readonly connections: number;
   readonly maxConnections: number;
-  /** Sessions in a commit whose statement has run for a second. */
+  /** The number of committing sessions whose statement has run for at least a second. */
   readonly committing: number;
   /** The global `transaction_read_only`. */
   readonly transactionsReadOnly: boolean;
@@ -69,11 +71,14 @@ export interface Overview {
   readonly diskError: string | null;
   /** Threads that wait for free space. Each retries once a minute. */
   readonly waitingForSpace: number;
-  /** Oldest first. */
+  /** The busy applier workers, longest-running first. */
   readonly workers: readonly Worker[];
 }
 
-/** What is read only when something waits: InnoDB latches its lock system to list it. */
+/**
+ * The part of a sample that is read only when a session is waiting, because InnoDB latches its lock
+ * system to list it.
+ */
 export interface Activity {
   readonly sessions: readonly SessionInfo[];
   readonly locks: readonly MetadataLock[];

@@ -35,7 +35,7 @@ const inBackground = (connection: Connection, sql: string): Promise<unknown> =>
 const memberIn = ({ members }: OperatorView, name: string): MemberView =>
   members.find((member) => member.name === name) ?? assert.fail(`no ${name}`);
 
-/** Waits until the status blames one session alone, or none for null. */
+/** Waits until the status reports exactly one blocker, with this kind and session. */
 const blockedBy = (kind: string, session: number | null): Promise<OperatorView> =>
   client.statusWhen(`a blocker ${kind} ${session}`, (status) => {
     const { blockers = [] } = memberIn(status, primary);
@@ -85,7 +85,7 @@ test('names the holder of the global read lock, and its remedy ends the session'
   assert.match(await client.metrics(), /^holdfast_operator_writes_blocked 0$/m);
 });
 
-test('refuses to kill what is no client session', async () => {
+test('refuses to kill an internal, unknown or invalid session', async () => {
   const own = await kept(cluster.member(primary).connect('operator'));
   const refusal = async (member: unknown, session: unknown): Promise<string> =>
     (await client.order('/kill', { member, session })).text;
@@ -135,7 +135,7 @@ test('blames the long query that a FLUSH waits for, and shows none of its text',
   await flushed;
 });
 
-test('names the holder of a row lock, also after the waiter has timed out', async () => {
+test('reports the holder of a row lock even after the waiter has timed out', async () => {
   const holder = await app('BEGIN', "UPDATE note SET text = 'held'");
   const writer = await app('SET innodb_lock_wait_timeout = 60');
   const written = inBackground(writer, "UPDATE note SET text = 'late'");
@@ -158,7 +158,7 @@ test('an open transaction, a slow query and a wait in GET_LOCK block nothing', a
   await waited;
 });
 
-test('says when max_connections is reached, and by whom', async () => {
+test('reports that max_connections is reached, and which account has the most connections', async () => {
   const admin = await root(primary, 'SET GLOBAL max_connections = 30');
   try {
     const first = await app();
@@ -179,19 +179,19 @@ test('says when max_connections is reached, and by whom', async () => {
   }
 });
 
-test('says that transaction_read_only is on', async () => {
+test('reports that transaction_read_only is on', async () => {
   const admin = await root(primary, 'SET GLOBAL transaction_read_only = ON');
   await blockedBy('read-only', null);
   await admin.query('SET GLOBAL transaction_read_only = OFF');
 });
 
-test('says that the database is read-only', async () => {
+test('reports that the database is read-only', async () => {
   const admin = await app('ALTER DATABASE holdfast READ ONLY = 1');
   await blockedBy('read-only', null);
   await admin.query('ALTER DATABASE holdfast READ ONLY = 0');
 });
 
-test('points to a prepared XA transaction, which has no session', async () => {
+test('reports a blocking prepared XA transaction, which has no session', async () => {
   const owner = await app(
     "XA START 'x'",
     "UPDATE note SET text = 'xa'",
@@ -205,7 +205,7 @@ test('points to a prepared XA transaction, which has no session', async () => {
   await altered;
 });
 
-test('says that the disk is full', async (t) => {
+test('reports that the disk is full', async (t) => {
   const admin = await root(primary, 'CREATE DATABASE cramped');
   const directory = join(cluster.member(primary).dataDir, 'cramped');
   const isMounted =
@@ -242,7 +242,7 @@ test('names the commit that no replica acknowledges while the operator is paused
   await written;
 });
 
-test('counts what a replica has not received as lag, and silence alone as none', async () => {
+test('counts unreceived transactions as lag, but not a stopped receiver on an idle cluster', async () => {
   const [replica = ''] = replicas;
   await client.order('/pause');
   await root(replica, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
@@ -282,7 +282,7 @@ test('shows the lag of a blocked applier, and the session that blocks it', async
   await healthy();
 });
 
-test('says that read_only is on while the operator is paused', async () => {
+test('reports that read_only is on while the operator is paused', async () => {
   await client.order('/pause');
   const admin = await root(primary, 'SET GLOBAL read_only = ON');
   const { situation } = await client.statusWhen(
@@ -294,7 +294,7 @@ test('says that read_only is on while the operator is paused', async () => {
   await admin.query('SET GLOBAL read_only = OFF');
 });
 
-test('shows an errant mark', async () => {
+test("shows a member's errant mark in the status and metrics", async () => {
   const [errant = ''] = replicas;
   // A running operator repairs a marked member at once.
   await client.order('/pause');
@@ -310,7 +310,7 @@ test('shows an errant mark', async () => {
   );
 });
 
-test('says how far the replicas are when the primary dies during their transaction', async () => {
+test("reports the replicas' progress when the primary fails while they apply a transaction", async () => {
   // A failover ends no session of this account, so both appliers stop after 900 rows.
   for (const replica of replicas) {
     await kept(cluster.member(replica).connect('operator'), 'LOCK TABLES holdfast.note READ');

@@ -5,7 +5,7 @@ import { lastPrimary } from '../decide/roles.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
 import { command, counted } from './text.ts';
 
-/** A replica with so much lag makes the cluster `degraded`: a failover to it would wait. */
+/** A replica with this much lag makes the cluster `degraded`: a failover to it would wait. */
 const DEGRADED_LAG_SECONDS = 5;
 
 /** The state of the cluster as the status shows it. */
@@ -14,11 +14,11 @@ export interface Summary {
   readonly situation: Situation | 'blocked';
   readonly reason: string;
   readonly remedy?: string;
-  /** For how long it has been so, if the situation is not the decision's. */
+  /** How long the situation has lasted. Set only if it differs from the control loop's decision. */
   readonly seconds?: number;
 }
 
-/** What {@link summarize} needs. */
+/** The input of {@link summarize}. */
 export interface Findings {
   readonly members: readonly MemberObservation[];
   readonly diagnosis: Diagnosis;
@@ -31,7 +31,7 @@ interface Note {
   readonly seconds?: number;
 }
 
-/** Adds the diagnosis to the control loop's last decision, which knows nothing of it. Pure. */
+/** Combines the control loop's last decision with the diagnosis, which the loop ignores. Pure. */
 export function summarize(decision: Decision, { members, diagnosis, paused }: Findings): Summary {
   const primary = lastPrimary(members);
   const blocked = primary === undefined ? [] : writeNotes(primary, diagnosis.get(primary.name));
@@ -46,7 +46,7 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
     ...(paused ? pausedNotes(decision, primary) : []),
   ];
   const remedy = [...new Set(notes.flatMap((note) => note.remedy ?? []))].join(' ');
-  // The control loop's other situations say already that there are no writes, and why.
+  // Only these situations can become `blocked`. The others already explain why writes fail.
   const isServing = isHealthy || ['degraded', 'suspected'].includes(decision.situation);
   const situation =
     isServing && blocked.length > 0
@@ -66,7 +66,7 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
 
 const isBehind = ({ lagSeconds }: MemberDiagnosis): boolean => lagSeconds >= DEGRADED_LAG_SECONDS;
 
-/** The first blocker of a member in words. The status lists all of them. */
+/** Describes a member's first blocker. The status lists all blockers separately. */
 function blockerNotes(subject: string, { blockers }: MemberDiagnosis): readonly Note[] {
   const [first, ...others] = blockers;
   if (first === undefined) return [];
@@ -106,7 +106,7 @@ function replicaNotes(
   ];
 }
 
-/** A paused operator decides as always, and does not act. */
+/** Explains that the operator has decided on an action, but does not take it while paused. */
 function pausedNotes({ kind }: Decision, primary: MemberObservation | undefined): readonly Note[] {
   if (!['failover', 'repair', 'first-start'].includes(kind)) return [];
   const { name, status, contact } = primary ?? {};

@@ -12,7 +12,9 @@ import {
 /* These statements read no user table, so no user's lock can block them. */
 
 const DEADLINE_MS = 5000;
-/** How long a logged disk error counts. mysqld logs nothing when there is space again. */
+/**
+ * How long a logged disk-full error is treated as current. mysqld logs nothing once space is freed.
+ */
 const DISK_ERROR_SECONDS = 15;
 
 const object = (values: Readonly<Record<string, string>>): string =>
@@ -26,7 +28,7 @@ const oneOf = (texts: readonly string[]): string => `('${texts.join("', '")}')`;
 /** The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk. */
 const PROCESSES = 'performance_schema.processlist';
 const THREADS = 'performance_schema.threads';
-/** GET_LOCK and its relatives are an application's own business: waiting there is normal. */
+/** Excludes GET_LOCK and other advisory locks, because applications normally wait for those. */
 const LOCKS = `performance_schema.metadata_locks l
   JOIN ${THREADS} t ON t.THREAD_ID = l.OWNER_THREAD_ID
   WHERE OBJECT_TYPE NOT IN ('USER LEVEL LOCK', 'LOCKING SERVICE')`;
@@ -99,7 +101,8 @@ const ACTIVITY = `SELECT ${object({
     },
     'information_schema.innodb_trx',
   ),
-  // A queue of n sessions for one row has n² / 2 rows. One for each waiter leads to its head.
+  // A queue of n sessions for one row lock produces n² / 2 rows. One row per waiter is enough to
+  // find the head of the queue.
   rowLockWaits: list(
     { waiter: 'CAST(waiter AS CHAR)', holder: 'CAST(holder AS CHAR)' },
     `(
@@ -111,7 +114,7 @@ const ACTIVITY = `SELECT ${object({
 const NO_ACTIVITY: Activity = { sessions: [], locks: [], transactions: [], rowLockWaits: [] };
 
 interface RawOverview extends Overview {
-  /** Statements that have run for a second. */
+  /** The number of statements that have run for at least a second. */
   readonly slow: number;
   readonly strongLocks: number;
 }

@@ -1,4 +1,4 @@
-/* `/status` needs no authentication, and its texts end up in terminals. */
+/* Sanitizes text for `/status`, which needs no authentication and is printed in terminals. */
 
 /** A name that a user chose, without control and formatting characters. */
 export const printable = (text: string, longest = 130): string =>
@@ -25,7 +25,7 @@ export function statementKind(sql: string | null): string | null {
   return end === 0 ? null : words.slice(0, end === -1 ? undefined : end).join(' ');
 }
 
-/** Such as `1 row` and `30,000 rows`. */
+/** Formats a count with its noun, such as `1 row` or `30,000 rows`. */
 export const counted = (count: number, noun: string): string =>
   `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 

@@ -4,7 +4,7 @@ import { printable } from './text.ts';
 /** One session waits for another. */
 export interface Wait {
   readonly waiter: number;
-  /** 0 when it has no session, like a prepared XA transaction. */
+  /** The holder's connection ID; 0 if it has no session, like a prepared XA transaction. */
   readonly holder: number;
   /** The holder's metadata lock; undefined for a row lock. */
   readonly lock: MetadataLock | undefined;
@@ -28,7 +28,7 @@ const excludes = (a: MetadataLock, b: MetadataLock): boolean =>
 const areRivals = (a: MetadataLock, b: MetadataLock): boolean =>
   a.session !== b.session && a.scope === b.scope && a.schema === b.schema && a.name === b.name;
 
-/** Who waits for whom. A session may wait for several. */
+/** Builds the wait-for graph of the sessions. A session may wait for several others. */
 export const waitsIn = (activity: Activity): readonly Wait[] => [
   ...metadataLockWaits(activity),
   ...flushWaits(activity),
@@ -54,7 +54,10 @@ function metadataLockWaits(activity: Activity): readonly Wait[] {
     });
 }
 
-/** MySQL lists a prepared XA transaction's locks under its former session. KILL frees none. */
+/**
+ * Returns the session that holds a lock, or 0 for a prepared XA transaction. MySQL lists such a
+ * transaction's locks under its former session, but killing that session does not release them.
+ */
 function holderOf({ session, type }: MetadataLock, { sessions, transactions }: Activity): number {
   const isDetached =
     WRITES.includes(type) &&
@@ -99,10 +102,11 @@ function rowLockWaits({ rowLockWaits: waits, transactions }: Activity): readonly
   });
 }
 
-/** All sessions that wait for one, directly or behind others. */
+/** All sessions that wait for `holder`, directly or transitively. */
 export function queueBehind(holder: number, waits: readonly Wait[]): ReadonlySet<number> {
   const queue = new Set([holder]);
-  // Iterating a set also visits what is added meanwhile.
+  // A breadth-first search: iterating a Set also visits the elements that are added during the
+  // loop.
   for (const session of queue) {
     for (const wait of waits) if (wait.holder === session) queue.add(wait.waiter);
   }
@@ -110,7 +114,7 @@ export function queueBehind(holder: number, waits: readonly Wait[]): ReadonlySet
   return queue;
 }
 
-/** What a lock is on, such as `shop.orders`. */
+/** The name of the locked object, such as `shop.orders`. */
 export const objectOf = ({ scope, schema, name }: MetadataLock): string =>
   printable([schema, name].filter((part) => part !== null).join('.') || scope.toLowerCase());
 

@@ -17,7 +17,7 @@ import { State } from './state.ts';
 import { accountApi, makeNamespace, type TestNamespace } from './testing/cluster.ts';
 
 const LIMIT = { timeout: 60_000 };
-/** Nothing listens there: these tests are about Kubernetes alone. */
+/** Nothing listens at these addresses: the tests cover only the Kubernetes side. */
 const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'].map((name) => `${name}=127.0.0.1:1/1`).join();
 const warnings: string[] = [];
 const LOG = pino({ level: 'warn' }, { write: (line: string) => void warnings.push(line) });
@@ -92,18 +92,22 @@ test('a Secret that kubectl applied exposes no password, and survives pruning', 
   assert.deepEqual(await readData(secretPath()), data);
 });
 
-test('a deleted Secret is put back where there is data, and never made anew', LIMIT, async () => {
-  const hasData = () => Promise.resolve(true);
-  const ensure = (known = {}) =>
-    ensureSecret({ api: account, path: namespace.paths.secrets(), known, hasData });
-  const { passwords } = await ensure();
-  await namespace.delete('secrets', 'holdfast-passwords');
-  await assert.rejects(ensure(), /the existing data depends on it. Restore the Secret/);
-  await ensure(passwords);
-  assert.deepEqual((await ensure()).passwords, passwords);
-});
+test(
+  'once the cluster has data, a deleted Secret is restored but never regenerated',
+  LIMIT,
+  async () => {
+    const hasData = () => Promise.resolve(true);
+    const ensure = (known = {}) =>
+      ensureSecret({ api: account, path: namespace.paths.secrets(), known, hasData });
+    const { passwords } = await ensure();
+    await namespace.delete('secrets', 'holdfast-passwords');
+    await assert.rejects(ensure(), /the existing data depends on it. Restore the Secret/);
+    await ensure(passwords);
+    assert.deepEqual((await ensure()).passwords, passwords);
+  },
+);
 
-test('a deleted certificate comes back, signed by the same authority', LIMIT, async () => {
+test('a deleted certificate is reissued by the same CA', LIMIT, async () => {
   const { api, paths, name } = namespace;
   const keeper = new CertificateKeeper(account, { paths, namespace: name, mysql: 'operator' });
   const { ca } = await keeper.keep();
@@ -112,7 +116,7 @@ test('a deleted certificate comes back, signed by the same authority', LIMIT, as
   assert.deepEqual(await keeper.keep(), { ca, changed: true });
 });
 
-test('the mark that there is data survives the deletion of its ConfigMap', LIMIT, async () => {
+test('the initialized marker survives the deletion of its ConfigMap', LIMIT, async () => {
   const { api, paths } = namespace;
   await makeClaim('data-mysql-0', 'mysql');
   const state = new State(account, paths);
@@ -128,7 +132,7 @@ test('the mark that there is data survives the deletion of its ConfigMap', LIMIT
 });
 
 test(
-  'with the rights of its Role the operator scales, withdraws pods, and tells people',
+  "the operator's Role permits scaling, taking pods out of service and creating Events",
   {
     timeout: 90_000,
   },
@@ -187,7 +191,7 @@ test(
   },
 );
 
-test('a pause holds for whichever operator acts next', LIMIT, async () => {
+test('a pause applies to all operators, including one that starts later', LIMIT, async () => {
   const another = await operate('operator-b');
   const platforms = running.map(({ host }) => host.platform);
   const arePaused = (paused: boolean) => (): boolean =>
@@ -236,7 +240,7 @@ const replicasOf = async (name: string) => (await namespace.get('deployments', n
 
 interface Web {
   readonly host: string;
-  /** It takes connections, and answers nothing. */
+  /** Makes the server accept connections but never respond. */
   readonly freeze: () => void;
   readonly thaw: () => void;
   readonly close: () => Promise<void>;

@@ -10,7 +10,7 @@ const now = Date.now();
 const first = planCertificates({}, NAMES, now);
 const later = (days: number): number => now + days * DAY_MS;
 
-test('an empty Secret gets an authority, and a certificate for each server', () => {
+test('an empty Secret gets a CA, and a certificate for each server', () => {
   assert.deepEqual(Object.keys(first).sort(), [
     'ca.crt',
     'ca.key',
@@ -29,14 +29,14 @@ test('an empty Secret gets an authority, and a certificate for each server', () 
   }
 });
 
-test('a certificate is renewed half a year before its end, by the same authority', () => {
+test('a certificate is renewed by the same CA 180 days before it expires', () => {
   assert.deepEqual(planCertificates(first, NAMES, later(184)), {});
   const second = planCertificates(first, NAMES, later(186));
   assert.equal(second['ca.crt'], first['ca.crt']);
   assert.notEqual(second['tls.crt'], first['tls.crt']);
 });
 
-test('a Secret of an earlier version keeps what it has, and gets what it lacks', () => {
+test('a Secret from an earlier release keeps its certificates and gets the missing ones', () => {
   const old = planCertificates({}, { mysql: MYSQL }, now);
   const next = planCertificates(old, NAMES, now);
   assert.deepEqual(Object.keys(next).sort(), ['ca.crt', 'ca.key', 'redis.crt', 'redis.key']);

@@ -10,8 +10,8 @@ import { makeAuthority, makeCertificate } from '../../common/security/certificat
 import { readSecret, writeSecret, type Values } from './secret.ts';
 
 /**
- * How long a certificate is valid, and how long before its end another is made, days. A cluster
- * that was switched off for months must still work when it starts.
+ * How long a certificate is valid, and how long before its expiry it is renewed. Renewal is early
+ * so that a cluster that was switched off for months still works when it starts.
  */
 const VALID_DAYS = 365;
 const EARLY_DAYS = 180;
@@ -21,7 +21,9 @@ const { ca, caKey } = CERTIFICATE_SECRET;
 /** The names that each server's certificate must have. */
 export type Names = Partial<Readonly<Record<CertifiedServer, readonly string[]>>>;
 
-/** Whether a server's certificate can be used for some months more. */
+/**
+ * Whether a server's certificate is signed by the CA, has all names, and is not due for renewal.
+ */
 function isGood(
   stored: Values,
   server: CertifiedServer,
@@ -43,10 +45,10 @@ function isGood(
 }
 
 /**
- * What the Secret has to get. The authority stays as long as it is known, since all clients check
- * by it.
+ * Returns the entries to write to the Secret. An existing CA is always kept, since all clients
+ * verify certificates against it.
  * @param now ms since 1970
- * @returns nothing when all is well
+ * @returns no entries when all certificates are still good
  */
 export function planCertificates(stored: Values, servers: Names, now: number): Values {
   const lacking = (Object.entries(servers) as [CertifiedServer, readonly string[]][]).filter(
@@ -68,14 +70,14 @@ export function planCertificates(stored: Values, servers: Names, now: number): V
   return { [ca]: authority.certificate, [caKey]: authority.key, ...Object.fromEntries(made) };
 }
 
-/** Keeps good certificates for the servers in their Secret. */
+/** Issues and renews the servers' TLS certificates, and stores them in a Secret. */
 export class CertificateKeeper {
   readonly #api: Api;
   readonly #path: string;
   readonly #names: Names;
   #authority: Values = {};
 
-  /** @param options.mysql who makes MySQL's certificate; the operator makes all others */
+  /** @param options.mysql who issues MySQL's certificate; the operator issues all others */
   constructor(
     api: Api,
     {
@@ -95,10 +97,10 @@ export class CertificateKeeper {
   }
 
   /**
-   * Makes what is missing, and renews what ends soon. A Secret that somebody has deleted comes back
-   * with the same authority.
-   * @returns the authority's certificate, and whether the Secret was changed
-   * @throws ApiError, or Error when another operator was faster: try again
+   * Issues missing certificates, and renews those that expire soon. A deleted Secret is recreated
+   * with the same CA.
+   * @returns the CA certificate, and whether the Secret was changed
+   * @throws ApiError, or Error when another operator wrote first, in which case the caller retries
    */
   async keep(): Promise<{ readonly ca: string; readonly changed: boolean }> {
     const { name } = CERTIFICATE_SECRET;

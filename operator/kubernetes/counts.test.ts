@@ -16,7 +16,7 @@ const web = (setting: string | undefined, replicas = 1, more = {}) => ({
 });
 const entries = { 'web-scaled': 'u1', 'web-setting': '3' };
 
-test('a new workload gets the count of its setting', () => {
+test('a new workload is scaled to its configured replica count', () => {
   assert.deepEqual(planCount(web('3'), {}), { replicas: 3, entries });
   assert.deepEqual(planCount(web('3'), { ...entries, 'web-scaled': 'deleted' }), {
     replicas: 3,
@@ -24,7 +24,7 @@ test('a new workload gets the count of its setting', () => {
   });
 });
 
-test('the count of kubectl scale stays until the setting changes', () => {
+test('a replica count from kubectl scale is kept until the setting changes', () => {
   assert.deepEqual(planCount(web('3', 5), {}), { entries });
   assert.equal(planCount(web('3', 5), entries), undefined);
   assert.equal(planCount(web('3', 1), entries), undefined);

@@ -3,12 +3,15 @@ import { type Api, type Meta, type Paths } from '../../common/kubernetes-client/
 import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Entries, State } from './state.ts';
 
-/* Gives new workloads the counts of their settings, which the manifests carry as annotations. */
+/*
+ * Scales new workloads to their configured replica counts, which the manifests carry as
+ * annotations.
+ */
 
-/** What Kubernetes gives a workload whose manifest has no replicas. */
+/** The Kubernetes default for a workload whose manifest omits `replicas`. */
 const DEFAULT_REPLICAS = 1;
 
-/** What is read of a Deployment or a StatefulSet. */
+/** The fields of a Deployment or StatefulSet that the operator reads. */
 export interface Scalable {
   readonly metadata: Meta;
   readonly spec: { readonly replicas?: number };
@@ -26,20 +29,20 @@ export type RedisSets = Readonly<Record<'redis' | 'sentinel', Scalable>>;
 /** The number of pods that a workload is meant to have. */
 export const replicasOf = ({ spec }: Scalable): number => spec.replicas ?? DEFAULT_REPLICAS;
 
-/** What to do about a workload. */
+/** How to scale a workload, and what to record about it. */
 export interface CountPlan {
-  /** Absent: it keeps its count. */
+  /** The new replica count; absent if the count stays unchanged. */
   readonly replicas?: number;
-  /** To record afterward. */
+  /** The entries to write to the operator's ConfigMap after scaling. */
   readonly entries: Entries;
 }
 
-/** The entry with the setting that was last applied to a workload. */
+/** The ConfigMap key that records the replica setting last applied to a workload. */
 export const settingKey = (name: string): string => `${name}-setting`;
 
 /**
- * The new count of a running workload whose setting has changed. The maintenance reconciler applies
- * it. A change from or to 0 is one of the Redis topology, and no scaling.
+ * The new replica count of a running workload whose setting has changed. The maintenance reconciler
+ * applies it. A change from or to 0 is excluded, because it changes the Redis topology.
  */
 export function changedSetting({ metadata }: Scalable, recorded: Entries): number | undefined {
   const { name, uid, annotations = {} } = metadata;
@@ -50,7 +53,7 @@ export function changedSetting({ metadata }: Scalable, recorded: Entries): numbe
 }
 
 /**
- * A workload gets the count of its setting when it is new, or is turned on or off.
+ * Plans to scale a workload to its configured count when it is new, or is turned on or off.
  * @param recorded the operator's ConfigMap
  * @returns undefined when there is nothing to do
  */
@@ -58,12 +61,13 @@ export function planCount(workload: Scalable, recorded: Entries): CountPlan | un
   const { name, uid, annotations = {} } = workload.metadata;
   const setting = annotations[ANNOTATIONS.initialReplicas] ?? '';
   if (!/^\d+$/.test(setting)) return undefined;
-  // The uid tells it from a deleted workload of the same name.
+  // The UID distinguishes this workload from a deleted one with the same name.
   const isKnown = recorded[`${name}-scaled`] === uid;
   const applied = isKnown ? recorded[settingKey(name)] : undefined;
   if (applied === setting || changedSetting(workload, recorded) !== undefined) return undefined;
   const entries = { [`${name}-scaled`]: uid, [settingKey(name)]: setting };
-  // Earlier releases did not record the setting, and an administrator may have been faster.
+  // Keep an existing count: earlier releases did not record the setting, and an administrator may
+  // already have scaled the workload.
   const hasCount =
     isKnown ||
     annotations[ANNOTATIONS.scaled] !== undefined ||
@@ -71,7 +75,7 @@ export function planCount(workload: Scalable, recorded: Entries): CountPlan | un
   return applied === undefined && hasCount ? { entries } : { replicas: Number(setting), entries };
 }
 
-interface Parts {
+interface Dependencies {
   readonly api: Api;
   readonly paths: Paths;
   readonly state: State;
@@ -83,19 +87,19 @@ interface Parts {
  * @throws ApiError
  */
 export async function applyCounts(
-  parts: Parts,
+  dependencies: Dependencies,
   recorded: Entries,
 ): Promise<Partial<Record<ScaledWorkload, Scalable>>> {
   const found: Partial<Record<ScaledWorkload, Scalable>> = {};
   for (const name of Object.keys(SCALED) as ScaledWorkload[]) {
-    const workload = await applyCount(parts, name, recorded).catch(ignoreMissing);
+    const workload = await applyCount(dependencies, name, recorded).catch(ignoreMissing);
     if (workload !== undefined) found[name] = workload;
   }
   return found;
 }
 
 async function applyCount(
-  { api, paths, state }: Parts,
+  { api, paths, state }: Dependencies,
   name: ScaledWorkload,
   recorded: Entries,
 ): Promise<Scalable> {

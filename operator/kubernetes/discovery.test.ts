@@ -16,12 +16,12 @@ const changed = (replicas: number, ready: number, list: string) =>
     { 'redis-servers': list },
   );
 
-test('the list grows when the new servers are ready', () => {
+test('the Redis server list grows only when the new servers are ready', () => {
   assert.deepEqual(changed(3, 2, TWO), {});
   assert.deepEqual(changed(3, 3, TWO), { 'redis-servers': THREE });
 });
 
-test('the list shrinks with the count, and not when a server fails', () => {
+test('the Redis server list shrinks on a scale-down, but not when a server fails', () => {
   assert.deepEqual(changed(2, 3, THREE), { 'redis-servers': TWO });
   assert.deepEqual(changed(3, 2, THREE), {});
 });

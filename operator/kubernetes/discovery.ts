@@ -23,7 +23,7 @@ export function changedLists(namespace: string, sets: RedisSets, recorded: Entri
   return Object.fromEntries(changed);
 }
 
-interface Parts {
+interface Dependencies {
   readonly api: Api;
   readonly paths: Paths;
   readonly namespace: string;
@@ -31,9 +31,9 @@ interface Parts {
   readonly state: State;
 }
 
-/** Tells the web pods the current Redis servers and Sentinels. @throws ApiError */
+/** Publishes the current Redis servers and Sentinels to the web pods. @throws ApiError */
 export async function publishRedis(
-  { api, paths, namespace, pods, state }: Parts,
+  { api, paths, namespace, pods, state }: Dependencies,
   sets: RedisSets,
   recorded: Entries,
 ): Promise<void> {
@@ -41,7 +41,7 @@ export async function publishRedis(
   if (Object.keys(lists).length === 0) return;
   await state.write(lists);
   const body = { metadata: { annotations: { [CHANGED_AT]: new Date().toISOString() } } };
-  // A pod that this misses gets the lists with kubelet's next periodic sync.
+  // If a patch fails, that pod still gets the lists with kubelet's next periodic sync.
   await Promise.allSettled(
     pods
       .all('web')

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Api, Body } from '../../common/kubernetes-client/api.ts';
 import type { OperatorEvent } from '../journal.ts';
 
-/** Kubernetes accepts no longer message. */
+/** The maximum length of an Event message in Kubernetes. */
 const LONGEST = 1024;
 
 /** The label with an event's code, for `kubectl get events --selector`. */
@@ -15,9 +15,9 @@ export interface Subject {
 }
 
 /**
- * Writes one of the operator's events as an Event on a pod, for `kubectl describe`. Never rejects:
- * the log has it, too.
- * @param path of the namespace's events: `…/NAMESPACE/events`
+ * Writes one of the operator's events as an Event on a pod, for `kubectl describe`. Never rejects,
+ * because the event is also in the log.
+ * @param path the API path of the namespace's events: `…/NAMESPACE/events`
  */
 export async function sendEvent(
   api: Api,

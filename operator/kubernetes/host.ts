@@ -20,19 +20,19 @@ import { ensureSecret, type Passwords } from './secret.ts';
 import { State } from './state.ts';
 import { PodWatch } from './watch.ts';
 
-/** Between two attempts to get the passwords, ms. */
+/** Delay between attempts to read the passwords, ms. */
 const AGAIN_MS = 250;
-/** If the API server has sent nothing for so long, what it said about pods is out of date, ms. */
+/** The cached pods are considered stale after this long without data from the API server, ms. */
 const STALE_MS = 15_000;
 
-/** What is read from Kubernetes before an operator starts. */
+/** The credentials and TLS settings that are read from Kubernetes at startup. */
 interface Found {
   readonly passwords: Passwords;
   readonly ca: string;
   readonly allowPlaintext: boolean;
 }
 
-interface Parts extends Found {
+interface Dependencies extends Found {
   readonly log: Logger;
   readonly api: Api;
   readonly namespace: string;
@@ -42,10 +42,10 @@ interface Parts extends Found {
 }
 
 /**
- * Runs an operator on Kubernetes. First it gets the passwords, and tries until it has them: at
- * the first start it fills the Secret itself, and while the API server does not answer it takes
- * those of its environment.
- * @param api another API server than that of the pod's account or the current kubeconfig: for tests
+ * Creates the Kubernetes adapter. Retries until it has the passwords: on a new installation it
+ * generates them in the Secret, and if the API server is unavailable it falls back to the
+ * environment.
+ * @param api for tests: replaces the client from the pod's service account or the kubeconfig
  */
 export async function openKubernetes(
   config: KubernetesConfig,
@@ -56,8 +56,11 @@ export async function openKubernetes(
   const paths = pathsOf(namespace);
   const state = new State(api, paths);
   const certificates = new CertificateKeeper(api, { paths, namespace, mysql: certificatesBy });
-  const parts = { log, api, namespace, paths, state, certificates };
-  const host = new KubernetesHost(config, { ...parts, ...(await readAll(config, parts)) });
+  const dependencies = { log, api, namespace, paths, state, certificates };
+  const host = new KubernetesHost(config, {
+    ...dependencies,
+    ...(await readAll(config, dependencies)),
+  });
   await host.preload();
   return host;
 }
@@ -67,7 +70,7 @@ class KubernetesHost implements Host {
   readonly passwords: Host['passwords'];
   readonly ca: string;
   readonly allowPlaintext: boolean;
-  readonly #parts: Parts;
+  readonly #parts: Dependencies;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
   readonly lease: LeaseKeeper;
@@ -76,13 +79,13 @@ class KubernetesHost implements Host {
   #operator: Operator | undefined;
   #publisher: Publisher | undefined;
 
-  constructor({ members, podName, podUid }: KubernetesConfig, parts: Parts) {
-    const { log, api, paths, state, passwords } = parts;
+  constructor({ members, podName, podUid }: KubernetesConfig, dependencies: Dependencies) {
+    const { log, api, paths, state, passwords } = dependencies;
     const pods = this.#pods;
     this.#pod = { name: podName, uid: podUid };
-    this.#parts = parts;
-    this.ca = parts.ca;
-    this.allowPlaintext = parts.allowPlaintext;
+    this.#parts = dependencies;
+    this.ca = dependencies.ca;
+    this.allowPlaintext = dependencies.allowPlaintext;
     this.passwords = {
       operator: passwords[USERS.operator] ?? '',
       replication: passwords[USERS.replication] ?? '',
@@ -122,7 +125,9 @@ class KubernetesHost implements Host {
     };
   }
 
-  /** The first decision depends on a pause, and on which members are outdated. Never rejects. */
+  /**
+   * Loads the pause flag and the pods' revisions, which the first decision needs. Never rejects.
+   */
   async preload(): Promise<void> {
     const { api, paths } = this.#parts;
     const reads = [this.lease.look(), this.#watch.list(), readRevision(api, paths, this.#pods)];
@@ -137,7 +142,7 @@ class KubernetesHost implements Host {
     return this.#watch.silentMs > STALE_MS ? NO_NOTICE : this.#pods.notice(member);
   }
 
-  /** Only one operator writes events: two would tell the same in different words. */
+  /** Writes a Kubernetes Event. A standby operator writes none, since they would be duplicates. */
   report(event: OperatorEvent): void {
     if (!this.lease.held && !this.#acts) return;
     const { api, paths } = this.#parts;
@@ -168,7 +173,7 @@ class KubernetesHost implements Host {
   }
 }
 
-/** Logs each new problem once, and its end. */
+/** Returns a function that logs each new problem once, and logs `end` when it is resolved. */
 function onceEach(log: Logger, end: string): (problem: string | undefined) => void {
   let last: string | undefined;
   return (problem) => {
@@ -180,7 +185,7 @@ function onceEach(log: Logger, end: string): (problem: string | undefined) => vo
 
 async function readAll(
   { operatorPassword, replicationPassword, ca, allowPlaintext, certificatesBy }: KubernetesConfig,
-  { log, api, paths, state, certificates }: Omit<Parts, keyof Found>,
+  { log, api, paths, state, certificates }: Omit<Dependencies, keyof Found>,
 ): Promise<Found> {
   const known: Passwords = {
     [USERS.operator]: operatorPassword,
@@ -203,7 +208,8 @@ async function readAll(
       return { passwords, ca: certificatesBy === 'operator' ? own : ca, allowPlaintext: isAllowed };
     } catch (error) {
       say((error as Error).message);
-      // Without a CA, it would never use TLS.
+      // Fall back to the environment only if it also has the CA. Otherwise the operator would never
+      // use TLS.
       if (![operatorPassword, replicationPassword, ca].includes(''))
         return { passwords: known, ca, allowPlaintext };
       await sleep(AGAIN_MS);

@@ -22,7 +22,7 @@ const pod = (name: string, labels: Readonly<Record<string, string>>): Pod => ({
   status: {},
 });
 
-test('roles follow the primary that serves and the replicas that follow it', () => {
+test('sets role labels on the serving primary and its healthy replicas', () => {
   const labels = memberLabels(cluster([primary(0), member(1), closed(2)]), MEMBERS);
   assert.deepEqual(Object.fromEntries(labels), {
     'mysql-0': { [SERVICE]: 'yes', [ROLE]: 'primary' },
@@ -31,7 +31,7 @@ test('roles follow the primary that serves and the replicas that follow it', () 
   });
 });
 
-test('without a primary that serves the roles stay as they are', () => {
+test('leaves role labels unchanged while no primary is serving', () => {
   assert.deepEqual(memberLabels(cluster([gone(0), member(1), member(2)]), MEMBERS).get('mysql-1'), {
     [SERVICE]: 'yes',
   });
@@ -46,7 +46,7 @@ test('a silent replica keeps its role and is out of service', () => {
   assert.deepEqual(labels.get('mysql-2'), { [SERVICE]: 'no' });
 });
 
-test('a web pod that is being deleted gets no new requests, an edge pod does', () => {
+test('a terminating web pod is taken out of service, but a terminating edge pod is not', () => {
   const layer = [probed('a'), probed('b', { leaving: true })];
   assert.deepEqual(
     [layerLabels(layer, 'are withdrawn').get('b'), layerLabels(layer, 'stay').get('b')],
@@ -54,7 +54,7 @@ test('a web pod that is being deleted gets no new requests, an edge pod does', (
   );
 });
 
-test('only what differs is written', () => {
+test('writes only the labels that differ', () => {
   assert.equal(
     difference(
       pod('mysql-0', { [ROLE]: 'primary', [SERVICE]: 'yes' }),
@@ -77,7 +77,7 @@ test('only what differs is written', () => {
   );
 });
 
-test('a deposed primary that does not answer loses its label as soon as another serves', () => {
+test('an unreachable old primary loses its role label as soon as another primary is serving', () => {
   assert.deepEqual(
     difference(
       pod('mysql-1', { [ROLE]: 'primary', [SERVICE]: 'no' }),
@@ -96,9 +96,13 @@ const cases: readonly (readonly [
   layer: readonly ProbedPod[],
   expected: readonly string[],
 ])[] = [
-  ['all answer', [probed('a'), probed('b')], []],
+  ['all pods respond', [probed('a'), probed('b')], []],
   ['one of three is silent', [probed('a'), silent('b'), probed('c')], ['b']],
-  ['a slow answer is no silence', [probed('a'), probed('b', { silentMs: 1499 })], []],
+  [
+    'a slow pod is not silent before the timeout',
+    [probed('a'), probed('b', { silentMs: 1499 })],
+    [],
+  ],
   ['one of two is silent', [probed('a'), silent('b')], ['b']],
   [
     'two of three are silent: more than half, so all are kept',
@@ -107,12 +111,12 @@ const cases: readonly (readonly [
   ],
   ['the only pod is silent, and is kept', [silent('a')], []],
   [
-    'the other pod answers again, but is not back in service yet',
+    'the other pod responds again, but is not back in service yet',
     [probed('a', { inService: false }), silent('b')],
     [],
   ],
   [
-    'a pod has not answered since this operator started, and Kubernetes calls it ready',
+    'a ready pod has not responded since this operator started',
     [probed('a'), probed('b', { silentMs: undefined, knownMs: 1600 })],
     ['b'],
   ],
@@ -122,7 +126,7 @@ const cases: readonly (readonly [
     ['b'],
   ],
   [
-    'a pod never answered, and is no longer new',
+    'a pod has never responded, and its startup grace period is over',
     [probed('a'), probed('b', { silentMs: undefined, ready: false, knownMs: 10_000 })],
     ['b'],
   ],

@@ -5,34 +5,35 @@ import { whyRejoin } from '../decide/repair.ts';
 import { servingPrimary } from '../decide/roles.ts';
 
 /**
- * A pod that has not answered for so long is silent, ms. So it is out of its
- * Service within two seconds.
+ * A pod is silent after this long without a response, ms. This removes it from its Service within
+ * two seconds.
  */
 export const SILENT_MS = 1500;
-/** A new pod that has never answered counts as silent only after so long, ms. */
+/** Grace period before a new pod that has never responded counts as silent, ms. */
 export const STARTING_MS = 10_000;
 
-/** One pod of a layer, and how it answers the operator. */
+/** A pod, with the results of the operator's health probes. */
 export interface ProbedPod {
   readonly name: string;
-  /** Since its last answer, ms; undefined when it never answered. */
+  /** Time since the pod's last response, ms; undefined if it has never responded. */
   readonly silentMs: number | undefined;
-  /** Since the operator first saw it, ms. */
+  /** Time since the operator first saw the pod, ms. */
   readonly knownMs: number;
-  /** Kubernetes calls it ready. */
+  /** The pod's Ready condition is true. */
   readonly ready: boolean;
-  /** It is being deleted. */
+  /** The pod is terminating. */
   readonly leaving: boolean;
-  /** Its Service has it, by its label. */
+  /** The pod's label currently includes it in its Service. */
   readonly inService: boolean;
 }
 
 /**
- * The pods of a layer that should get no traffic: silent ones. But never more than half of the
- * layer: if more seem silent, the operator probably cannot reach them, and all are kept. And never
- * the last one in service: on a busy machine pods are silent in turns, and one that answers again
- * is not back in its Service at once. Pods that are being deleted do not count as part of the
- * layer; the silent ones among them, such as on a dead node, get no traffic.
+ * Chooses the silent pods of a workload that should get no traffic.
+ *
+ * If more than half seem silent, the operator probably cannot reach them, and all are kept. The
+ * last pod in service is kept too: on a busy machine pods take turns being silent, and a recovered
+ * pod does not rejoin its Service immediately. Terminating pods are not counted for these limits,
+ * and the silent ones among them, such as those on a dead node, never get traffic.
  */
 export function withdrawnPods(layer: readonly ProbedPod[]): ReadonlySet<string> {
   const staying = layer.filter((pod) => !pod.leaving && !isStarting(pod));
@@ -47,14 +48,14 @@ const isStarting = ({ silentMs, knownMs, ready }: ProbedPod): boolean =>
   silentMs === undefined && !ready && knownMs < STARTING_MS;
 const isSilent = ({ silentMs, knownMs }: ProbedPod): boolean => (silentMs ?? knownMs) >= SILENT_MS;
 
-/** Labels that a pod should have; null: must not have. */
+/** The labels that a pod should have. A null value removes the label. */
 export type Labels = Readonly<Record<string, string | null>>;
 
 const inService = (is: boolean): Labels => ({ [LABELS.inService]: is ? 'yes' : 'no' });
 
 /**
- * Labels for the pods of a layer that answers over HTTP.
- * @param leavers whether pods that are being deleted get new requests
+ * Labels for the pods of a workload that is probed over HTTP.
+ * @param leavers whether terminating pods get new requests
  */
 export function layerLabels(
   layer: readonly ProbedPod[],
@@ -67,9 +68,9 @@ export function layerLabels(
 }
 
 /**
- * Labels for the members' pods. Roles follow the primary that works. While there is none
- * they stay, since nobody could use new ones. A member that does not answer keeps its
- * role, but is out of service.
+ * Labels for the MySQL pods. Role labels are updated only while a primary is serving, since no
+ * client could use new ones before then. An unresponsive member keeps its role, but is taken out of
+ * service.
  * @param pods how long each member has been silent
  */
 export function memberLabels(
@@ -92,8 +93,8 @@ export function memberLabels(
 }
 
 /**
- * The wanted labels that the pod does not have yet; undefined when it has all. An old primary
- * loses that label in any case.
+ * The label changes that the pod needs; undefined if there are none. An old primary always loses
+ * its `primary` role label.
  */
 export function difference(
   { metadata: { name, labels } }: Pod,

@@ -18,14 +18,17 @@ import {
   type LeaseStep,
 } from './lease.ts';
 
-/** Between two looks at what is to be done, ms. */
+/** Interval between checks of whether the lease must be read, taken or renewed, ms. */
 const TICK_MS = 50;
-/** How long an answer may take, ms. So there are two attempts before the lease is given up. */
+/** Timeout for an API request, ms. It allows two renewal attempts before the lease is given up. */
 const DEADLINE_MS = 800;
-/** The same after a failure: a timeout closes the connection, so a TLS handshake comes first. */
+/**
+ * Request timeout after a failure. A timeout closes the connection, so the next request also needs
+ * a TLS handshake.
+ */
 const RECONNECT_MS = 3000;
-/** The same where a person waits for it, ms. */
-const PERSON_MS = 2000;
+/** Request timeout for an administrator's pause or resume command, ms. */
+const COMMAND_TIMEOUT_MS = 2000;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 
@@ -38,13 +41,13 @@ interface Lease {
   };
 }
 
-/** What {@link LeaseKeeper} needs. */
+/** Options for {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {
   readonly api: Api;
-  /** Path of the leases, and the name of this one. */
+  /** The API path of the namespace's Leases. `name` selects one of them. */
   readonly path: string;
   readonly name: string;
-  /** A name for this operator that no other ever has. */
+  /** This operator's unique holder identity. */
   readonly me: string;
   readonly clock: Clock;
   /** Whether this operator holds the members' locks. */
@@ -53,7 +56,7 @@ export interface LeaseKeeperOptions {
   readonly taken: () => void;
 }
 
-/** Takes the lease when it is free, and keeps it. `lease.ts` has the rules. */
+/** Acquires the Kubernetes Lease when it is free, and renews it. `lease.ts` has the rules. */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   #state: LeaseState;
@@ -73,20 +76,20 @@ export class LeaseKeeper {
     return holds(this.#state, this.#options.clock.now());
   }
 
-  /** Whether another operator holds it, as far as known. */
+  /** Whether another operator held the lease when it was last read, and it has not expired. */
   get heldByAnother(): boolean {
     return heldByAnother(this.#state, this.#options.clock.now());
   }
 
   /**
-   * Whether a person has paused the operators. That is noted on the lease, since each operator
-   * reads it all the time.
+   * Whether an administrator has paused the operators. The flag is an annotation on the lease,
+   * since every operator reads the lease continually.
    */
   get paused(): boolean {
     return this.#lease?.metadata.annotations?.[ANNOTATIONS.paused] === 'yes';
   }
 
-  /** Records that. @throws ApiError, or Error when there is no lease */
+  /** Stores the pause flag on the lease. @throws ApiError, or Error when there is no lease */
   async recordPause(paused: boolean): Promise<void> {
     while (this.#working !== undefined) await this.#working;
     const recorded = this.#annotate({ [ANNOTATIONS.paused]: paused ? 'yes' : 'no' });
@@ -96,7 +99,7 @@ export class LeaseKeeper {
 
   async #annotate(added: Readonly<Record<string, string>>): Promise<void> {
     const { api, path, name } = this.#options;
-    const lease = await this.#fetch(PERSON_MS);
+    const lease = await this.#fetch(COMMAND_TIMEOUT_MS);
     if (lease === undefined)
       throw new Error("The operator's Lease does not exist yet: try again in a moment.");
     const annotations = { ...lease.metadata.annotations, ...added };
@@ -106,16 +109,16 @@ export class LeaseKeeper {
         verb: 'update',
         path: `${path}/${name}`,
         body,
-        deadlineMs: PERSON_MS,
+        deadlineMs: COMMAND_TIMEOUT_MS,
       });
     } catch (error) {
-      // Its holder has renewed it at the same moment.
+      // Retry on a conflict, which means that the holder renewed the lease concurrently.
       if (!hasStatus(error, CONFLICT)) throw error;
       await this.#annotate(added);
     }
   }
 
-  /** Begins, and looks again and again at what is to be done. */
+  /** Starts the timer that reads, takes or renews the lease as needed. */
   start(): void {
     const { clock, acts } = this.#options;
     if (this.#stopped) return;
@@ -127,8 +130,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * Whether this operator may end another one's sessions. Reads the lease
-   * again for that. Never rejects.
+   * Whether this operator may kill another operator's MySQL sessions to take its locks. Rereads the
+   * lease to confirm that. Never rejects.
    */
   async mayTakeLocks(): Promise<boolean> {
     const { clock, me } = this.#options;
@@ -143,7 +146,7 @@ export class LeaseKeeper {
     return read?.holder === me && isUnchanged && mayEndSessions(this.#state, clock.now());
   }
 
-  /** Ends, and gives the lease back. Never rejects. */
+  /** Stops the timer, and releases the lease. Never rejects. */
   async release(): Promise<void> {
     this.#stopped = true;
     this.#cancel?.();
@@ -171,7 +174,7 @@ export class LeaseKeeper {
       }
       return step satisfies never;
     } catch (error) {
-      // Another operator was faster, or somebody deleted it: a look tells.
+      // Another operator wrote first, or the lease was deleted. Reread it to find out.
       if (hasStatus(error, CONFLICT) || hasStatus(error, NOT_FOUND)) {
         return this.look().catch(() => undefined);
       }

@@ -41,22 +41,26 @@ function candidate(name: string, me: string, api: Api = namespace.api): Candidat
 const held = (...candidates: readonly Candidate[]): string =>
   candidates.map(({ keeper }) => (keeper.held ? 'yes' : 'no')).join();
 
-test('one of two operators holds the lease, and the other gets it at once', LIMIT, async (t) => {
-  const a = candidate('handed-over', 'a');
-  const b = candidate('handed-over', 'b');
-  t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
-  await eventually('a holder', () => a.keeper.held || b.keeper.held);
-  const [first, second] = a.keeper.held ? [a, b] : [b, a];
-  first.acts = true;
-  assert.equal(held(first, second), 'yes,no');
-  await eventually('the other to know', () => second.keeper.heldByAnother);
-  const from = performance.now();
-  await first.keeper.release();
-  await eventually('the other to hold it', () => second.keeper.held);
-  t.diagnostic(`handed over after ${Math.round(performance.now() - from)} ms`);
-});
+test(
+  'only one of two operators holds the lease, and the other takes it as soon as it is released',
+  LIMIT,
+  async (t) => {
+    const a = candidate('handed-over', 'a');
+    const b = candidate('handed-over', 'b');
+    t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
+    await eventually('a holder', () => a.keeper.held || b.keeper.held);
+    const [first, second] = a.keeper.held ? [a, b] : [b, a];
+    first.acts = true;
+    assert.equal(held(first, second), 'yes,no');
+    await eventually('the other to know', () => second.keeper.heldByAnother);
+    const from = performance.now();
+    await first.keeper.release();
+    await eventually('the other to hold it', () => second.keeper.held);
+    t.diagnostic(`handed over after ${Math.round(performance.now() - from)} ms`);
+  },
+);
 
-test('the operator that acts takes a free lease first', LIMIT, async (t) => {
+test('the active operator takes a free lease before the standby', LIMIT, async (t) => {
   const a = candidate('acting', 'a');
   const b = candidate('acting', 'b');
   t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
@@ -66,18 +70,18 @@ test('the operator that acts takes a free lease first', LIMIT, async (t) => {
 });
 
 test('a holder that is cut off gives up before another takes the lease', LIMIT, async (t) => {
-  const door = await cuttableApi();
-  const first = candidate('cut-off', 'a', door.api);
+  const proxy = await cuttableApi();
+  const first = candidate('cut-off', 'a', proxy.api);
   await eventually('the first to hold it', () => first.keeper.held);
   first.acts = true;
   const second = candidate('cut-off', 'b');
   t.after(async () => {
-    door.mend();
+    proxy.mend();
     await Promise.all([first.keeper.release(), second.keeper.release()]);
-    await door.close();
+    await proxy.close();
   });
   await eventually('the second to see it', () => second.keeper.heldByAnother);
-  door.silence();
+  proxy.silence();
   const from = performance.now();
   let bothHeld = false;
   await eventually('the second to hold it', () => {
@@ -99,16 +103,20 @@ test('a holder that is cut off gives up before another takes the lease', LIMIT, 
   );
 });
 
-test('a lease that somebody else has changed gives no right to end sessions', LIMIT, async (t) => {
-  const only = candidate('changed', 'a');
-  t.after(() => only.keeper.release());
-  await eventually('the lease', () => only.keeper.held);
-  assert.equal(await only.keeper.mayTakeLocks(), true);
-  await namespace.api.call({
-    verb: 'patch',
-    path: namespace.paths.leases('changed'),
-    body: { spec: { holderIdentity: 'b' } },
-  });
-  assert.equal(await only.keeper.mayTakeLocks(), false);
-  await eventually('the loss to be seen', () => !only.keeper.held);
-});
+test(
+  'an operator may not kill sessions after its lease was given to another holder',
+  LIMIT,
+  async (t) => {
+    const only = candidate('changed', 'a');
+    t.after(() => only.keeper.release());
+    await eventually('the lease', () => only.keeper.held);
+    assert.equal(await only.keeper.mayTakeLocks(), true);
+    await namespace.api.call({
+      verb: 'patch',
+      path: namespace.paths.leases('changed'),
+      body: { spec: { holderIdentity: 'b' } },
+    });
+    assert.equal(await only.keeper.mayTakeLocks(), false);
+    await eventually('the loss to be seen', () => !only.keeper.held);
+  },
+);

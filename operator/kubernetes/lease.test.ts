@@ -26,7 +26,7 @@ test('a lease is held for two seconds after its renewal was sent', () => {
   );
 });
 
-test('the lease of another operator ends three seconds after its last change', () => {
+test("another operator's lease expires three seconds after its last change", () => {
   const first = seen(unseen('a', 0), theirs('1'), 500);
   const unchanged = seen(first, theirs('1'), 3000);
   const changed = seen(first, theirs('2'), 3000);
@@ -47,7 +47,7 @@ test('an operator that has just started waits three seconds for another holder',
   assert.equal(nextStep({ ...state, seenAt: 3000 }, 3000), 'take');
 });
 
-test('a lease is renewed twice a second, and that of another read four times', () => {
+test('the holder renews the lease every 500 ms, and a standby reads it every 250 ms', () => {
   assert.deepEqual(
     [249, 250].map((now) => nextStep(standing(0), now)),
     ['wait', 'look'],
@@ -58,7 +58,7 @@ test('a lease is renewed twice a second, and that of another read four times', (
   );
 });
 
-test('a free lease is left for a moment to the operator that acts', () => {
+test('a standby waits briefly before taking a free lease, but the active operator does not', () => {
   const free = seen(unseen('a', 0), { holder: '', version: '2' }, 100);
   assert.deepEqual(
     [nextStep(free, 101), nextStep({ ...free, seenAt: 400 }, 400)],
@@ -77,7 +77,7 @@ test('a holder that cannot act gives the lease back after five seconds', () => {
   );
 });
 
-test('a holder that stood still takes the lease again only if it is free', () => {
+test('a holder that was frozen retakes the lease only if no other operator has taken it', () => {
   const slept = acting(holding(0), 'acts', 0);
   assert.equal(holds(slept, 60_000), false);
   assert.equal(nextStep(slept, 60_000), 'look');
@@ -85,7 +85,7 @@ test('a holder that stood still takes the lease again only if it is free', () =>
   assert.equal(nextStep(seen(slept, ours('1'), 60_000), 60_001), 'take');
 });
 
-test("only a holder that has not acted yet may end another's sessions", () => {
+test("only a holder that has not been active yet may kill another operator's sessions", () => {
   assert.equal(mayEndSessions(holding(0), 100), true);
   assert.equal(mayEndSessions(acting(holding(0), 'acts', 50), 100), false);
   const lostItsLocks = acting(acting(holding(0), 'acts', 50), 'stands by', 60);

@@ -1,56 +1,58 @@
-/** Times of the lease, ms. */
+/** The lease's intervals and timeouts, ms. */
 export const LEASE_MS = {
-  /** Another operator may take it when it has not changed for so long. */
+  /** Another operator may take the lease once it has not changed for this long. */
   duration: 3000,
-  /** Between two renewals. */
+  /** Interval between renewals. */
   renew: 500,
   /**
-   * Without a renewal for so long its holder stops to rely on it: a second
-   * before another can take it.
+   * The holder stops relying on the lease after this long without a renewal, one second before
+   * another operator can take it.
    */
   giveUp: 2000,
-  /** Between two looks at another operator's lease. */
+  /** Interval between reads of a lease that this operator does not hold. */
   look: 250,
-  /** For so long a free lease is left to the operator that acts. */
+  /**
+   * How long a standby waits before taking a free lease, so that the active operator gets it first.
+   */
   grace: 300,
-  /** A holder that cannot act gives it back after so long, … */
+  /** A holder that cannot get the members' locks releases the lease after this long. */
   idle: 5000,
-  /** … and leaves it to others for so long. */
+  /** How long an operator waits after releasing the lease before it takes it again. */
   rest: 1500,
 } as const;
 
 /** The lease, as the API server shows it. */
 export interface LeaseRecord {
-  /** '' when nobody holds it. */
+  /** The holder's identity; '' when the lease is free. */
   readonly holder: string;
-  /** Its resourceVersion, which changes with every renewal. */
+  /** The lease's resourceVersion, which changes with every renewal. */
   readonly version: string;
 }
 
 /**
- * What this operator knows about the lease. All times are its own, monotonic, ms: clocks of two
- * machines are never compared.
+ * This operator's view of the lease. All times are in ms on its own monotonic clock, so the clocks
+ * of two machines are never compared.
  */
 export interface LeaseState {
   /** Name of this operator. */
   readonly me: string;
-  /** undefined when there is no lease object. */
+  /** The lease as last read; undefined when no Lease object exists. */
   readonly record: LeaseRecord | undefined;
-  /** When it was last seen to change. */
+  /** When this operator last saw the lease change. */
   readonly changedAt: number;
-  /** When it was last read. */
+  /** When the lease was last read. */
   readonly seenAt: number;
-  /** When the last successful renewal was sent; undefined when this operator does not hold it. */
+  /** When the last successful renewal was sent; undefined when this operator is not the holder. */
   readonly renewedAt: number | undefined;
-  /** Whether this operator has acted since it took the lease. */
+  /** Whether this operator has held the members' locks since it took the lease. */
   readonly acted: boolean;
-  /** Since when this operator cannot act; undefined while it can. */
+  /** When this operator went on standby; undefined while it holds the members' locks. */
   readonly idleSince: number | undefined;
-  /** Until then it leaves the lease to others, unless it acts. */
+  /** Until this time, the operator does not take the lease unless it is the active one. */
   readonly restUntil: number;
 }
 
-/** Before the first look. */
+/** The initial state, before the lease has been read. */
 export const unseen = (me: string, now: number): LeaseState => ({
   me,
   record: undefined,
@@ -62,7 +64,7 @@ export const unseen = (me: string, now: number): LeaseState => ({
   restUntil: -Infinity,
 });
 
-/** After a look. */
+/** Returns the state after the lease has been read. */
 export function seen(state: LeaseState, record: LeaseRecord | undefined, now: number): LeaseState {
   const hasChanged = record?.version !== state.record?.version;
   const renewedAt = record?.holder === state.me ? state.renewedAt : undefined;
@@ -77,8 +79,8 @@ export function seen(state: LeaseState, record: LeaseRecord | undefined, now: nu
 }
 
 /**
- * After this operator has taken or renewed it. @param sentAt when the request was sent:
- * the lease counts from then
+ * Returns the state after this operator has taken or renewed the lease.
+ * @param sentAt when the request was sent, which is when the lease period starts
  */
 export function renewed(state: LeaseState, record: LeaseRecord, sentAt: number): LeaseState {
   const wasHeld = state.renewedAt !== undefined;
@@ -93,13 +95,13 @@ export function renewed(state: LeaseState, record: LeaseRecord, sentAt: number):
   };
 }
 
-/** After a look at whether this operator acts. */
+/** Records in the state whether this operator is active or on standby. */
 export function acting(state: LeaseState, acts: 'acts' | 'stands by', now: number): LeaseState {
   if (acts === 'acts') return { ...state, acted: true, idleSince: undefined };
   return { ...state, idleSince: state.idleSince ?? now };
 }
 
-/** After this operator has given it back. */
+/** Returns the state after this operator has released the lease. */
 export const givenBack = (
   state: LeaseState,
   record: LeaseRecord | undefined,
@@ -111,18 +113,20 @@ export const givenBack = (
   restUntil: now + LEASE_MS.rest,
 });
 
-/** Whether this operator holds it. That ends by itself, even if the operator stood still. */
+/**
+ * Whether this operator holds the lease. This expires with time, even if the operator was frozen.
+ */
 export const holds = ({ me, record, renewedAt }: LeaseState, now: number): boolean =>
   record?.holder === me && renewedAt !== undefined && now - renewedAt < LEASE_MS.giveUp;
 
-/** Whether another operator holds it, as far as known. */
+/** Whether another operator held the lease when it was last read, and it has not expired. */
 export const heldByAnother = ({ me, record, changedAt }: LeaseState, now: number): boolean =>
   record !== undefined &&
   record.holder !== '' &&
   record.holder !== me &&
   now - changedAt < LEASE_MS.duration;
 
-/** When it may be taken. */
+/** The earliest time at which a standby may take the lease. */
 function freeFrom({ me, record, changedAt }: LeaseState): number {
   const isFree = record === undefined || record.holder === '' || record.holder === me;
   return changedAt + (isFree ? LEASE_MS.grace : LEASE_MS.duration);
@@ -132,8 +136,9 @@ function freeFrom({ me, record, changedAt }: LeaseState): number {
 export type LeaseStep = 'look' | 'take' | 'renew' | 'give back' | 'wait';
 
 /**
- * The next step. The operator that acts takes a free lease before others do, so that it has both
- * lease and locks. A holder that cannot act gives it back, since another may reach the members.
+ * Chooses the next action on the lease. The active operator takes a free lease before a standby
+ * does, so that it has both the lease and the locks. A holder that cannot get the locks releases
+ * the lease, since another operator may be able to reach the members.
  */
 export function nextStep(state: LeaseState, now: number): LeaseStep {
   const { me, record, renewedAt, seenAt, idleSince, restUntil } = state;
@@ -148,9 +153,9 @@ export function nextStep(state: LeaseState, now: number): LeaseStep {
 }
 
 /**
- * Whether this operator may end the sessions that hold the members' locks: it holds the lease,
- * and has not acted since it took it. If it has acted and then lost the locks, another operator
- * could do what it could not.
+ * Whether this operator may kill the sessions that hold the members' locks. It must hold the lease,
+ * and not have been active since it took it. If it was active and then lost the locks, the operator
+ * that has them now is better able to act.
  */
 export const mayEndSessions = (state: LeaseState, now: number): boolean =>
   holds(state, now) && !state.acted;

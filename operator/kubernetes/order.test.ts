@@ -13,7 +13,7 @@ import { requestFor } from './order-aliases.ts';
 
 const LIMIT = { timeout: 30_000 };
 
-/** What `order.ts /switchover {}` prints, where an operator would listen on that port. */
+/** Runs `order.ts /switchover {}` against the given port, and returns its output. */
 const switchover = async (port: number): Promise<string> =>
   (
     await promisify(execFile)(
@@ -24,7 +24,7 @@ const switchover = async (port: number): Promise<string> =>
   ).stdout;
 
 test(
-  'the answer of the operator is printed; without one the error says what to do',
+  "prints the operator's response, or an error with a remedy if the operator is unreachable",
   LIMIT,
   async () => {
     const server = createServer(

@@ -11,12 +11,12 @@ import { readSecret } from './secret.ts';
  * path and a JSON body: `order.ts /switchover '{"to": "mysql-1"}'`. It prints the response.
  */
 
-/** Longer than any of the operator's own limits, ms. */
+/** The request timeout, which is longer than any of the operator's own timeouts, ms. */
 const TIMEOUT_MS = 120_000;
 
 /**
- * The password is in the environment, or else in the Secret: the first operator
- * pod has filled that itself.
+ * Reads the operator's password from the environment, or else from the Secret. The first operator
+ * pod lacks the variable, because it fills the Secret only after it has started.
  */
 async function password(): Promise<string> {
   const { MYSQL_OPERATOR_PASSWORD: own = '', POD_NAMESPACE: namespace = '' } = process.env;
@@ -56,7 +56,7 @@ const args = process.argv.slice(2);
 const [path = '/status', body] = args;
 const alias = requestFor(args);
 if (path.startsWith('/')) {
-  // The caller reads a refusal from the JSON, so it is no failure of this program.
+  // Exit with 0 even if the operator refuses: the caller reads the refusal from the JSON.
   await send(path, body);
 } else if (alias === undefined) {
   process.stderr.write(USAGE);

@@ -8,7 +8,7 @@ import { readSecret, type FoundSecret } from './secret.ts';
  * values, or that makes a deployment tool prune the Secret.
  */
 
-/** `kubectl apply --prune --applyset` deletes only objects that have it. */
+/** `kubectl apply --prune --applyset` deletes only objects that have this label. */
 const APPLY_SET = 'applyset.kubernetes.io/part-of';
 
 /** Annotations that keep Flux and Argo CD from pruning an object that they once applied. */
@@ -18,11 +18,12 @@ const NEVER_PRUNE: Readonly<Record<string, string>> = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
 };
 
-/** A shorter value may be part of an annotation by chance. */
+/** Annotations are not searched for shorter secret values, which could match by chance. */
 const SHORTEST_SECRET = 12;
 
 /**
- * The merge patch that makes a Secret the operator's alone. It never changes a value.
+ * Builds a merge patch that removes leaked values from a Secret's metadata, and protects the Secret
+ * from pruning. It never changes the Secret's data.
  * @returns undefined when there is nothing to change
  */
 export function planOwnership({

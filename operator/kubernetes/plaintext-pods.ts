@@ -16,7 +16,7 @@ const hasEnded = ({ status }: V1Pod): boolean =>
 const isReady = ({ status }: V1Pod): boolean =>
   status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true;
 
-/** Whether a member's pod is one of 0.1.0. */
+/** Whether any MySQL pod is still from release 0.1.0, and so has no certificate. */
 export const hasPlaintextMember = (pods: readonly V1Pod[]): boolean =>
   !ofWorkloads(pods, WORKLOADS.mysql).every(hasCertificate);
 

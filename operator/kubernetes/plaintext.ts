@@ -41,7 +41,7 @@ export async function decidePlaintext(cluster: Cluster): Promise<boolean> {
 }
 
 /**
- * Ends the allowance for good, once no pod needs it.
+ * Permanently disallows plaintext connections, once no pod needs them.
  * @throws ApiError, DeadlineError, SessionError
  */
 export async function endPlaintext(cluster: Cluster, operator: Operator): Promise<void> {

@@ -38,7 +38,7 @@ test('a pod that is being deleted is leaving', () => {
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('after a deletion by force a member is leaving until another server runs', () => {
+test('after a force deletion, a member is leaving until mysqld runs in the replacement pod', () => {
   const pods = new Pods();
   pods.apply('ADDED', member('mysql-0', { runs: true }));
   pods.apply('DELETED', member('mysql-0', { runs: true }));
@@ -49,7 +49,7 @@ test('after a deletion by force a member is leaving until another server runs', 
   assert.equal(pods.notice('mysql-0').leaving, false);
 });
 
-test('a list has what a watch has missed', () => {
+test('a new list detects a pod deletion that the watch missed', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0', { runs: true }), member('mysql-1', { runs: true })]);
   pods.replace([member('mysql-1', { runs: true })]);

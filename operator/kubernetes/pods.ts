@@ -8,16 +8,17 @@ export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 const ENDED = new Set(['Failed', 'Succeeded']);
 
 /**
- * Pods of 0.2.0 have none, and a DNS cache can hide a replaced member from them. They do not count as
- * outdated, so that a rollout first promotes the lowest ordinal, whose address has not changed yet.
+ * Pods of release 0.2.0 have no hosts file, so a DNS cache can hide a replaced member from them.
+ * They do not count as outdated, so that a rollout first promotes the lowest ordinal, whose address
+ * has not changed yet.
  */
 const hasHostsFile = (pod: Pod | undefined): boolean =>
   pod?.spec.initContainers?.some(({ name }) => name === 'hosts') === true;
 
-/** Remembers the pods, as the API server has reported them. */
+/** A cache of the pods, as the API server has reported them. */
 export class Pods {
   readonly #pods = new Map<string, Pod>();
-  /** The last pod in which a member's server ran: its uid, by the member's name. */
+  /** The UID of the last pod in which each member's mysqld ran, keyed by member name. */
   readonly #lastRunning = new Map<string, string>();
   #updateRevision: string | undefined;
 
@@ -29,32 +30,31 @@ export class Pods {
       : pods.filter((pod) => componentOf(pod) === WORKLOADS[workload]);
   }
 
-  /** A pod by its name. */
   get(name: string): Pod | undefined {
     return this.#pods.get(name);
   }
 
-  /** Replaces all, after a list. */
+  /** Replaces the whole cache with the result of a list request. */
   replace(pods: readonly Pod[]): void {
     this.#pods.clear();
     for (const pod of pods) this.#put(pod);
   }
 
-  /** Takes one change of a watch. */
+  /** Applies one watch event to the cache. */
   apply(type: ChangeType, pod: Pod): void {
     if (type === 'DELETED') this.#pods.delete(pod.metadata.name);
     else this.#put(pod);
   }
 
-  /** The revision that a rollout of MySQL brings; undefined while it is unknown. */
+  /** The target revision of the MySQL StatefulSet; undefined while it is unknown. */
   set updateRevision(revision: string | undefined) {
     this.#updateRevision = revision;
   }
 
   /**
-   * What is known about a member's pod. A pod that was deleted by force disappears at once, and
-   * another of the same name appears, while its server still runs. So the member is leaving until
-   * the server of the other pod runs.
+   * Reports whether a member's pod is leaving or outdated. A force-deleted pod is replaced in the
+   * API immediately, while its mysqld still runs. So the member counts as leaving until mysqld runs
+   * in the replacement pod.
    */
   notice(member: string): MemberNotice {
     const pod = this.#pods.get(member);

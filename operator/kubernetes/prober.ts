@@ -6,24 +6,23 @@ import type { ProbedPod } from './labels.ts';
 import { componentOf, type Pods } from './pods.ts';
 
 /**
- * Between two questions to a pod, ms: for the operator that withdraws pods,
- * and for one that stands by.
+ * Interval between probes of a pod, ms: for the lease holder, which takes pods out of service, and
+ * for a standby operator.
  */
 export const PACE_MS = { withdraws: 600, standsBy: 1200 } as const;
-/** If a round is later than this, the operator itself stood still, ms. */
+/** A round of probes that is this late means that the operator itself was stalled, ms. */
 const LATE_MS = 500;
-/** How long an answer may take, ms. */
+/** Timeout for one probe, ms. */
 const DEADLINE_MS = 1000;
 
 /**
- * The layers that are asked, and their ports. They must answer over HTTP: the kernel of a frozen
- * node still accepts connections.
+ * The probed workloads and their ports. A probe needs an HTTP response, because the kernel of a
+ * frozen node still accepts TCP connections.
  */
 const LAYER_PORTS = { web: PORTS.web, edge: PORTS.edgeHealth } as const;
 
-/** A layer whose pods are asked. */
+/** A workload whose pods are probed. */
 export type ProbedLayer = keyof typeof LAYER_PORTS;
-/** All of them. */
 export const PROBED_LAYERS: readonly ProbedLayer[] = ['web', 'edge'];
 
 interface Known {
@@ -33,50 +32,49 @@ interface Known {
 }
 
 /**
- * Asks the pods of the edge and the service all the time whether they live. Kubernetes takes most
- * of a minute to call a node dead.
+ * Continually probes the health of the edge and web pods, because Kubernetes takes almost a minute
+ * to detect a dead node.
  */
 export class Prober {
   readonly #pods: Pods;
   readonly #clock: Clock;
   readonly #pace: () => keyof typeof PACE_MS;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
-  /** By uid. */
+  /** The probe state of each pod, keyed by UID. */
   readonly #known = new Map<string, Known>();
   #cancel: (() => void) | undefined;
   #stopped = false;
   #dueAt: number | undefined;
 
-  /** @param pace asked before each round */
+  /** @param pace called in each round to choose the interval until the next one */
   constructor(pods: Pods, clock: Clock, pace: () => keyof typeof PACE_MS) {
     this.#pods = pods;
     this.#clock = clock;
     this.#pace = pace;
   }
 
-  /** Begins. */
+  /** Runs a round of probes, and schedules the next. */
   start(): void {
     if (this.#stopped) return;
     const now = this.#clock.now();
-    // While it stood still, the operator heard no answer.
+    // Discard the results after a stall, during which the operator could not receive responses.
     if (this.#dueAt !== undefined && now - this.#dueAt > LATE_MS) this.#known.clear();
     const pods = PROBED_LAYERS.flatMap((layer) => this.#pods.all(layer));
-    const there = new Set(pods.map(({ metadata }) => metadata.uid));
-    for (const uid of this.#known.keys()) if (!there.has(uid)) this.#known.delete(uid);
+    const existing = new Set(pods.map(({ metadata }) => metadata.uid));
+    for (const uid of this.#known.keys()) if (!existing.has(uid)) this.#known.delete(uid);
     for (const pod of pods) this.#ask(pod, now);
     const pause = PACE_MS[this.#pace()];
     this.#dueAt = now + pause;
     this.#cancel = this.#clock.after(pause, () => this.start());
   }
 
-  /** Ends. */
   stop(): void {
     this.#stopped = true;
     this.#cancel?.();
     this.#agent.destroy();
   }
 
-  /** The running pods of a layer, and how they answer. */
+  /** The running pods of a workload, with their probe results. */
   layer(layer: ProbedLayer): readonly ProbedPod[] {
     const now = this.#clock.now();
     return this.#pods
@@ -119,7 +117,7 @@ export class Prober {
   }
 }
 
-/** What the API server says about a pod. */
+/** The fields of a {@link ProbedPod} that come from the API server. */
 export const viewOf = (pod: Pod): Pick<ProbedPod, 'name' | 'ready' | 'leaving' | 'inService'> => ({
   name: pod.metadata.name,
   ready: isReady(pod),
@@ -129,7 +127,7 @@ export const viewOf = (pod: Pod): Pick<ProbedPod, 'name' | 'ready' | 'leaving' |
 
 const isRunning = ({ status }: Pod): boolean => status?.phase === 'Running';
 
-/** Whether Kubernetes calls it ready. */
+/** Whether the pod's Ready condition is true. */
 export const isReady = ({ status }: Pod): boolean =>
   status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ===
   true;

@@ -3,14 +3,14 @@ import { difference, layerLabels, memberLabels, type Labels, type ProbedPod } fr
 import { PROBED_LAYERS, Prober, viewOf } from './prober.ts';
 import { type ReconcilerOptions, Reconciler } from './reconciler.ts';
 
-/** Between two rounds, ms. */
+/** Interval between label updates, ms. */
 const ROUND_MS = 250;
-/** How often the mark is read while it is not set, ms. */
+/** How often the cluster's initialized marker is read until it is set, ms. */
 const MARK_MS = 1000;
 
 /**
- * Shows in Kubernetes what the operator knows, while it holds the lease: as labels, by which
- * Services choose pods.
+ * Publishes the pods' roles and health as the labels that Services select on. Writes only while
+ * this operator holds the lease.
  */
 export class Publisher {
   readonly #options: ReconcilerOptions;
@@ -30,7 +30,9 @@ export class Publisher {
     this.#reconciler = new Reconciler(options);
   }
 
-  /** Begins. Every operator probes, so that the next one need not begin with that. */
+  /**
+   * Starts probing and publishing. A standby probes too, so that it has results when it takes over.
+   */
   start(): void {
     this.#prober.start();
     this.#round();
@@ -45,8 +47,8 @@ export class Publisher {
   nudge(): void {
     const { lease, operator } = this.#options;
     if (!lease.held) return;
-    // The Service of the web publishes pods that are not ready, too. So those that
-    // leave are withdrawn here.
+    // The web Service also publishes pods that are not ready, so terminating web pods must be taken
+    // out of service by their label.
     for (const layer of PROBED_LAYERS)
       this.#label(
         layerLabels(this.#prober.layer(layer), layer === 'web' ? 'are withdrawn' : 'stay'),
@@ -67,7 +69,7 @@ export class Publisher {
     this.#reconciler.round();
   }
 
-  /** An operator that stands by must know of a first start before it takes over. */
+  /** Polls the initialized marker. A standby must know about the bootstrap before it takes over. */
   #readMark(): void {
     const { state, clock } = this.#options;
     if (state.isMarked || clock.now() - this.#markReadAt < MARK_MS) return;
@@ -75,7 +77,7 @@ export class Publisher {
     void state.load().catch(() => undefined);
   }
 
-  /** The members' pods. The operator's own connections show how they answer. */
+  /** The MySQL pods. Their health comes from the operator's MySQL polls instead of HTTP probes. */
   #members(): readonly ProbedPod[] {
     const {
       pods,
@@ -113,7 +115,7 @@ export class Publisher {
       const { uid } = pod.metadata;
       if (this.#writing.has(uid)) continue;
       this.#writing.add(uid);
-      // With the uid this fails for a newer pod of the same name.
+      // The UID makes the patch fail if a newer pod has taken the name.
       const body = { metadata: { uid, labels } };
       void api
         .call({ verb: 'patch', path: paths.pods(name), body })

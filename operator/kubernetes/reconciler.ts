@@ -18,12 +18,12 @@ import { SentinelKeeper } from './sentinels.ts';
 import type { State } from './state.ts';
 import { VolumeExpander } from './volumes.ts';
 
-/** Between two rounds, ms. */
+/** Interval between reconciliation rounds, ms. */
 const ROUND_MS = 5000;
-/** The mark, the Secret and the sizes of volumes are checked every so many rounds. */
+/** The initialized marker, Secrets and volume sizes are checked once in this many rounds. */
 const SELDOM = 3;
 
-/** What {@link Reconciler} needs. */
+/** The dependencies of {@link Reconciler}. */
 export interface ReconcilerOptions {
   readonly api: Api;
   readonly paths: Paths;
@@ -36,11 +36,11 @@ export interface ReconcilerOptions {
   readonly passwords: Passwords;
   readonly certificates: CertificateKeeper;
   readonly clock: Clock;
-  /** Told what does not work, and undefined when it works again. */
+  /** Called after each round with its last error message, or with undefined if it succeeded. */
   readonly trouble: (problem: string | undefined) => void;
 }
 
-/** Reads the revision that a rollout of MySQL brings. @throws ApiError */
+/** Reads the target revision of the MySQL StatefulSet into `pods`. @throws ApiError */
 export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<void> {
   const path = paths.statefulSets(WORKLOADS.mysql);
   const { status } = await api.call<V1StatefulSet>({ verb: 'get', path });
@@ -48,8 +48,8 @@ export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<
 }
 
 /**
- * Work that has to be done now and then: scaling, the revision of a rollout, pods to
- * replace, volumes to expand, the Secret and the mark.
+ * Runs the periodic Kubernetes tasks: scales workloads, tracks the rollout revision, replaces lost
+ * pods, expands volumes, and restores the Secrets and the initialized marker.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
@@ -65,7 +65,7 @@ export class Reconciler {
     this.#volumes = new VolumeExpander(options, options.operator.context.journal);
   }
 
-  /** Called often; does something every few seconds. Never rejects. */
+  /** Starts a round in the background if one is due. Safe to call often, and never throws. */
   round(): void {
     const { clock } = this.#options;
     if (this.#working || clock.now() - this.#at < ROUND_MS) return;
@@ -112,7 +112,7 @@ export class Reconciler {
     this.#sentinels.follow({ redis, sentinel }, entries);
   }
 
-  /** Puts back what somebody has deleted. */
+  /** Restores the initialized marker and the password Secret if they were deleted. */
   async #restore(): Promise<void> {
     const { api, paths, state, passwords, operator } = this.#options;
     await state.load();
@@ -131,7 +131,7 @@ export class Reconciler {
     }
   }
 
-  /** The servers' pods read them again by themselves. */
+  /** Renews the TLS certificates. The servers' pods reload them automatically. */
   async #renew(): Promise<void> {
     const { certificates, operator } = this.#options;
     if (!(await certificates.keep()).changed) return;
@@ -142,8 +142,8 @@ export class Reconciler {
   }
 
   /**
-   * Replaces a member if its data may go, and a Redis server or a Sentinel if it is not
-   * ready, since pages may be lost.
+   * Replaces a pod and its volume. A MySQL pod is replaced only if its data is redundant. A Redis
+   * or Sentinel pod need only be unready, since losing cached responses is harmless.
    */
   async #replace(pod: Pod): Promise<void> {
     const { api, paths, pods, operator } = this.#options;

@@ -6,21 +6,21 @@ import { responding, type ClusterObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
 
-/** Whether a person has annotated the pod: its node never comes back. */
+/** Whether an administrator has annotated the pod to declare its node permanently lost. */
 export const hasLostNode = ({ metadata }: Pod): boolean =>
   metadata.annotations?.[ANNOTATIONS.replace] === 'yes';
 
 /**
- * Why a member's pod may not be replaced, and lose its data. That its node is gone for good, a
- * person knows. That the others have everything is checked here: a primary works, and N − A members
- * that count answer.
- * @returns the reason in words; undefined when the pod may be replaced
+ * Checks whether a member's pod may be replaced, which deletes its data. Only an administrator can
+ * know that the node is permanently lost. This function verifies that the other members have all
+ * the data: a primary is serving, and a quorum responds.
+ * @returns why the pod may not be replaced; undefined if it may
  */
 export function whyNotReplace({ members }: ClusterObservation, name: string): string | undefined {
   const primary = servingPrimary(members);
-  const there = responding(members);
-  const good = there.filter(counts).length;
-  if (there.some((member) => member.name === name))
+  const reachable = responding(members);
+  const good = reachable.filter(counts).length;
+  if (reachable.some((member) => member.name === name))
     return 'it still responds, so its node is not lost';
   if (primary === undefined) return 'there is no working primary';
   if (lastPrimary(members)?.name === name) return 'it is the last primary';
@@ -33,8 +33,8 @@ export function whyNotReplace({ members }: ClusterObservation, name: string): st
 }
 
 /**
- * Deletes the claims of the pod's volumes, and then the pod, without waiting for its node. Its
- * workload creates both anew. Claims come first, so that the next pod does not find them.
+ * Deletes the pod's PersistentVolumeClaims, and then force-deletes the pod. Its StatefulSet
+ * recreates both. The claims go first, so that the new pod does not reuse them.
  * @throws ApiError
  */
 export async function replacePod(api: Api, paths: Paths, { metadata, spec }: Pod): Promise<void> {

@@ -9,8 +9,9 @@ const MAX_SILENCE_MS = 6000;
 const CONNECT_MS = 500;
 
 /**
- * An upper bound, because the operator cannot read another pod's `/proc`. If the pod's kernel still
- * accepts connections, all sessions may be running, until each could have had its time slice.
+ * Estimates an upper bound on a silent mysqld's runnable threads, because the operator cannot read
+ * another pod's `/proc`. While the pod's kernel accepts connections, all sessions are assumed to be
+ * runnable, until each could have had a time slice.
  * @param podIP avoids DNS lookups, which would delay those of a failover
  * @throws Error if the node is down or partitioned, or mysqld has exited
  */

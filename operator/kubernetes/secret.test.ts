@@ -38,7 +38,7 @@ test('an empty password in the environment is ignored', () => {
   );
 });
 
-test('passwords that a person has chosen stay', () => {
+test('keeps passwords that an administrator has set', () => {
   const { root, ...rest } = whole('made');
   assert.deepEqual(planSecret({ stored: { root: 'mine' }, known: {}, hasData: false }, make), {
     kind: 'fill',
@@ -47,14 +47,14 @@ test('passwords that a person has chosen stay', () => {
   assert.equal(root, 'made');
 });
 
-test('a complete Secret is read', () => {
+test('uses a complete Secret unchanged', () => {
   assert.deepEqual(planSecret({ stored: whole('kept'), known: {}, hasData: true }, make), {
     kind: 'complete',
     passwords: whole('kept'),
   });
 });
 
-test('where there is data, no new password is made', () => {
+test('refuses to generate a missing password once the cluster has data', () => {
   const plan = planSecret(
     { stored: { ...whole('kept'), redis: '' }, known: {}, hasData: true },
     make,
@@ -66,7 +66,7 @@ test('where there is data, no new password is made', () => {
   );
 });
 
-test('a new version adds what the Secret of the one before lacks', () => {
+test('generates a password that a newer release has added, even if the cluster has data', () => {
   const { redis_service: _, ...old } = whole('kept');
   assert.deepEqual(planSecret({ stored: old, known: {}, hasData: true }, make), {
     kind: 'fill',
@@ -74,14 +74,14 @@ test('a new version adds what the Secret of the one before lacks', () => {
   });
 });
 
-test('where there is data, known passwords are put back', () => {
+test('restores known passwords when the cluster has data', () => {
   assert.deepEqual(planSecret({ stored: {}, known: whole('kept'), hasData: true }, make), {
     kind: 'fill',
     add: whole('kept'),
   });
 });
 
-test('two known passwords are not enough to put back the others', () => {
+test('refuses to restore the Secret when only two of its passwords are known', () => {
   assert.equal(
     planSecret(
       {

@@ -5,7 +5,7 @@ import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../common/security/secre
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 
-/** Passwords by key, as far as known. */
+/** Passwords by their key in the Secret. Some may be missing. */
 export type Passwords = Readonly<Record<string, string>>;
 
 /** What to do about the Secret. */
@@ -16,10 +16,10 @@ export type SecretPlan =
   | { readonly kind: 'refuse'; readonly reason: string };
 
 /**
- * Decides about the Secret. Where there is data, missing passwords may only be put back: new ones
- * would not match those in the data.
- * @param known passwords that this operator got at its start, or has read before
- * @param make makes one password
+ * Decides how to complete the password Secret. Once the cluster has data, missing passwords may
+ * only be restored, because new ones would not match the existing accounts.
+ * @param known passwords that this operator got at startup, or has read before
+ * @param make generates one password
  */
 export function planSecret(
   { stored, known, hasData }: { stored: Passwords; known: Passwords; hasData: boolean },
@@ -43,7 +43,7 @@ export function planSecret(
   };
 }
 
-/** What a Secret has, by key. */
+/** The decoded entries of a Secret. */
 export type Values = Readonly<Record<string, string>>;
 
 /** A Secret as it was read. */
@@ -54,22 +54,22 @@ export interface FoundSecret {
   readonly labels: Values;
 }
 
-/** What {@link ensureSecret} needs. */
+/** The arguments of {@link ensureSecret}. */
 export interface EnsureSecret {
   readonly api: Api;
-  /** Of the namespace's Secrets. */
+  /** The API path of the namespace's Secrets. */
   readonly path: string;
-  /** '' is none. */
+  /** The passwords that this operator already knows. An empty string means unknown. */
   readonly known: Passwords;
   /** Whether the cluster has ever had data. */
   readonly hasData: () => Promise<boolean>;
 }
 
 /**
- * Reads the passwords, and first fills in missing ones where that is allowed. If two operators do
- * that at once, the slower one fails, and then reads what the faster one wrote.
+ * Reads the passwords, after filling in missing ones where that is allowed. If two operators do so
+ * concurrently, the slower one fails, and reads the other's passwords when it retries.
  * @returns the passwords, and whether some were filled in
- * @throws ApiError, or Error with what a person must do
+ * @throws ApiError, or Error with instructions for the administrator
  */
 export async function ensureSecret({
   api,
@@ -102,7 +102,7 @@ const isComplete = (stored: Passwords): boolean =>
   SECRET_KEYS.every((key) => (stored[key] ?? '') !== '');
 
 /**
- * @returns undefined when there is none
+ * @returns undefined when the Secret does not exist
  * @throws ApiError
  */
 export async function readSecret(api: Api, path: string): Promise<FoundSecret | undefined> {
@@ -122,10 +122,10 @@ export async function readSecret(api: Api, path: string): Promise<FoundSecret | 
 }
 
 /**
- * Adds values to a Secret, or makes it.
- * @param path of the namespace's Secrets
- * @param written.found what {@link readSecret} gave
- * @throws ApiError, or Error when it has changed meanwhile
+ * Adds values to a Secret, creating it if necessary.
+ * @param path the API path of the namespace's Secrets
+ * @param written.found the result of {@link readSecret}
+ * @throws ApiError, or Error when the Secret has changed since it was read
  */
 export async function writeSecret(
   api: Api,

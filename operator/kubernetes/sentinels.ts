@@ -20,7 +20,7 @@ import type { Entries, State } from './state.ts';
 
 const REPLY_MS = 2000;
 
-interface Parts {
+interface Dependencies {
   readonly api: Api;
   readonly paths: Paths;
   readonly namespace: string;
@@ -30,7 +30,7 @@ interface Parts {
   readonly log: Logger;
 }
 
-/** Whether a StatefulSet has exactly its pods, all ready and up to date. */
+/** Whether a StatefulSet has exactly the desired number of pods, all ready and up to date. */
 function isSettled(set: Scalable): boolean {
   const { observedGeneration, replicas, readyReplicas, updatedReplicas } = set.status ?? {};
   return (
@@ -44,15 +44,18 @@ function isSettled(set: Scalable): boolean {
  * up to 10 s for each Sentinel, so it runs in the background.
  */
 export class SentinelKeeper {
-  readonly #parts: Parts;
-  /** The last run, and the specs and pods that it is for. */
+  readonly #parts: Dependencies;
+  /**
+   * The latest reconciliation. `key` identifies the StatefulSet generations and pods that it
+   * covers.
+   */
   #run: { readonly key: string; readonly stop: AbortController; isDone: boolean } | undefined;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies) {
+    this.#parts = dependencies;
   }
 
-  /** Starts a run if one is due, and stops one that is for other pods. */
+  /** Starts a reconciliation if one is due, and cancels a running one if the pods have changed. */
   follow(sets: RedisSets, recorded: Entries): void {
     const { pods, state, log } = this.#parts;
     const both = [sets.redis, sets.sentinel];
@@ -92,7 +95,8 @@ export class SentinelKeeper {
       ask: async (name, command) => {
         if (!lease.held) stop.abort();
         stop.signal.throwIfAborted();
-        // By IP address: DNS lookups share their threads with those of the MySQL members.
+        // Connect by IP address, because a DNS lookup would compete for threads with the lookups of
+        // the MySQL members.
         const host = pods.get(name)?.status?.podIP;
         if (host === undefined) throw new Error(`${name} has no IP address`);
         const tls = { ca, servername: serviceHost(name, namespace) };
@@ -121,7 +125,7 @@ async function ask(login: Login, command: string): Promise<readonly string[]> {
     connectTimeout: REPLY_MS,
     commandTimeout: REPLY_MS,
   });
-  // connect() only reports that the connection was closed.
+  // Capture the underlying error: connect() only reports that the connection was closed.
   let cause: unknown;
   sentinel.on('error', (error) => (cause ??= error));
   try {

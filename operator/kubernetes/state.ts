@@ -17,9 +17,9 @@ const YES = 'yes';
 export type Entries = Readonly<Record<string, string>>;
 
 /**
- * What the operator stores in Kubernetes: the mark that the cluster has had data, and the state of
- * scaling. The mark is in a ConfigMap and on the claims of the volumes. One of them
- * is enough, so that no new cluster begins when somebody deletes the other.
+ * The operator's persistent state in Kubernetes: the scaling state, and the marker that the cluster
+ * has been initialized. The marker is stored both in a ConfigMap and on the volume claims. Either
+ * is enough, so deleting one of them cannot cause a new cluster to be bootstrapped.
  */
 export class State {
   readonly #api: Api;
@@ -31,18 +31,20 @@ export class State {
     this.#paths = paths;
   }
 
-  /** Whether the mark was found. Until then another operator may set it at any time. */
+  /**
+   * Whether the initialized marker was found. Until then, another operator may set it at any time.
+   */
   get isMarked(): boolean {
     return this.#initialized === true;
   }
 
-  /** Whether the cluster has ever had data. As long as that is unknown: yes. */
+  /** Whether the cluster has ever had data. Assumed true until the marker has been read. */
   get initialized(): boolean {
     return this.#initialized ?? true;
   }
 
   /**
-   * Reads the mark, unless it was found already.
+   * Reads the initialized marker, unless it was already found.
    * @throws ApiError
    */
   async load(): Promise<boolean> {
@@ -53,8 +55,8 @@ export class State {
   }
 
   /**
-   * Sets the mark in both places.
-   * @throws ApiError when one of them cannot be written
+   * Sets the initialized marker in the ConfigMap and on the volume claims.
+   * @throws ApiError when either cannot be written
    */
   async markInitialized(): Promise<void> {
     await this.write({ initialised: YES });
@@ -62,7 +64,9 @@ export class State {
     this.#initialized = true;
   }
 
-  /** Sets the mark again where it is missing, as on the claim of a new volume. @throws ApiError */
+  /**
+   * Restores the initialized marker where it is missing, such as on a new claim. @throws ApiError
+   */
   async keepMark(): Promise<void> {
     if (this.#initialized !== true) return;
     await this.#markClaims();

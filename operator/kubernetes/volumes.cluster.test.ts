@@ -6,7 +6,7 @@ import { Journal } from '../journal.ts';
 import { makeNamespace, accountApi, type TestNamespace } from './testing/cluster.ts';
 import { VolumeExpander } from './volumes.ts';
 
-/* Real claims, bound to volumes that no pod mounts, and the operator's own permissions. */
+/* These tests use real claims, bound to unmounted volumes, and the operator's own permissions. */
 
 let space: TestNamespace;
 let api: Api;
@@ -98,7 +98,7 @@ before(async () => {
     ['archive-backup-0', 'backup', '8Gi'],
     ['copy-of-mysql-0', 'mysql', '2Gi'],
   ] as const) {
-    // A claim that comes first is bound only at the controller's next resync.
+    // Create the volume first, or the claim is bound only at the controller's next resync.
     volume(name, size);
     claim(name, component, size);
     await bound(name);
@@ -112,7 +112,7 @@ after(async () => {
   kubectl(['delete', 'pv,storageclass', '--wait=false', '-l', `test=${space.name}`]);
 });
 
-test('reports once that the class cannot expand a claim', async () => {
+test('reports once that the StorageClass cannot expand a claim', async () => {
   await expander.expand();
   journal.note('OPERATOR_RESUMED', 'Another event');
   await expander.expand();
@@ -129,7 +129,7 @@ test('reports once that the class cannot expand a claim', async () => {
 
 test('expands the smaller bound claims once the class allows it, and no others', async () => {
   apply(storageClass(true), statefulSet('backup', '10Gi'));
-  // The admission plugin reads classes from a cache.
+  // Retry, because the admission plugin reads StorageClasses from a cache.
   for (
     let attempt = 0;
     attempt < 20 && !/backup-0=10Gi.* data-mysql-0=5Gi/.test(requests());
@@ -151,7 +151,7 @@ test('expands a claim that is bound later, and never shrinks one', async () => {
   assert.equal(journal.events.at(-1)?.text, 'Expanding the claim data-mysql-2 from 2Gi to 3Gi');
 });
 
-test('the operator may not patch another claim', async () => {
+test("the operator may not patch a claim that is not one of holdfast's", async () => {
   const body = { spec: { resources: { requests: { storage: '5Gi' } } } };
   await assert.rejects(
     api.call({ verb: 'patch', path: space.paths.claims('copy-of-mysql-0'), body }),

@@ -20,28 +20,28 @@ const CONFLICT = 409;
 const INVALID = 422;
 
 /**
- * Whether to raise a claim's request to a size. Kubernetes expands only bound claims, so a new one
- * starts at the size of the template. A size that is no quantity is larger than nothing.
+ * Whether to raise a claim's storage request to `size`. Kubernetes expands only bound claims, so a
+ * new one starts at the size of the template. An invalid quantity never causes an expansion.
  */
 const needsExpansion = ({ metadata, spec, status }: Claim, size: string): boolean =>
   status.phase === 'Bound' &&
   metadata.deletionTimestamp === undefined &&
   mebibytes(spec.resources?.requests?.['storage'] ?? size) < mebibytes(size);
 
-interface Parts {
+interface Dependencies {
   readonly api: Api;
   readonly paths: Paths;
 }
 
-/** Raises the requests of claims. The storage driver then expands the volumes. */
+/** Raises the storage requests of volume claims. The storage driver then expands the volumes. */
 export class VolumeExpander {
-  readonly #parts: Parts;
+  readonly #parts: Dependencies;
   readonly #journal: Journal;
-  /** The last refusal of each claim, by name. It is retried, but reported once. */
+  /** The last refusal message for each claim name, so that retries do not report it again. */
   readonly #refused = new Map<string, string>();
 
-  constructor(parts: Parts, journal: Journal) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies, journal: Journal) {
+    this.#parts = dependencies;
     this.#journal = journal;
   }
 
@@ -72,7 +72,8 @@ export class VolumeExpander {
     const { api, paths } = this.#parts;
     const { name, resourceVersion } = metadata;
     const change = `${name} from ${spec.resources?.requests?.['storage']} to ${size}`;
-    // With the version, this cannot lower a request that an administrator has just raised.
+    // The resourceVersion keeps this patch from lowering a request that an administrator has just
+    // raised.
     const body = {
       metadata: { resourceVersion },
       spec: { resources: { requests: { storage: size } } },

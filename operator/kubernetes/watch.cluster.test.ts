@@ -24,14 +24,14 @@ const RUNNING = {
   ],
 };
 let namespace: TestNamespace;
-let door: CutApi;
+let proxy: CutApi;
 
 before(async () => {
   namespace = await makeNamespace();
-  door = await cuttableApi();
+  proxy = await cuttableApi();
 }, LIMIT);
 after(async () => {
-  await door.close();
+  await proxy.close();
   await namespace.remove();
 }, LIMIT);
 
@@ -61,7 +61,7 @@ function watchThrough(
   return { pods, watch, troubles };
 }
 
-test('a pod comes, runs, is deleted and is gone: each is seen', LIMIT, async (t) => {
+test('sees a pod being created, started and deleted', LIMIT, async (t) => {
   const { pods, watch } = watchThrough(namespace.api);
   t.after(() => watch.stop());
   await namespace.pod('mysql-0', MEMBER);
@@ -79,35 +79,35 @@ test('a pod comes, runs, is deleted and is gone: each is seen', LIMIT, async (t)
   await eventually('the next pod in its place', () => !pods.notice('mysql-0').leaving);
 });
 
-test('a watch goes on after its connection was cut, and misses nothing', LIMIT, async (t) => {
-  const { pods, watch } = watchThrough(door.api);
+test('resumes the watch after its connection was cut, without missing events', LIMIT, async (t) => {
+  const { pods, watch } = watchThrough(proxy.api);
   t.after(() => watch.stop());
   await eventually('the list', () => watch.silentMs < 1000);
   for (const name of ['web-a', 'web-b', 'web-c']) {
-    door.cut();
+    proxy.cut();
     await namespace.pod(name, { 'app.kubernetes.io/component': 'web' });
     await eventually(`${name} after a cut`, () => pods.get(name) !== undefined);
   }
 });
 
-test('a watch of a silent server is begun anew after ten seconds', LIMIT, async (t) => {
-  const { pods, watch, troubles } = watchThrough(door.api);
+test('restarts the watch after ten seconds of silence from the server', LIMIT, async (t) => {
+  const { pods, watch, troubles } = watchThrough(proxy.api);
   t.after(() => {
-    door.mend();
+    proxy.mend();
     watch.stop();
   });
   await eventually('the list', () => watch.silentMs < 1000);
-  door.silence();
+  proxy.silence();
   await namespace.pod('web-d', { 'app.kubernetes.io/component': 'web' });
   await eventually('the silence to be long', () => watch.silentMs > 11_000, { deadlineMs: 25_000 });
-  door.mend();
+  proxy.mend();
   await eventually('the pod that came meanwhile', () => pods.get('web-d') !== undefined, {
     deadlineMs: 15_000,
   });
   assert.match(troubles.join(), /no data received for 10 s/);
 });
 
-test('a version that the server no longer has leads to a new list', LIMIT, async (t) => {
+test('lists the pods again when the resourceVersion has expired', LIMIT, async (t) => {
   const { pods, watch, troubles } = watchThrough(namespace.api, '1');
   t.after(() => watch.stop());
   await namespace.pod('web-e', { 'app.kubernetes.io/component': 'web' });

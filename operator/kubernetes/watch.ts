@@ -2,37 +2,37 @@ import { ApiError, type Api, type List, type Pod } from '../../common/kubernetes
 import type { Clock } from '../ports.ts';
 import type { ChangeType, Pods } from './pods.ts';
 
-/** If nothing comes for so long, the watch is begun anew, ms: its connection may be dead. */
+/** The watch is restarted after this long without data, because its connection may be dead, ms. */
 const IDLE_MS = 10_000;
 /**
- * The server ends a watch after so long, s. Two seconds before it sends a bookmark, from
- * which the next watch goes on.
+ * The server-side timeout of a watch, in seconds. Two seconds before it expires, the server sends a
+ * bookmark from which the next watch resumes.
  */
 const SERVER_ENDS_S = 9;
 /** Pause after a failure, ms. */
 const AGAIN_MS = 250;
 const GONE = 410;
 
-/** What {@link PodWatch} needs. */
+/** Options for {@link PodWatch}. */
 export interface PodWatchOptions {
   readonly api: Api;
-  /** Path of the resource. */
+  /** The API path of the namespace's pods. */
   readonly path: string;
   readonly labelSelector: string;
   readonly pods: Pods;
   readonly clock: Clock;
-  /** resourceVersion to begin from; without it a list comes first. */
+  /** The resourceVersion to watch from. If it is omitted, the pods are listed first. */
   readonly from?: string;
   /** Called after each change. */
   readonly changed: () => void;
-  /** Called with what does not work, and with undefined when it works again. */
+  /** Called with the error message after a failure, and with undefined after a recovery. */
   readonly trouble: (text: string | undefined) => void;
 }
 
 /**
- * Lists the pods once, and then watches them for ever. The package's informer is not used, since
- * it stops on most errors, and may miss half a minute. A new list is needed only when the server
- * has forgotten what happened since (410).
+ * Lists the pods once, and then watches them until stopped. The client library's informer is not
+ * used, since it stops on most errors and can miss events for 30 s. The pods are listed again only
+ * when the resourceVersion has expired (410 Gone).
  */
 export class PodWatch {
   readonly #options: PodWatchOptions;
@@ -45,17 +45,16 @@ export class PodWatch {
     this.#version = options.from;
   }
 
-  /** Since the server last sent anything, ms; Infinity when it never did. */
+  /** Time since the API server last sent data, ms; Infinity if it never has. */
   get silentMs(): number {
     return this.#heardAt === undefined ? Infinity : this.#options.clock.now() - this.#heardAt;
   }
 
-  /** Begins. */
   start(): void {
     void this.#run();
   }
 
-  /** Ends for good. */
+  /** Stops the watch permanently. */
   stop(): void {
     this.#stopping.abort();
   }
@@ -89,7 +88,7 @@ export class PodWatch {
     return list.metadata.resourceVersion;
   }
 
-  /** Watches until the server ends it, or sends nothing for too long. */
+  /** Runs one watch request, until the server closes it or sends nothing for too long. */
   async #watch(version: string): Promise<void> {
     const { api, path, labelSelector, clock } = this.#options;
     const query = new URLSearchParams({
@@ -113,7 +112,7 @@ export class PodWatch {
         cancel = clock.after(IDLE_MS, giveUp);
         this.#hear(event);
       }
-      // The server ended it in order, so it lives.
+      // The server closed the watch normally, which shows that it is alive.
       this.#heardAt = clock.now();
     } finally {
       cancel();

@@ -11,7 +11,7 @@ type Settings = Pick<
   'members' | 'initialisedMark' | 'operatorPassword' | 'replicationPassword'
 > & { readonly outdated?: string };
 
-/** One machine: there is no place for events but the log, and nothing else to end. */
+/** The adapter for a single machine. Events go only to the log, and there is nothing to close. */
 export const localHost = (settings: Settings): Host => ({
   platform: platformOf(settings),
   ca: '',
@@ -21,7 +21,10 @@ export const localHost = (settings: Settings): Host => ({
   close: () => Promise.resolve(),
 });
 
-/** The members are in the settings, a file is the mark, and there is no lease. */
+/**
+ * Locally, the members come from the settings, the initialized marker is a file, and there is no
+ * lease.
+ */
 function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings): Platform {
   let known = false;
   let paused = false;
@@ -32,7 +35,7 @@ function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings)
       await writeDurably(mark);
       known = true;
     },
-    // There is one operator only, and one that was started again acts.
+    // The pause flag is kept in memory: there is only one operator, and a restart resumes it.
     paused: () => paused,
     recordPause: (is) => {
       paused = is;
@@ -51,8 +54,8 @@ const TEXT =
   'This cluster is initialized. Without this file, empty members would be initialized as a new cluster.\n';
 
 /**
- * Writes the mark whole or not at all, and syncs it. If a power cut removed it, an emptied
- * cluster would start anew.
+ * Writes the marker file atomically, and syncs it. If a power loss removed the file, a cluster that
+ * had lost its data would be bootstrapped as a new one.
  */
 async function writeDurably(path: string): Promise<void> {
   try {
@@ -61,9 +64,9 @@ async function writeDurably(path: string): Promise<void> {
     await file.sync();
     await file.close();
     await rename(`${path}.new`, path);
-    const folder = await open(dirname(path), 'r');
-    await folder.sync();
-    await folder.close();
+    const parent = await open(dirname(path), 'r');
+    await parent.sync();
+    await parent.close();
   } catch (cause) {
     throw new Error(
       `Writing the marker file ${path} failed: make its directory writable, ` +

@@ -14,7 +14,7 @@ export async function setAcknowledging(
 ): Promise<void> {
   if (receiver.state !== 'off') await control.stopReceiver();
   if (isOn) {
-    // A rotation syncs the file that it closes.
+    // Rotate the relay log to sync the transactions that were received without syncs.
     if (receiver.host !== '') await control.run("FLUSH LOCAL RELAY LOGS FOR CHANNEL ''", FLUSH_MS);
     await control.run('SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_replica_enabled = ON');
   } else {

@@ -1,6 +1,6 @@
 /** A column of a table without a primary key. */
 export interface Column {
-  /** Quoted. */
+  /** The quoted column name. */
   readonly name: string;
   readonly isAutoIncrement: boolean;
   /** MySQL requires the columns of the partitioning expression in every unique key. */
@@ -11,12 +11,12 @@ const ROW_ID = '`holdfast_row_id`';
 const ROW_HASH = '`holdfast_row_hash`';
 
 /**
- * The SQL that gives a table a primary key, or what remains of it after an interruption.
+ * Builds the SQL that adds a primary key to a table, or the remaining steps after an interruption.
  *
  * Each member numbers the rows itself, and concurrent inserts leave them in a different order on
- * each. So they are sorted first: by a hash, because a collation can treat different values as
- * equal. The primary key comes last, because ALTER TABLE ignores ORDER BY when there is one.
- * @param table qualified and quoted
+ * each. So the rows are first sorted by a hash, because a collation can treat different values as
+ * equal. The primary key is added last, because ALTER TABLE ignores ORDER BY once there is one.
+ * @param table the schema-qualified, quoted table name
  */
 export function addKeyStatement(table: string, columns: readonly Column[]): string {
   const names = columns.map(({ name }) => name);

@@ -28,7 +28,7 @@ export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
 const WAIT_MS = 5000;
 const POLL_MS = 20;
 const ER_NO_SUCH_THREAD = 1094;
-/** On a member that release 0.1.0 started. */
+/** KILL fails with this error on a member that release 0.1.0 started. */
 const ER_KILL_DENIED = 1095;
 
 /**
@@ -44,7 +44,7 @@ export async function killWaitingApplier(control: MemberControl, clock: Clock): 
     if (errnoOf(error) === ER_NO_SUCH_THREAD || errnoOf(error) === ER_KILL_DENIED) return;
     throw error;
   }
-  // A stop that overtakes the KILL would still wait.
+  // Wait for the KILL to take effect. A STOP REPLICA that arrived first would still block.
   const deadline = clock.now() + WAIT_MS;
   while ((await control.status()).applier.running && clock.now() < deadline) {
     await clock.sleep(POLL_MS);

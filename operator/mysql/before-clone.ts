@@ -2,14 +2,15 @@ import type { MemberControl } from './control.ts';
 import { quoted } from './identifier.ts';
 
 /*
- * CLONE begins by dropping the recipient's tables and databases. These steps remove what would make
- * that fail on every attempt. They destroy data, and are only for a member that was given up.
+ * CLONE begins by dropping the recipient's tables and databases. These steps remove objects that
+ * would make that fail on every attempt. They destroy data, so use them only on a member that is
+ * marked for a re-seed.
  */
 
 const QUICK_MS = 2000;
 const SLOW_MS = 60_000;
 
-/** Tables first. A row without a table is a database. */
+/** Lists the tables, and then the databases (`name` is NULL), whose names contain a backtick. */
 export const BACKTICKS_STATEMENT = `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name
   FROM information_schema.tables
   WHERE TABLE_TYPE = 'BASE TABLE' AND (INSTR(TABLE_SCHEMA, '\`') OR INSTR(TABLE_NAME, '\`'))

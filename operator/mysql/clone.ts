@@ -5,11 +5,14 @@ import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
 import { cloneTls, errnoOf } from './session.ts';
 
-/** The longest timer of Node, 24 days. A clone is limited by {@link STALLED_MS} instead. */
+/** Node's maximum timeout, 24 days. A clone is limited by {@link STALLED_MS} instead. */
 const CLONE_MS = 2 ** 31 - 1;
-/** A clone that copies nothing for so long is killed, ms. Dropping and syncing files counts too. */
+/**
+ * A clone that copies no data for this long is killed, ms. This includes the time that it spends
+ * dropping and syncing files.
+ */
 const STALLED_MS = 30 * 60_000;
-/** Between two looks at its progress, ms. */
+/** Interval between polls of a clone's progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
 const TRIAL_MS = 15_000;
@@ -31,16 +34,16 @@ interface Progress {
 
 interface Reporting {
   readonly clock: Clock;
-  /** Told how far the copy is. */
+  /** Called with a progress message. */
   readonly report: (text: string) => void;
   /** Overrides {@link STALLED_MS}. */
   readonly stalledMs?: number;
 }
 
 /**
- * Replaces a member's data by a copy of the donor's, with MySQL's CLONE. The member's
- * mysqld ends when that is done.
- * @throws Error when the copy fails; the member may have lost its data by then
+ * Replaces a member's data with the donor's, using MySQL's CLONE. The member's mysqld exits when
+ * the clone is complete.
+ * @throws Error when the clone fails; the member may have lost its data by then
  */
 export async function clone(
   control: MemberControl,
@@ -75,13 +78,17 @@ export async function clone(
 const allowDonor = (control: MemberControl, { host, port }: Endpoint): Promise<unknown> =>
   control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
 
-/** CLONE checks all of its preconditions before it creates the directory, and this one cannot exist. */
+/**
+ * A dry run. CLONE checks all its preconditions before it creates the target directory, and this
+ * directory cannot be created.
+ */
 export const TRIAL_CLONE_STATEMENT =
   "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = '/dev/null/trial'";
 
 /**
- * Lets the member log in to the donor and compare versions, plugins and settings. Copies nothing.
- * @returns MySQL's objection; undefined when it has none
+ * Runs a trial CLONE, in which the member logs in to the donor and compares versions, plugins and
+ * settings. Copies no data.
+ * @returns a message with MySQL's error; undefined if the checks pass
  */
 export async function whyCloneFails(
   control: MemberControl,
@@ -104,11 +111,13 @@ const isEndOfServer = (error: unknown): boolean =>
   (/Connection lost|ECONNRESET|EPIPE/.test(error.message) ||
     ('errno' in error && error.errno === ER_RESTART_SERVER_FAILED));
 
-/** Whether the donor refused because it is giving another clone. */
+/** Whether the donor refused because it is already serving another clone. */
 export const isDonorBusy = (error: unknown): boolean =>
   errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
 
-/** Reports the progress. Without any, it aborts `stalled` with the reason and kills the clone. */
+/**
+ * Reports the clone's progress. If it stalls, aborts `stalled` with the reason and kills the clone.
+ */
 async function watchProgress(
   control: MemberControl,
   { clock, report, stalled, stalledMs = STALLED_MS }: Reporting & { stalled: AbortController },
@@ -136,11 +145,14 @@ const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
 const describe = ({ done, estimate }: Progress, elapsedMs: number): string =>
   `${mega(done)} of ${mega(estimate)} MB, ${(done / Math.max(1, elapsedMs) / 1000).toFixed(1)} MB/s`;
 
-/** Closing the connection would not end a CLONE. Does nothing if the member does not respond. */
+/**
+ * Kills the CLONE statement, which closing its connection would not do. Does nothing if the member
+ * does not respond.
+ */
 const kill = (control: MemberControl, id: number): Promise<unknown> =>
   control.inOwnSession((session) => session.query(`KILL ${id}`, QUICK_MS)).catch(() => undefined);
 
-/** How many bytes are copied, and how many there are. */
+/** Reads the number of bytes copied so far, and the estimated total. */
 const askProgress = (control: MemberControl): Promise<Progress> =>
   control.inOwnSession(async (session) => {
     const [row] = await session.query(PROGRESS, QUICK_MS);

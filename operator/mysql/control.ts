@@ -22,50 +22,50 @@ import {
 import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
 
 /**
- * How long a statement may take, ms: one that only sets variables, and one that stops
- * threads or writes to disk.
+ * Statement timeouts: QUICK_MS for setting variables, and SLOW_MS for statements that stop threads
+ * or write to disk.
  */
 const QUICK_MS = 2000;
 const SLOW_MS = 5000;
-/** Ten years, ms: MySQL must never stop waiting for an acknowledgment. */
+/** The semisynchronous timeout, ten years: MySQL must never stop waiting for an acknowledgment. */
 const TIMEOUT_MS = 315_360_000_000;
-/** How long mysqld may take to end by itself, ms. */
+/** Timeout for mysqld to exit after RESTART or CLONE, ms. */
 const ENDS_MS = 10_000;
 /**
- * Looks at an applier that finishes no transaction, before it is taken as it is: it may be in
- * the middle of a large one.
+ * How many times to poll a running applier for progress before relying on its earlier state. It may
+ * be in the middle of a large transaction.
  */
-const APPLIER_LOOKS = 20;
-/** A receiver connects again after so long, and expects a heartbeat so often, s. */
+const APPLIER_POLLS = 20;
+/** The receiver's reconnect interval and heartbeat period, in seconds. */
 const RETRY_S = 1;
 const HEARTBEAT_S = 0.5;
 
 /**
- * Records that the member may write from now on. While that is not recorded, all its transactions
- * are in binlogs that were there when mysqld started, and those are kept elsewhere as well. A
- * variable that traces nothing serves for it: a restart resets it.
+ * Sets a flag that the member may write from now on. While the flag is unset, all its transactions
+ * are in binary logs that existed when mysqld started, which are also saved elsewhere. The flag is
+ * a trace level that produces no output, so a restart resets it.
  */
 const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
 
-/** Keeps the empty relay log of the epoch's channel. A new one would take 15 ms instead of 3. */
+/** Keeps the epoch channel's empty relay log. Creating a new one would take 15 ms instead of 3. */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
-/** What {@link MemberControl} needs. */
+/** Options for {@link MemberControl}. */
 export interface ControlOptions {
   readonly lock: MemberLock;
   readonly operator: Login;
   readonly open: OpenSession;
   readonly replicationPassword: string;
-  /** N. */
+  /** The number of members in the cluster. */
   readonly members: number;
-  /** Called before each statement. It throws once nothing more may be sent. */
+  /** Called before each statement. It throws to prevent the statement from being sent. */
   readonly guard?: () => void;
 }
 
 /**
- * The statements that change a member. Each method may be repeated. They run in the session that
- * holds the member's lock; only the epoch row is written in a session of its own.
- * Each method throws NotLeadingError, DeadlineError or SessionError when it fails.
+ * The statements that change a member. Every method is idempotent, and throws NotLeadingError,
+ * DeadlineError or SessionError when it fails. Statements run in the session that holds the
+ * member's lock, except for the write of the epoch row.
  */
 export class MemberControl {
   readonly name: string;
@@ -80,12 +80,14 @@ export class MemberControl {
     return this.#options.lock.member;
   }
 
-  /** Needed for CLONE as well. */
+  /** Exposed because CLONE also logs in with the replication account. */
   get replicationPassword(): string {
     return this.#options.replicationPassword;
   }
 
-  /** The same, but nothing more is sent once the guard throws. */
+  /**
+   * Returns a copy that also calls `guard` before each statement, and sends nothing if it throws.
+   */
   guardedBy(guard: () => void): MemberControl {
     const outer = this.#options.guard;
     return new MemberControl({
@@ -97,7 +99,7 @@ export class MemberControl {
     });
   }
 
-  /** Runs one statement in the lock's session. */
+  /** Runs one statement in the session that holds the member's lock. */
   async run(
     sql: string,
     deadlineMs = QUICK_MS,
@@ -107,27 +109,27 @@ export class MemberControl {
     return this.#options.lock.run(sql, deadlineMs, values);
   }
 
-  /** Runs a statement about a replication channel: '' is the main one. */
+  /** Runs a statement FOR CHANNEL `channel`, where '' is the default channel. */
   async #replicate(sql: string, channel = '', values: readonly unknown[] = []): Promise<void> {
     await this.run(`${sql} FOR CHANNEL '${channel}'`, SLOW_MS, values);
   }
 
-  /** Its status now. */
+  /** Queries the member's current status. */
   async status(deadlineMs = QUICK_MS): Promise<MemberStatus> {
     return askStatus((sql) => this.run(sql, deadlineMs), this.#options.members);
   }
 
-  /** Stops receiving. What was received stays, and is applied. */
+  /** Stops the receiver thread. The relay log is kept, and the applier is not affected. */
   async stopReceiver(): Promise<void> {
     await this.#replicate('STOP REPLICA IO_THREAD');
   }
 
-  /** Receives again from the source that it had. */
+  /** Starts the receiver thread with its existing source. */
   async startReceiver(): Promise<void> {
     await this.#replicate('START REPLICA IO_THREAD');
   }
 
-  /** Applies what was received, if it ever was a replica. */
+  /** Starts the applier thread, unless the member has never been a replica. */
   async startApplier({ receiver, applier }: MemberStatus): Promise<void> {
     if (receiver.host === '' || applier.running) return;
     await this.run(RECORD_WRITES);
@@ -135,9 +137,9 @@ export class MemberControl {
   }
 
   /**
-   * Lets it follow nobody any more, even after a restart. Its source is changed only while the
-   * applier keeps running: else MySQL would delete what was received and not applied. Where it
-   * does not, the stopped receiver must do, since mysqld starts no receiver by itself.
+   * Durably detaches the member from its source. The source is changed only if the applier keeps
+   * running, because MySQL would otherwise delete the unapplied relay log. If the applier has
+   * stopped, stopping the receiver has to suffice: mysqld never starts a receiver by itself.
    */
   async fence(status: MemberStatus): Promise<void> {
     await this.stopReceiver();
@@ -149,11 +151,12 @@ export class MemberControl {
   }
 
   /**
-   * Whether all is applied, or the applier makes progress. One that was just started seems to run
-   * for some milliseconds, before it fails at the same transaction again.
+   * Whether the applier has applied everything or is making progress. Its state alone is not
+   * enough: a restarted applier runs for a few milliseconds before it fails at the same transaction
+   * again.
    */
   async #keepsApplying(before: MemberStatus): Promise<boolean> {
-    for (let looks = 0; looks < APPLIER_LOOKS; looks += 1) {
+    for (let polls = 0; polls < APPLIER_POLLS; polls += 1) {
       const now = await this.status();
       const goesOn = now.applier.running && !contains(before.executed, now.executed);
       if (goesOn || hasAppliedAll(now)) return true;
@@ -163,8 +166,9 @@ export class MemberControl {
   }
 
   /**
-   * Promises an epoch durably.
-   * @param own its server_uuid, if it counts from now on; undefined changes nothing about that
+   * Durably records the member's promise of an epoch.
+   * @param own the member's server_uuid, to make it count toward the quorum; undefined leaves that
+   * unchanged
    */
   async promise(epoch: number, own: string | undefined): Promise<void> {
     const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
@@ -188,21 +192,26 @@ export class MemberControl {
     }
   }
 
-  /** Records durably that its data may be incomplete from now on, so that it does not count. */
+  /**
+   * Durably marks the member for a re-seed. Its data may be incomplete from now on, so it no longer
+   * counts toward the quorum.
+   */
   async giveUp(): Promise<void> {
     await this.writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
   }
 
-  /** Sets {@link MemberStatus.isMarkedErrant}. A member that does not count needs no mark. */
+  /** Sets {@link MemberStatus.isMarkedErrant}. A member outside the quorum needs no mark. */
   async markErrant({ promise, serverUuid }: MemberStatus): Promise<void> {
     if (promise?.own) await this.writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
   }
 
-  /** Lets its commits wait for acknowledgments. The operator may write, clients not yet. */
+  /**
+   * Makes the member a semisynchronous source. The operator can then write, but clients cannot yet.
+   */
   async becomeSource(acknowledgments: number, { row, hasOldTable }: MemberStatus): Promise<void> {
     await this.run(`${RECORD_WRITES}, GLOBAL read_only = ON, GLOBAL super_read_only = OFF`);
-    // Before commits wait: one that waits while it creates a schema keeps everybody out,
-    // even the status statement.
+    // Run the DDL before enabling semisynchronous replication. A CREATE DATABASE that waits for an
+    // acknowledgment blocks all other sessions, even the status query.
     const run = (sql: string, deadlineMs?: number): Promise<readonly Row[]> =>
       this.run(sql, deadlineMs);
     if (row === undefined) await createEpochTable(run);
@@ -214,9 +223,8 @@ export class MemberControl {
   }
 
   /**
-   * Corrects the settings that acknowledgments rely on, as far as that is possible without a
-   * restart.
-   * @throws Error that names what only the settings file can change
+   * Corrects the settings that acknowledgments rely on, as far as possible without a restart.
+   * @throws Error listing the settings that can only be changed in the option file
    */
   async fixSettings(role: 'primary' | 'replica', acknowledgments: number): Promise<void> {
     await this.run(`SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1,
@@ -235,14 +243,16 @@ export class MemberControl {
     );
   }
 
-  /** Writes the epoch row and waits until it is acknowledged: so is all that came before it. */
+  /**
+   * Writes the epoch row and waits for its acknowledgment, which also covers all earlier commits.
+   */
   async writeEpochRow(epoch: number): Promise<void> {
     await this.inOwnSession((session) => writeEpochRow(session, { member: this.name, epoch }));
   }
 
   /**
-   * Runs statements beside the lock's session: it may be busy, and a session that is ended while it
-   * waits for an acknowledgment keeps its lock.
+   * Runs a task in a separate session. The session that holds the lock may be busy, and must never
+   * commit: if it were killed while waiting for an acknowledgment, it would keep the lock.
    */
   async inOwnSession<T>(task: (session: AdminSession) => Promise<T>): Promise<T> {
     const { open, operator, guard } = this.#options;
@@ -271,9 +281,9 @@ export class MemberControl {
   }
 
   /**
-   * Follows a primary from now on. Positions by GTID can only be switched on while nothing runs,
-   * so that is done once. A member that follows this primary already, and has not applied all that
-   * it received, only starts to receive again.
+   * Starts replication from a primary. GTID auto-positioning can only be enabled while both
+   * replication threads are stopped, so it is set only once. If the member already has this source
+   * and an unapplied relay log, only its receiver is started.
    */
   async follow(source: MemberAddress, status: MemberStatus): Promise<void> {
     const { name, host, port } = source;
@@ -322,13 +332,13 @@ export class MemberControl {
     session?.end();
   }
 
-  /** Ends mysqld, and waits until it has ended. Whatever started it starts it again. */
+  /** Sends RESTART, and waits until mysqld has exited. Its supervisor starts it again. */
   async restart(): Promise<void> {
     await this.run('RESTART', QUICK_MS);
     await this.gone();
   }
 
-  /** Waits until mysqld has ended. It does so by itself after RESTART and CLONE. */
+  /** Waits until mysqld has exited, as it does after RESTART and CLONE. */
   async gone(): Promise<void> {
     await this.#options.lock.gone(ENDS_MS);
   }

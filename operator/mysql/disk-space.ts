@@ -1,7 +1,7 @@
 import type { Platform } from '../ports.ts';
 import type { AdminSession } from './session.ts';
 
-/** The second one opens every tablespace. */
+/** Query timeouts. The tablespace query needs SLOW_MS, because it opens every tablespace. */
 const QUICK_MS = 5000;
 const SLOW_MS = 120_000;
 
@@ -26,7 +26,10 @@ export const TABLESPACES_STATEMENT = `SELECT SUM(TOTAL_EXTENTS * EXTENT_SIZE) AS
       TOTAL_EXTENTS * EXTENT_SIZE, 0)) AS user
   FROM information_schema.files WHERE FILE_TYPE <> 'TEMPORARY'`;
 
-/** Bytes in all tablespaces, which CLONE copies, and in those of users, which it drops first. */
+/**
+ * The size in bytes of all tablespaces, which CLONE copies, and of the user tablespaces, which
+ * CLONE first drops on the recipient.
+ */
 export async function readTablespaces(
   session: AdminSession,
 ): Promise<{ total: number; user: number }> {

@@ -2,7 +2,10 @@ import { RECEIVED_SYNC_PERIOD, RECEIVED_TRACE_LEVEL } from '../../common/mysql/d
 import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './raw-status.ts';
 
-/* A replica skips syncs only while its guarantor is on record. See docs/internals/durability.md. */
+/*
+ * A replica skips relay log syncs only while it has recorded its guarantor: the member that has the
+ * unsynced commits on disk. See docs/internals/durability.md.
+ */
 
 interface Control {
   readonly run: (sql: string) => Promise<unknown>;
@@ -14,13 +17,13 @@ export async function recordGuarantor(control: Control, name: string): Promise<v
   await control.writePromise(`SOURCE_SSL_CRLPATH = '${name}'`);
 }
 
-/** Lets a replica acknowledge from memory. It must have all that it ever acknowledged. */
+/** Lets a replica acknowledge without syncing. It must still have every commit it acknowledged. */
 export async function skipSyncs(control: Control, primary: string): Promise<void> {
   await recordGuarantor(control, primary);
   await control.run(`SET GLOBAL sync_relay_log = ${RECEIVED_SYNC_PERIOD}`);
 }
 
-/** Undoes {@link skipSyncs}. The member must have applied all that it acknowledged from memory. */
+/** Undoes {@link skipSyncs}. The member must have applied every commit that it did not sync. */
 export async function resumeSyncs(control: Control): Promise<void> {
   await control.run('SET GLOBAL sync_relay_log = 1');
   await recordGuarantor(control, '');

@@ -21,8 +21,8 @@ const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS ${EPOCH_TABLE} (
   promoted_at TIMESTAMP(6) NOT NULL)`;
 
 /**
- * Never goes back to a lower epoch: the statement may come late, from an operator that stood
- * still.
+ * Upserts the epoch row, but never lowers the epoch: the statement may arrive late from an operator
+ * that was frozen.
  */
 const writeRow = (table: string): string => `INSERT INTO ${table}
   (id, epoch, member, server_uuid, promoted_at)
@@ -35,7 +35,7 @@ const writeRow = (table: string): string => `INSERT INTO ${table}
 
 type Run = (sql: string, deadlineMs?: number) => Promise<readonly Row[]>;
 
-/** Creates what is missing of the service's schema, the operator's, and the epoch row's table. */
+/** Creates the service's schema, the operator's schema and the epoch table, if they are missing. */
 export async function createEpochTable(run: Run): Promise<void> {
   const count = (schema: string): string => `(SELECT COUNT(*) FROM information_schema.schemata
     WHERE schema_name = '${schema}')`;
@@ -48,25 +48,26 @@ export async function createEpochTable(run: Run): Promise<void> {
 }
 
 /*
- * Version 0.1.0 kept the row in the service's database, where the service could write it. It moves
- * when a newer operator promotes a member that a newer version has started. During a rolling update
- * old and new operators, services and members meet in any order. That is safe, since on each member
- * there is always one row, and all of them read and write that one:
+ * Version 0.1.0 kept the epoch row in the service's database, where the service could write it. The
+ * row is moved when a newer operator promotes a member that a newer version has started. A rolling
+ * update can combine old and new operators, services and members in any way. That is safe, because
+ * each member always has exactly one row, which all versions read and write.
  *
- * - The move is one atomic statement. Before it the new table is empty, and an empty one counts as
- *   missing: whoever knows the new place looks into the old one next. Behind it a view of the new
- *   table has the old name, for whoever knows only that.
- * - The view has the rights of its user. So the service can write the row under neither name, and
- *   an old operator still can under both.
- * - The rights come first, by the binlog: where the row has moved, they are there as well, also on
- *   a member that no newer version has started yet.
- * - No client is there: the member is being promoted. Its epoch row follows, and is acknowledged
- *   only with all that came before it. If the promotion fails, another member still has the old
- *   place, and the next promotion begins anew. What only this one has is errant, as always.
+ * The move is one atomic RENAME. Before it, the new table is empty, so new readers fall back to the
+ * old table. After it, the old name is a view of the new table, for old readers.
  *
- * Where the operator lacks the right, since an old version has started the member, the row stays
- * where it is until the next promotion. This can go, with the view, when updates from 0.1.0 are not
- * supported any more.
+ * The view runs with the invoker's privileges. So the service cannot write the row under either
+ * name, and an old operator can under both. The grants are replicated before the move, so they also
+ * reach members that no newer version has started yet.
+ *
+ * No client is connected during the move, because the member is being promoted. The acknowledgment
+ * of its epoch row also covers the move. If the promotion fails, another member still has the old
+ * table, and the next promotion starts over. Transactions that only the failed member has are
+ * errant, as usual.
+ *
+ * If an old version started the member, the operator lacks the privileges, and the row stays until
+ * the next promotion. This code and the view can be removed once upgrades from 0.1.0 are no longer
+ * supported.
  */
 const NEXT_VIEW = `${DATABASE}.epoch_next`;
 const EMPTY_TABLE = `${OPERATOR_DATABASE}.epoch_empty`;
@@ -84,7 +85,7 @@ const MOVE: readonly string[] = [
 
 const ER_DBACCESS_DENIED = 1044;
 
-/** Moves the row of version 0.1.0 into the operator's database, if that is possible yet. */
+/** Moves the epoch row of version 0.1.0 into the operator's database, if privileges allow. */
 export async function moveEpochRow(run: Run): Promise<void> {
   try {
     for (const statement of MOVE) await run(statement, CREATE_MS);
@@ -93,13 +94,13 @@ export async function moveEpochRow(run: Run): Promise<void> {
   }
 }
 
-/** Unknown database or table, or no right to look. */
+/** MySQL's errors for an unknown database or table, and for denied access to either. */
 const MISSING = new Set([1044, 1049, 1142, 1146]);
 
-/** Whether an error says that the epoch row is not in a table. */
+/** Whether an error means that the queried epoch table is missing or inaccessible. */
 export const isElsewhere = (error: unknown): boolean => MISSING.has(errnoOf(error) ?? 0);
 
-/** Does something with the table of the epoch row, in whichever of its two places it is. */
+/** Runs a task on the epoch table, falling back to the table of version 0.1.0. */
 const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
   task(EPOCH_TABLE).catch((error: unknown) => {
     if (isElsewhere(error)) return task(OLD_EPOCH_TABLE);
@@ -107,8 +108,8 @@ const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
   });
 
 /**
- * Commits something that changes nothing, and waits until it is acknowledged, with all before it.
- * It locks no row, so one that hangs is in nobody's way.
+ * Commits a no-op transaction and waits for its acknowledgment, which also covers all earlier
+ * commits. It locks no row, so it blocks no other session if it hangs.
  */
 export async function commitNothing(
   session: AdminSession,

@@ -4,7 +4,7 @@ import { errnoOf, type Row } from './session.ts';
 
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** A commit that waits for free space has no state of its own, but mysqld logs the wait. */
+/** A commit that waits for disk space has no distinct thread state, but mysqld logs the wait. */
 const WAITS_FOR_SPACE = `SELECT 1 FROM performance_schema.error_log
   WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 15 SECOND LIMIT 1`;
 
@@ -14,7 +14,10 @@ export const syncsWithoutCommits = (before: MemberStatus, now: MemberStatus): bo
   (before.isDiskFull === true || now.disk.syncs > before.disk.syncs) &&
   sameGtidSet(before.executed, now.executed);
 
-/** False on a member that an earlier release started, whose error log the operator may not read. */
+/**
+ * Checks the error log for a recent wait for disk space. Always false on a member that an earlier
+ * release started, where the operator may not read that log.
+ */
 export async function isDiskFull(run: (sql: string) => Promise<readonly Row[]>): Promise<boolean> {
   try {
     return (await run(WAITS_FOR_SPACE)).length > 0;

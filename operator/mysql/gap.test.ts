@@ -11,7 +11,7 @@ test('detects a GTID reset although tagged transactions followed it', () => {
   assert.equal(gapIn(status, gtids('1:a:1-5')), undefined);
 });
 
-test('a set that shrinks is a reset only while the same mysqld stays the primary', () => {
+test('a shrinking GTID set counts as a reset only while the same mysqld stays the primary', () => {
   const before = primary(0, { executed: '0:1-100', wroteSinceStart: true }).status;
   const after = { ...before, executed: gtids('0:1-3') };
   assert.equal(wasResetBetween(before, after), true);

@@ -2,7 +2,7 @@ import { contains, type GtidSet, ofServer } from '../../common/gtid/set.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './raw-status.ts';
 
-/** The gap of a member whose GTID set was reset. */
+/** The value of {@link MemberStatus.gap} for a member whose GTID set was reset. */
 export const WAS_RESET = 'its GTID set was reset (RESET BINARY LOGS AND GTIDS)';
 
 /** The number of replication filters, as part of the status statement. */
@@ -10,11 +10,11 @@ export const FILTERS = `(SELECT COUNT(*) FROM performance_schema.replication_app
   WHERE CHANNEL_NAME = '' AND FILTER_RULE <> '')`;
 
 /**
- * Why a member's GTID set does not describe its data; undefined when it does.
+ * Explains why a member's GTID set does not describe its data; undefined when it does.
  *
- * Whoever has an epoch row has the first transaction of its writer. After a reset it has not, and
- * has at most later transactions of that writer. A restored backup has a row without a transaction,
- * but also the GTIDs of the cluster that it came from.
+ * A member with an epoch row normally has transaction 1 of the server that wrote the row. After a
+ * GTID reset it lacks that transaction, and has only later ones of that server, if any. A restored
+ * backup also lacks it, but is told apart by the GTIDs of its original cluster.
  */
 export function gapIn(
   { row, serverUuid, filters = 0 }: RawStatus,

@@ -5,7 +5,10 @@ const QUERY_MS = 5000;
 const ER_NO_SUCH_THREAD = 1094;
 const ER_NO_SUCH_TABLE = 1146;
 
-/** Each index lookup in the Performance Schema visits all threads, so it uses a hash join. */
+/**
+ * Finds the sessions that have set a user variable. IGNORE INDEX forces a hash join, because each
+ * index lookup in the Performance Schema visits all threads.
+ */
 const MARKED_SESSIONS = `SELECT processlist_id AS id
   FROM performance_schema.threads IGNORE INDEX (PRIMARY)
   JOIN performance_schema.user_variables_by_thread IGNORE INDEX (PRIMARY) USING (thread_id)

@@ -12,7 +12,7 @@ const quotedList = (names: readonly string[]): string => `('${names.join("', '")
 /** Setting one of these can make a member's data differ from what its replicas get. */
 const BYPASSING = ['sql_log_bin', 'gtid_purged', 'binlog_format'];
 
-/** What the settings file must decide, besides the semisynchronous replication variables. */
+/** Variables that SET PERSIST must not override, in addition to `rpl_semi_sync_*`. */
 const PROTECTED = [
   'activate_all_roles_on_login',
   'binlog_format',
@@ -37,8 +37,9 @@ const PROTECTED = [
 ];
 
 /**
- * `variables_info` shows who last set a variable in any session, also after that session has ended,
- * and also from a stored program. It needs no instrumentation. The `init_file` has no host.
+ * `variables_info` shows which account last set a variable in any session, even from a stored
+ * program or a session that has ended. It needs no instrumentation. The filter on SET_HOST excludes
+ * changes by the `init_file`.
  */
 export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_TIME AS CHAR) AS at,
     SET_USER AS user, SET_HOST AS host
@@ -48,11 +49,13 @@ export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_T
 
 const SYSTEM_SCHEMAS = ['information_schema', 'performance_schema', 'sys'];
 
-/** The sources have different collations, so each row is a JSON object. */
+/**
+ * Selects a finding as a JSON object, because the tables in the UNION have different collations.
+ */
 const found = (kind: string, db: string, name: string, engine = "''"): string =>
   `SELECT JSON_OBJECT('kind', '${kind}', 'db', ${db}, 'name', ${name}, 'engine', ${engine}) AS found`;
 
-/** Everything else that an administrator must know of, one row for each. */
+/** Returns a row for each table, setting, grant, channel or replica that needs attention. */
 export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME', 'ENGINE')}
   FROM information_schema.tables WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE <> 'InnoDB'
     AND TABLE_SCHEMA NOT IN ${quotedList(SYSTEM_SCHEMAS)}
@@ -74,16 +77,16 @@ export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME'
 
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** A member that an older version has started does not let the operator look. */
+/** Returns no rows if access is denied, as it is on a member that an older release started. */
 const ifAllowed = (run: Run, sql: string): Promise<readonly Row[]> =>
   run(sql).catch((error: unknown) => {
     if (errnoOf(error) === ER_TABLEACCESS_DENIED) return [];
     throw error;
   });
 
-/** The part of an inspection that takes a millisecond or two. */
+/** The fast part of an inspection, which takes a millisecond or two. */
 export type Variables = Pick<Inspection, 'bypass' | 'wasWritable'>;
-/** The part whose cost grows with the number of tables. */
+/** The slow part of an inspection, whose cost grows with the number of tables. */
 export type Catalog = Omit<Inspection, keyof Variables | 'serverUuid'>;
 
 /** Reads which variables were set since mysqld started. */
@@ -120,7 +123,7 @@ export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> 
   };
 }
 
-/** A table that cannot be read, such as a crashed MyISAM table, may have rows. */
+/** A table that cannot be read, such as a crashed MyISAM table, is assumed to have rows. */
 const hasRows = (run: Run, table: string): Promise<boolean> =>
   run(`SELECT 1 FROM ${table} LIMIT 1`).then(
     (rows) => rows.length > 0,
@@ -136,6 +139,6 @@ export const SESSIONS_STATEMENT = `SELECT PROCESSLIST_ID AS id
   WHERE VARIABLE_NAME = 'sql_log_bin' AND VARIABLE_VALUE = 'OFF'
     AND NAME = 'thread/sql/one_connection'`;
 
-/** The connection IDs of those sessions. */
+/** The connection IDs of the sessions that have `sql_log_bin` off. */
 export const unloggedSessions = async (run: Run): Promise<readonly number[]> =>
   (await run(SESSIONS_STATEMENT)).map(({ id }) => Number(id));

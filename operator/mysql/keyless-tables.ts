@@ -5,22 +5,25 @@ import { errnoOf, type Row } from './session.ts';
 
 type Run = (sql: string) => Promise<readonly Row[]>;
 
-/** A replica scans a smaller table in a few milliseconds. */
+/** Smaller tables are not reported, because a replica scans them in a few milliseconds. */
 const LARGE_ROWS = 10_000;
-/** Bounds the size of the status, and the number of time series. */
+/** The most tables to report, which bounds the size of the status and the number of time series. */
 const REPORTED = 10;
 
-/** Reading statistics waits for an exclusive metadata lock, which must not delay an inspection. */
+/**
+ * A SELECT with a timeout. Reading statistics blocks while another session has an exclusive
+ * metadata lock, which must not delay an inspection.
+ */
 const SELECT = 'SELECT /*+ MAX_EXECUTION_TIME(2000) */';
 
-/** Means the same in every `sql_mode`. */
+/** Encodes a string as a hex literal, which has the same meaning in every `sql_mode`. */
 const literal = (text: unknown): string =>
   `_utf8mb3 X'${Buffer.from(String(text)).toString('hex')}'`;
 
 /**
  * The largest tables in which a replica has no key to find a row by, largest first.
  * @param candidates `db` and `name` of each table without a PRIMARY KEY constraint
- * @returns undefined when MySQL cannot tell now
+ * @returns undefined when MySQL returns an error, such as a timeout
  */
 export async function readKeylessTables(
   run: Run,
@@ -49,7 +52,7 @@ export async function readKeylessTables(
   }
 }
 
-/** Names reach terminals. */
+/** Replaces control characters, because the names are printed in terminals. */
 const printable = (text: string): string => text.replaceAll(/\p{Cc}/gu, '\uFFFD');
 
 async function describe(run: Run, { db, name, size }: Row): Promise<KeylessTable | undefined> {

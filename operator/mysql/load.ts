@@ -18,11 +18,12 @@ export const LOAD_STATEMENT = `SELECT
     WHERE NAME = 'events_waits_current') AS isMeasured
   FROM performance_schema.threads WHERE NAME = 'thread/sql/one_connection'`;
 
-/** @returns undefined if the member does not time its file operations, as up to release 0.4.0 */
+/** @returns undefined if the member does not time file operations (release 0.4.0 and older) */
 export const readLoad = ([row]: readonly Row[]): Load | undefined =>
   row?.['isMeasured'] === 'YES'
     ? {
-        // A session that waits for a row lock keeps its state.
+        // Subtract the sessions that wait for a row lock, because their state still looks like
+        // running.
         running: Math.max(0, Number(row['running']) - Number(row['lockWaits'] ?? 0)),
         awaitsAcknowledgment: Number(row['unacknowledged']) > 0,
         diskWaitMs: Number(row['diskWaitMs'] ?? 0),

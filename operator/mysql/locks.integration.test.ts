@@ -20,7 +20,7 @@ afterEach(() => {
 });
 after(() => servers.stop(), LIMIT);
 
-/** @param platform whose turn it is; without one, as on one machine */
+/** @param platform simulates the lease; by default there is none, as on a single machine */
 function operatorLocks(
   platform: LockAccess['platform'] = {
     mayTakeLocks: () => Promise.resolve(false),
@@ -45,13 +45,13 @@ async function endHolder(index: number): Promise<void> {
   await connection.query('KILL ?', [holder]);
 }
 
-/** Takes the locks as the control loop does, again and again until enough are held. */
+/** Retries taking the locks, as the control loop does, until a quorum of them is held. */
 const lead = (locks: Locks): Promise<void> =>
   eventually('the locks', async () => {
     await locks.maintain();
     return locks.leads;
   });
-/** The same for the locks of all members. */
+/** Retries taking the locks until those of all members are held. */
 const leadAll = (locks: Locks): Promise<void> =>
   eventually('all locks', async () => {
     await locks.maintain();
@@ -89,7 +89,7 @@ test('an operator without the lease lets another take free locks first', LIMIT, 
   await lead(locks);
 });
 
-test('an operator gives back a minority of the locks', LIMIT, async () => {
+test('an operator releases its locks if it has fewer than a quorum', LIMIT, async () => {
   const first = operatorLocks();
   const second = operatorLocks();
   const taken = async (index: number): Promise<boolean> =>
@@ -100,40 +100,54 @@ test('an operator gives back a minority of the locks', LIMIT, async () => {
   await leadAll(first);
 });
 
-test('a task ends with the locks, even if they are taken again', LIMIT, async () => {
-  const locks = operatorLocks();
-  await leadAll(locks);
-  const operator = { user: USERS.operator, password: servers.passwords.operator };
-  const controls = new Map(
-    locks.all.map((lock) => [
-      lock.member.name,
-      new MemberControl({ lock, operator, open: openSession, replicationPassword: '', members: 3 }),
-    ]),
-  );
-  const begun = forTask({ locks, controls } as unknown as Context, new AbortController().signal);
-  await begun.controls.get('mysql-2')?.run('DO 0');
-  await endHolder(0);
-  await endHolder(1);
-  await eventually('the loss to be seen', () => !locks.leads);
-  await leadAll(locks);
-  await assert.rejects(
-    async () => begun.controls.get('mysql-2')?.run('DO 0'),
-    /has lost its leader election locks/,
-  );
-});
+test(
+  "a task's statements are rejected after the locks were lost, even if they are reacquired",
+  LIMIT,
+  async () => {
+    const locks = operatorLocks();
+    await leadAll(locks);
+    const operator = { user: USERS.operator, password: servers.passwords.operator };
+    const controls = new Map(
+      locks.all.map((lock) => [
+        lock.member.name,
+        new MemberControl({
+          lock,
+          operator,
+          open: openSession,
+          replicationPassword: '',
+          members: 3,
+        }),
+      ]),
+    );
+    const begun = forTask({ locks, controls } as unknown as Context, new AbortController().signal);
+    await begun.controls.get('mysql-2')?.run('DO 0');
+    await endHolder(0);
+    await endHolder(1);
+    await eventually('the loss to be seen', () => !locks.leads);
+    await leadAll(locks);
+    await assert.rejects(
+      async () => begun.controls.get('mysql-2')?.run('DO 0'),
+      /has lost its leader election locks/,
+    );
+  },
+);
 
-test('a statement that hangs ends with its session, and the lock is free', LIMIT, async () => {
-  const locks = operatorLocks();
-  await leadAll(locks);
-  await assert.rejects(locks.of('mysql-1').run('DO SLEEP(60)', 200), { name: 'DeadlineError' });
-  await eventually('the lock again', async () => (await locks.all[1]?.take()) === true);
-});
+test(
+  'a statement that times out is killed with its session, which frees the lock',
+  LIMIT,
+  async () => {
+    const locks = operatorLocks();
+    await leadAll(locks);
+    await assert.rejects(locks.of('mysql-1').run('DO SLEEP(60)', 200), { name: 'DeadlineError' });
+    await eventually('the lock again', async () => (await locks.all[1]?.take()) === true);
+  },
+);
 
-test('no statement is sent behind a CLONE: its deadline would end the CLONE', LIMIT, async () => {
+test('rejects statements during a CLONE, because their timeout would abort it', LIMIT, async () => {
   const locks = operatorLocks();
   await leadAll(locks);
   const lock = locks.of('mysql-1');
-  // As long a deadline as a CLONE has.
+  // The long timeout makes the lock treat this statement like a CLONE.
   const clone = lock.run('SELECT SLEEP(0.5) AS interrupted', 3_600_000);
   await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
   assert.deepEqual(await clone, [{ interrupted: 0 }]);

@@ -1,15 +1,18 @@
 import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
 import { MemberLock, NotLeadingError, type LockAccess } from './member-lock.ts';
 
-/** How long the others get once the outcome is certain, ms: a dead member must hold up nothing. */
+/**
+ * How long to wait for the remaining members once the outcome is certain, ms. A dead member must
+ * not delay the operator.
+ */
 const GRACE_MS = 30;
-/** How long an operator without the lease leaves free locks to the one that has it, ms. */
+/** How long an operator without the lease leaves free locks for the lease holder to take, ms. */
 const YIELD_MS = 400;
 
 /**
- * Decides which operator acts: the one that holds the locks of N − A members. Any two such sets
- * share a member, so two operators never act at the same time. The other one stands by until
- * enough locks are free, so that it does not take them away one by one.
+ * Leader election among operators: the active one holds the locks of a quorum of members. Any two
+ * quorums share a member, so two operators are never active at once. A standby waits until a whole
+ * quorum of locks is free, so that it does not take them from the active operator one by one.
  */
 export class Locks {
   readonly all: readonly MemberLock[];
@@ -29,8 +32,8 @@ export class Locks {
   }
 
   /**
-   * Changes whenever this operator loses its locks. What was begun in an earlier term must not go
-   * on, even if the locks are held again: another operator may have acted in between.
+   * Increases whenever this operator loses its locks. Work from an earlier term must not continue,
+   * even if the locks are reacquired, because another operator may have acted in between.
    */
   get term(): number {
     return this.#term;
@@ -61,7 +64,10 @@ export class Locks {
     return this.all.some((lock) => !lock.held || lock.isIdle(now));
   }
 
-  /** Takes missing locks, and keeps idle ones. Gives back a minority. Never rejects. */
+  /**
+   * Acquires missing locks and keeps idle sessions alive. Releases all locks if they are fewer than
+   * a quorum. Never rejects.
+   */
   maintain(): Promise<void> {
     if (this.#forcing) return Promise.resolve();
     this.#maintaining ??= this.#maintain().finally(() => (this.#maintaining = undefined));
@@ -85,14 +91,14 @@ export class Locks {
   }
 
   /**
-   * Lets this operator act with fewer than N − A locks, until it has enough again: only for a
-   * person who accepts that writes may be lost.
+   * Lets this operator act with fewer locks than a quorum, until it has a quorum again. Only for a
+   * failover in which an administrator has accepted data loss.
    * @throws NotLeadingError when no lock can be taken
    */
   async force(): Promise<void> {
     this.#forcing = true;
     try {
-      // A round that is under way would give back at its end what is taken here.
+      // Wait for a running maintain(), which would otherwise release the locks that are taken here.
       await this.#maintaining;
       await Promise.all(this.all.map((lock) => lock.take()));
     } finally {
@@ -107,12 +113,12 @@ export class Locks {
     this.#needed = Math.min(held, this.#quorum);
   }
 
-  /** Gives all locks back for good. */
+  /** Releases all locks permanently. */
   close(): void {
     for (const lock of this.all) lock.close();
   }
 
-  /** Gives all locks back. */
+  /** Releases all locks. They can be taken again. */
   release(): void {
     for (const lock of this.all) lock.release();
   }
@@ -134,9 +140,9 @@ export class Locks {
   }
 
   /**
-   * Does something with each lock. Waits until it has worked with enough of them, or cannot any
-   * more, and a moment longer.
-   * @returns with how many it has worked
+   * Runs `work` on all locks concurrently. Waits until a quorum has succeeded or can no longer
+   * succeed, plus a short grace period.
+   * @returns the number of successes
    */
   async #each(work: (lock: MemberLock) => Promise<boolean>): Promise<number> {
     const { clock } = this.#access;

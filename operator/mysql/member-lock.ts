@@ -5,18 +5,18 @@ import type { Clock, Platform } from '../ports.ts';
 import type { Login, OpenSession, Row, AdminSession } from './session.ts';
 
 /**
- * mysqld ends a lock's session that sends nothing for so long, s. So an operator that
- * stands still loses its locks.
+ * The wait_timeout of the lock's session. mysqld closes an idle session after this long, so a
+ * frozen operator loses its locks.
  */
 const IDLE_SECONDS = 20;
-/** How often an idle session sends something, ms. */
+/** Interval between keepalive statements on an idle session, ms. */
 const KEEP_ALIVE_MS = 5000;
 const CONNECT_MS = 1000;
-/** A statement with a longer deadline keeps its session busy, ms. */
+/** A statement with a longer timeout than this marks the session as occupied, ms. */
 const LONG_MS = 60_000;
-/** How long a session that was ended may keep its lock, and the pause between two attempts, ms. */
+/** How long to wait for a killed session to release its lock, and the retry interval, ms. */
 const ENDED_MS = 500;
-const ENDED_LOOK_MS = 10;
+const ENDED_POLL_MS = 10;
 
 /** This operator does not hold the locks that a statement needs. */
 export class NotLeadingError extends Error {
@@ -24,13 +24,13 @@ export class NotLeadingError extends Error {
 }
 
 /**
- * Takes the member's lock, and a second one with a random name. A session that holds the random
- * one is this very session, even if mysqld was restarted and gives the same ids again.
+ * Takes the member's lock, and a second lock with a random name. The second lock identifies this
+ * session even if mysqld restarts and reuses connection IDs.
  */
 const TAKE = 'SELECT GET_LOCK(?, 0) AS got, GET_LOCK(?, 0) AS marked';
 const HOLDERS = 'SELECT IS_USED_LOCK(?) AS id, IS_USED_LOCK(?) AS marked';
 
-/** What the locks need. */
+/** The dependencies of the members' locks. */
 export interface LockAccess {
   readonly login: Login;
   readonly open: OpenSession;
@@ -46,18 +46,18 @@ export class MemberLock {
   readonly member: MemberAddress;
   readonly #access: LockAccess;
   readonly #lost: () => void;
-  /** Holds the lock. */
+  /** The session that holds the lock. */
   #session: AdminSession | undefined;
   #taking: Promise<boolean> | undefined;
-  /** Asks whether the lock is free. */
+  /** A separate session for checking whether the lock is free. */
   #asker: AdminSession | undefined;
   #asking: Promise<boolean> | undefined;
   #closed = false;
-  /** Statements that run, and those of them that take long. */
+  /** The number of statements in flight. `#long` counts the long-running ones among them. */
   #running = 0;
   #long = 0;
   #usedAt = 0;
-  /** Name of the second lock. */
+  /** The random name of the second lock, which identifies the session. */
   #mark = '';
 
   /** @param lost called when a lock that was held is gone, for whatever reason */
@@ -71,9 +71,7 @@ export class MemberLock {
     return this.#session?.alive === true;
   }
 
-  /**
-   * The session is busy for minutes, with a CLONE. It takes no other statement until that ends.
-   */
+  /** Whether a CLONE is occupying the session, which rejects other statements until it finishes. */
   get occupied(): boolean {
     return this.#long > 0;
   }
@@ -87,9 +85,7 @@ export class MemberLock {
     return this.#taking;
   }
 
-  /**
-   * Whether no operator holds the lock; false also when the member does not answer. Never rejects.
-   */
+  /** Whether no operator holds the lock; false if the member does not respond. Never rejects. */
   free(): Promise<boolean> {
     this.#asking ??= this.#ask()
       .catch(() => false)
@@ -98,9 +94,9 @@ export class MemberLock {
   }
 
   /**
-   * Ends the session of the operator that holds the lock, and takes it. Allowed only if
-   * `Platform.mayTakeLocks` says so. A session that waits in a commit would keep its lock, so no
-   * session with a lock ever commits. Never rejects.
+   * Kills the session of the operator that holds the lock, and takes the lock. Call it only if
+   * `Platform.mayTakeLocks` allows it. A killed session that is waiting in a commit would keep its
+   * lock, which is why lock sessions never commit. Never rejects.
    */
   async takeFromOther(): Promise<boolean> {
     const session = await this.#open().catch(() => undefined);
@@ -115,18 +111,18 @@ export class MemberLock {
     const until = this.#access.clock.now() + ENDED_MS;
     while (!(await this.take())) {
       if (session === undefined || this.#access.clock.now() > until) return false;
-      await this.#access.clock.sleep(ENDED_LOOK_MS);
+      await this.#access.clock.sleep(ENDED_POLL_MS);
     }
     return true;
   }
 
-  /** Gives the lock back for good. */
+  /** Releases the lock permanently. */
   close(): void {
     this.#closed = true;
     this.release();
   }
 
-  /** Gives the lock back. */
+  /** Releases the lock by closing its session. */
   release(): void {
     this.#session?.end();
     this.#session = undefined;
@@ -135,8 +131,8 @@ export class MemberLock {
 
   /**
    * Runs a statement in the session that holds the lock.
-   * @throws NotLeadingError without the lock; DeadlineError when the statement hangs: then the
-   *   lock is given up with its session
+   * @throws NotLeadingError if the lock is not held
+   * @throws DeadlineError on a timeout, which also closes the session and releases the lock
    */
   async run(
     sql: string,
@@ -147,7 +143,7 @@ export class MemberLock {
     const { name } = this.member;
     if (session?.alive !== true)
       throw new NotLeadingError(`this operator does not hold the lock of ${name}`);
-    // A statement behind a CLONE would reach its deadline, and end the CLONE with the session.
+    // A statement queued behind a CLONE would time out, which would kill the session and the CLONE.
     if (this.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
     const long = Number(deadlineMs > LONG_MS);
     this.#running += 1;
@@ -165,8 +161,8 @@ export class MemberLock {
   }
 
   /**
-   * Waits until the session that holds the lock is gone, or the deadline is over: for what ends
-   * mysqld.
+   * Waits until the lock's session is lost, or the timeout expires. Used after statements that make
+   * mysqld exit.
    */
   async gone(deadlineMs: number): Promise<void> {
     await Promise.race([
@@ -180,13 +176,16 @@ export class MemberLock {
     return this.held && this.#running === 0 && now - this.#usedAt >= KEEP_ALIVE_MS;
   }
 
-  /** Sends something in an idle session, so that mysqld keeps it. */
+  /** Sends a no-op on an idle session, so that mysqld does not close it. */
   async keepAlive(now: number): Promise<void> {
     if (!this.isIdle(now)) return;
     await this.run('DO 0', CONNECT_MS).catch(() => undefined);
   }
 
-  /** Ends an own session whose statement hangs: it would keep the lock until then. */
+  /**
+   * Kills this operator's own session, which would keep the lock for as long as its statement
+   * hangs.
+   */
   async #abandon(session: AdminSession): Promise<void> {
     this.release();
     const mark = this.#mark;

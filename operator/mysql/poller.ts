@@ -13,7 +13,7 @@ export interface Access {
   readonly clock: Clock;
 }
 
-/** What {@link pollMember} runs. */
+/** The callbacks and abort signal for {@link pollMember}. */
 export interface PollTask {
   /** @returns the delay until the next poll, ms */
   readonly poll: (session: AdminSession) => Promise<number>;

@@ -1,14 +1,17 @@
 import { USERS } from '../../common/names.ts';
 import type { MemberControl } from './control.ts';
 
-/** Accounts of replication, the operators, what starts mysqld, and mysqld itself. */
+/** The accounts of the operator, replication, the supervisor, and mysqld's own threads. */
 const INTERNAL_USERS = [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
-/** A killed session that still waits has no client any more. */
+/**
+ * Process list commands that have no application client. A killed session may still be listed while
+ * it waits, but its client is disconnected.
+ */
 const WITHOUT_CLIENT = ['Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump'];
 
 export const THREADS_STATEMENT = 'SELECT COUNT(*) AS threads FROM performance_schema.threads';
 
-/** An upper bound of the sessions, which is much quicker to get than their list. */
+/** An upper bound on the number of sessions, which is much faster than listing them. */
 export const countThreads = async (control: MemberControl): Promise<number> =>
   Number((await control.run(THREADS_STATEMENT))[0]?.['threads']);
 

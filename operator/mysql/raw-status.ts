@@ -14,10 +14,10 @@ export interface RawReceiver {
   readonly writing: boolean;
 }
 
-/** What {@link STATUS_STATEMENT} gives. */
+/** The JSON result of {@link STATUS_STATEMENT}. */
 export interface RawStatus {
   readonly serverUuid: string;
-  /** With the suffix of its build, such as `9.7.4-2`. */
+  /** The MySQL version, including its build suffix, such as `9.7.4-2`. */
   readonly version: string;
   readonly executed: string;
   readonly purged: string;

@@ -16,9 +16,9 @@ const PLAINTEXT_DUMPS = `SELECT processlist_id AS id FROM performance_schema.thr
     AND connection_type = 'TCP/IP'`;
 
 /**
- * One step toward a cluster whose own accounts refuse plaintext, on the primary. The change is an
- * ordinary replicated transaction, so no member restarts. It is safe to repeat.
- * @param replicas how many the cluster has
+ * Takes the next step toward requiring TLS for holdfast's own accounts. Runs on the primary as an
+ * ordinary replicated transaction, so no member restarts. Safe to repeat.
+ * @param replicas the number of replicas in the cluster
  * @returns whether nothing is left to do
  * @throws DeadlineError, SessionError
  */
@@ -28,11 +28,13 @@ export async function requireTls({ query }: AdminSession, replicas: number): Pro
   if (!(await isOpen())) return false;
   if ((await rows(UNRESTRICTED, Object.values(USERS))).length > 0)
     await rows(requirementStatement('SSL'));
-  // A replica that restarted with a backlog has kept the settings of its channel. Once the primary
-  // refuses it, the operator configures it again. The other replica acknowledges meanwhile.
+  // Disconnect one plaintext replica. A replica that restarted with a backlog still has its old
+  // channel settings, and the operator reconfigures it once the primary rejects its login. The
+  // other replica acknowledges commits in the meantime.
   const [plaintext] = await rows(PLAINTEXT_DUMPS, USERS.replication);
   const hasAll = (await rows(REPLICAS)).length >= replicas;
   if (plaintext !== undefined && hasAll) await rows('KILL ?', plaintext['id']);
-  // A member that is being demoted can report a commit that no replica has.
+  // Check again that the primary is open: during a demotion, it can report success for a commit
+  // that no replica has.
   return plaintext === undefined && hasAll && isOpen();
 }

@@ -5,12 +5,13 @@ import type { BinlogTail, RewindOrder } from '../decide/rewind.ts';
 import type { MemberControl } from './control.ts';
 
 /*
- * The operator's side of servers/mysql/rewind.sh. Both reach the primary, so they exchange user
- * variables there. Only a session itself can set its variables, and they end with it.
+ * The operator's side of the protocol with servers/mysql/rewind.sh. Both can reach the primary, so
+ * they exchange messages in user variables there. A session's variables can be set only by that
+ * session, and disappear when it ends.
  */
 
 export interface RewindRequest extends BinlogTail {
-  /** Random, so that an order applies to this request only. */
+  /** A random ID, so that the operator's response applies to this request only. */
   readonly id: string;
 }
 
@@ -21,14 +22,15 @@ export const REQUESTS_STATEMENT = `SELECT CONVERT(VARIABLE_VALUE USING ascii) AS
 export const ORDER_STATEMENT = 'SET @holdfast_rewind_order = ?';
 
 /**
- * No statement ends mysqld without committing its hung transactions. This one creates a file for its
- * supervisor: unlike other ways to do so, it takes no lock and leaves no setting after the restart.
+ * Creates a file that makes the supervisor kill mysqld, since no SQL statement stops mysqld without
+ * committing its hung transactions. Unlike other ways to create a file, a buffer pool dump takes no
+ * lock and leaves no setting behind after the restart.
  */
 export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_filename = '${KILL_REQUEST_FILE}',
   GLOBAL innodb_buffer_pool_dump_now = ON`;
 export const AFTER_KILL_STATEMENT = 'SET GLOBAL innodb_buffer_pool_filename = DEFAULT';
 
-/** Without Buffer, since the simulation also runs in a browser. */
+/** Decodes hex without Buffer, since the simulation also runs in a browser. */
 function bytesOf(hex: string): Uint8Array {
   const digit = (at: number): number => (hex.charCodeAt(at) & 15) + (hex.charCodeAt(at) >> 6) * 9;
   const bytes = new Uint8Array(hex.length >> 1);
@@ -47,7 +49,7 @@ export function parseRequest(text: string): RewindRequest {
   return { id, member, serverUuid, size: Number(size), transactions, isWhole };
 }
 
-/** The requests that wait on the primary. */
+/** Reads the pending rewind requests from the primary. */
 export async function readRequests(primary: MemberControl): Promise<readonly RewindRequest[]> {
   const rows = await primary.run(REQUESTS_STATEMENT);
   return rows.map(({ request }) => parseRequest(String(request)));

@@ -24,7 +24,7 @@ const open = (graceMs = 0) => {
   }).then((session) => ({ session, member }));
 };
 
-test('a statement that takes too long is given up, and its session lives', LIMIT, async () => {
+test('a statement that times out is rejected, and its session stays open', LIMIT, async () => {
   const { session } = await open();
   await assert.rejects(session.query('DO SLEEP(0.3)', 50), DeadlineError);
   assert.equal(session.alive, true);
@@ -38,7 +38,7 @@ test('a slow member gets extra time for a statement', LIMIT, async () => {
   session.end();
 });
 
-test('the status is of now, however often it was asked for', LIMIT, async () => {
+test('a repeated status query returns current values', LIMIT, async () => {
   await openReplication(servers.members);
   const { session } = await open();
   const { session: other } = await open();
@@ -64,7 +64,7 @@ test('the status is of now, however often it was asked for', LIMIT, async () => 
   assert.deepEqual(await status(), [true, true, true, 2, last + 1]);
 });
 
-test('a session that is ended leaves no socket, even to a frozen member', LIMIT, async () => {
+test('ending a session closes its socket, even if the member is frozen', LIMIT, async () => {
   const sockets = (): number =>
     process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
   const before = sockets();
@@ -76,13 +76,13 @@ test('a session that is ended leaves no socket, even to a frozen member', LIMIT,
   await member.thaw();
 });
 
-test('a session notices that its member is gone, whatever it is doing', LIMIT, async () => {
+test('both idle and busy sessions detect that mysqld was killed', LIMIT, async () => {
   const { session: idle, member } = await open();
   const { session: busy } = await open();
   const { session: unread } = await open();
   const hanging = assert.rejects(busy.query('DO SLEEP(30)', 30_000), SessionError);
   await sleep(100);
-  // If mysqld has not read what was sent, the connection ends with a reset when it is killed.
+  // Freeze mysqld first: if it has unread data when it is killed, the connection ends with a reset.
   await member.freeze();
   const waiting = assert.rejects(unread.query('DO 0', 30_000), SessionError);
   await sleep(100);

@@ -12,37 +12,39 @@ import {
 import { LATE_LOGIN_MS } from '../../mysql-client/latency.ts';
 
 /**
- * A silent connection is probed after so long, and given up ten seconds later, ms. Else a CLONE,
- * which may take hours, would wait for hours for a machine that has lost its power.
+ * The idle time before TCP keepalive probes begin, ms. A dead connection is closed ten seconds
+ * later. Without this, a CLONE, which may take hours, would not notice a machine that has lost
+ * power.
  */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
- * Sessions inherit global values, which an administrator may set to suit an application. A row lock
- * that the operator waits for belongs to a hung commit, so that wait must end soon. Its
- * deliberate waits must not fill the slow query log.
+ * Overrides global values that an administrator may have set to suit an application. The row lock
+ * timeout is short, because any row lock that the operator waits for belongs to a hung commit.
+ * long_query_time keeps the operator's deliberate waits out of the slow query log.
  */
 const SESSION_SETTINGS = `SET SESSION autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
   transaction_isolation = 'REPEATABLE-READ', transaction_read_only = OFF, sql_safe_updates = OFF,
   sql_select_limit = 18446744073709551615, sql_big_selects = ON, max_execution_time = 0,
   innodb_lock_wait_timeout = 2, long_query_time = 3600`;
 
-/** How a session logs in. */
+/** The credentials of a MySQL account. */
 export interface Login {
   readonly user: string;
   readonly password: string;
 }
 
-/** There was no answer in time. The statement may still run, so end the session. */
+/** MySQL did not respond in time. The statement may still be running, so end the session. */
 export class DeadlineError extends Error {
   override name = 'DeadlineError';
 }
 
-/** What a {@link SessionError} is made of. */
+/** The driver error that a {@link SessionError} wraps. */
 export type FailedQuery = Error & Pick<QueryError, 'code'> & Partial<Pick<QueryError, 'errno'>>;
 
 /**
- * A statement or connection failed. `errno` is MySQL's number; `code` is MySQL's or the system's.
+ * A statement or connection failed. `errno` is MySQL's error number, and `code` is the name of the
+ * MySQL or system error.
  */
 export class SessionError extends Error {
   override name = 'SessionError';
@@ -65,9 +67,9 @@ export interface AdminSession {
   readonly id: number;
   /**
    * Runs one statement.
-   * @param deadlineMs how long the answer may take, with all earlier statements of the session
-   * @returns the rows, if the statement gives any
-   * @throws DeadlineError, or SessionError when it failed or the connection is lost
+   * @param deadlineMs the timeout, including time spent queued behind earlier statements
+   * @returns the result rows, if any
+   * @throws DeadlineError, or SessionError when the statement failed or the connection is lost
    */
   readonly query: (
     sql: string,
@@ -77,19 +79,19 @@ export interface AdminSession {
   /** Resolves when the connection is lost or ended. The error says why. */
   readonly lost: Promise<Error>;
   readonly alive: boolean;
-  /** Ends it at once, whatever it is doing. */
+  /** Closes the connection immediately, even if a statement is running. */
   readonly end: () => void;
 }
 
-/** What {@link openSession} needs. */
+/** Options for {@link openSession}. */
 export interface SessionOptions {
   readonly member: MemberAddress;
   readonly login: Login;
-  /** Which of the member's ports. */
+  /** Whether to connect to the member's admin port or its client port. */
   readonly via: 'admin' | 'clients';
-  /** For connecting and logging in. */
+  /** The timeout for connecting and logging in. */
   readonly deadlineMs: number;
-  /** Extends that timeout, and those of the session's statements. */
+  /** Returns extra time for a slow member, which is added to the login and statement timeouts. */
   readonly graceMs?: () => number;
 }
 
@@ -109,19 +111,22 @@ export const sessionsWith =
     encrypted(options.member.host, encryption, (used) => attempt(options, used));
 
 /**
- * Whether a member that the operator is connected to must reach another with TLS. The exception
- * needs an operator that allows plaintext, and has accepted it from the other.
+ * Whether `one` must use TLS to connect to `other`, judging by the operator's own connections. In a
+ * cluster with TLS, this is false only if the operator allows plaintext and has had to fall back to
+ * it.
  */
 const canEncrypt = (one: Endpoint, other: Endpoint): boolean =>
   hasEncrypted(one.host) && !hasFallenBack(other.host);
 
-/** The part of CHANGE REPLICATION SOURCE that says how a replica reaches its source. */
+/** The TLS options for CHANGE REPLICATION SOURCE. */
 export const replicationTls = (replica: Endpoint, source: Endpoint): string =>
   canEncrypt(replica, source)
     ? `SOURCE_SSL = 1, SOURCE_SSL_CA = '${TLS_FILES.ca}', SOURCE_SSL_VERIFY_SERVER_CERT = 1`
     : 'SOURCE_SSL = 0';
 
-/** The same for the end of CLONE INSTANCE, which asks for the certificate that settings name. */
+/**
+ * The TLS clause for CLONE INSTANCE, which takes its certificate settings from server variables.
+ */
 export const cloneTls = (recipient: Endpoint, donor: Endpoint): string =>
   `REQUIRE ${canEncrypt(recipient, donor) ? 'SSL' : 'NO SSL'}`;
 
@@ -142,7 +147,8 @@ async function attempt(
     ...driverOptions(encryption),
   });
   const lost = watchLoss(connection);
-  // A server that has greeted is alive, and a new login would be as slow as this one.
+  // Allow more time once the server has sent its handshake: it is alive, and a new login would be
+  // just as slow.
   const loginGraceMs = (): number => graceMs() + (wasGreeted(connection) ? LATE_LOGIN_MS : 0);
   await within({ deadlineMs, graceMs: loginGraceMs }, `Connecting to ${member.name}`, (done) =>
     connection.connect((error) =>
@@ -160,7 +166,9 @@ type Done = (error: Error | null | undefined, result?: unknown) => void;
 interface Loss {
   readonly promise: Promise<Error>;
   readonly report: (error: Error) => void;
-  /** Statements without an answer. Once a connection is destroyed, the driver forgets them. */
+  /**
+   * The callbacks of statements in flight. The driver drops them when a connection is destroyed.
+   */
   readonly pending: Set<Done>;
   happened: boolean;
 }
@@ -198,7 +206,7 @@ function wrap(
     },
     query: async (sql, deadlineMs, values = []) => {
       const what = `${name}: ${sql.slice(0, 80)}${sql.length > 80 ? '…' : ''}`;
-      // The question for the status comes again and again. Prepared, it costs mysqld half as much.
+      // Prepare a repeated SELECT, such as the status query, which halves its cost for mysqld.
       const isRepeated = sql === last && sql.startsWith('SELECT') && values.length === 0;
       last = sql;
       try {
@@ -213,7 +221,8 @@ function wrap(
         });
         return Array.isArray(rows) ? (rows as Row[]) : [];
       } catch (error) {
-        // If the connection is lost during a statement, the driver tells only that statement.
+        // If the connection is lost during a statement, the driver reports that only to its
+        // callback.
         if ((error as Partial<QueryError>).fatal === true) loss.report(error as Error);
         throw named(error, what);
       }
@@ -228,7 +237,8 @@ async function within<T>(
   start: (done: (error: Error | null | undefined, result?: T) => void) => void,
 ): Promise<T | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
-  // Node runs overdue timers before it reads sockets. The second timer runs after that.
+  // Node runs overdue timers before it reads sockets. The second timer ensures that a response that
+  // has already arrived is read first.
   let timer = setTimeout(() => {
     const extraMs = graceMs();
     const message = `${what}: no response within ${deadlineMs + extraMs} ms`;

@@ -18,7 +18,7 @@ const GOOD: DurableSettings = {
   sync_relay_log: 1,
 };
 
-test('good settings have no complaint', () => {
+test('reports no violations for safe settings', () => {
   assert.deepEqual(unsafeSettings(GOOD, 3), []);
   assert.deepEqual(
     unsafeSettings({ ...GOOD, rpl_semi_sync_source_wait_for_replica_count: 2 }, 5),
@@ -34,7 +34,7 @@ test('a replica that acknowledges nothing need not sync its relay log', () => {
 const WRONG: readonly (readonly [
   title: string,
   change: Partial<DurableSettings>,
-  complaint: string,
+  violation: string,
   members?: number,
 ])[] = [
   [
@@ -42,9 +42,9 @@ const WRONG: readonly (readonly [
     { relay_log_recovery: 1 },
     'relay_log_recovery must be OFF (a restart would discard acknowledged transactions)',
   ],
-  ['binlogs that a power cut shortens', { sync_binlog: 0 }, 'sync_binlog must be 1'],
+  ['binary logs that a power loss can truncate', { sync_binlog: 0 }, 'sync_binlog must be 1'],
   [
-    'commits that a power cut forgets',
+    'commits that a power loss can undo',
     { innodb_flush_log_at_trx_commit: 2 },
     'innodb_flush_log_at_trx_commit must be 1',
   ],
@@ -65,12 +65,12 @@ const WRONG: readonly (readonly [
     'rpl_semi_sync_source_wait_point must be AFTER_SYNC',
   ],
   [
-    'no wait while no replica is there',
+    'commits that do not wait when no replica is connected',
     { rpl_semi_sync_source_wait_no_replica: 0 },
     'rpl_semi_sync_source_wait_no_replica must be ON',
   ],
   [
-    'a member that follows whom it followed, before it is compared',
+    'replication that starts before the GTID sets are compared',
     { skip_replica_start: 0 },
     'skip_replica_start must be ON (replication must not start before the GTID sets are compared)',
   ],
@@ -81,6 +81,6 @@ const WRONG: readonly (readonly [
   ],
   ['no GTIDs', { gtid_mode: 'OFF' }, 'gtid_mode must be ON'],
 ];
-for (const [title, change, complaint, members = 3] of WRONG) {
-  test(title, () => assert.deepEqual(unsafeSettings({ ...GOOD, ...change }, members), [complaint]));
+for (const [title, change, violation, members = 3] of WRONG) {
+  test(title, () => assert.deepEqual(unsafeSettings({ ...GOOD, ...change }, members), [violation]));
 }

@@ -1,14 +1,14 @@
 import { acknowledgments } from '../../common/mysql/members.ts';
 
 /**
- * With a shorter timeout MySQL could go on without acknowledgments before a person is there, ms:
- * a day.
+ * The minimum semisynchronous timeout, one day. With less, MySQL could fall back to asynchronous
+ * replication before an administrator has intervened.
  */
 const LEAST_TIMEOUT_MS = 86_400_000;
 
 /**
- * Variables that a member's acknowledgments rely on: the value that each must have, and how a
- * person writes it.
+ * The variables that a member's acknowledgments rely on, each with its required value and the text
+ * for that value in messages.
  */
 const NEEDED = {
   relay_log_recovery: [0, 'OFF (a restart would discard acknowledged transactions)'],
@@ -22,7 +22,7 @@ const NEEDED = {
   skip_replica_start: [1, 'ON (replication must not start before the GTID sets are compared)'],
 } as const;
 
-/** Those variables as they are, by name. */
+/** A member's current values of the variables that acknowledgments rely on. */
 export interface DurableSettings extends Readonly<Record<keyof typeof NEEDED, number | string>> {
   readonly rpl_semi_sync_source_wait_for_replica_count: number;
   readonly rpl_semi_sync_source_timeout: number;
@@ -30,7 +30,7 @@ export interface DurableSettings extends Readonly<Record<keyof typeof NEEDED, nu
   readonly sync_relay_log: number;
 }
 
-/** The names of all of them. */
+/** The names of all variables in {@link DurableSettings}. */
 export const DURABLE: readonly string[] = [
   ...Object.keys(NEEDED),
   'rpl_semi_sync_source_wait_for_replica_count',
@@ -40,10 +40,10 @@ export const DURABLE: readonly string[] = [
 ];
 
 /**
- * The settings that make a member's acknowledgments worthless.
- * @param members N
- * @param skipsSyncs the operator has let it acknowledge without syncing its relay log
- * @returns a sentence for each setting to change
+ * Finds the settings that make a member's acknowledgments unreliable.
+ * @param members the number of members in the cluster
+ * @param skipsSyncs the operator has let the member acknowledge without syncing its relay log
+ * @returns a message for each setting to change
  */
 export function unsafeSettings(
   settings: DurableSettings,

@@ -14,13 +14,15 @@ const STATUS = 'performance_schema.replication_connection_status';
 const CONFIGURATION = 'performance_schema.replication_connection_configuration';
 const APPLIER_STATUS = 'performance_schema.replication_applier_status';
 
-/** A JSON object in SQL, from the SQL of each value. */
+/** Builds a JSON_OBJECT() call from a map of keys to SQL expressions. */
 const object = (values: Readonly<Record<string, string>>): string =>
   `JSON_OBJECT(${Object.entries(values)
     .map(([name, sql]) => `'${name}', ${sql}`)
     .join(', ')})`;
 
-/** Microseconds since a time, by the member's own clock; null when that never was. */
+/**
+ * SQL for a timestamp's age in microseconds, by the member's own clock; NULL if it was never set.
+ */
 const age = (column: string): string =>
   `IF(${column} > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, ${column}, NOW(6)), NULL)`;
 
@@ -56,20 +58,22 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
- * Sessions that wait in a commit, for an acknowledgment or for the disk; and those that send
- * transactions to a replica. Only counted on a primary, since it costs a look at all sessions.
- * The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk.
+ * Counts the sessions whose commit waits for an acknowledgment or the disk, and those that send
+ * transactions to a replica. Evaluated only on a primary, since it scans all sessions. It avoids
+ * the process list in INFORMATION_SCHEMA, which needs a temporary table and so fails on a full
+ * disk.
  */
 const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   waiting: `COUNT(IF(COMMAND IN ('Query', 'Execute') AND STATE IN (
     'Waiting for semi-sync ACK from replica', 'waiting for handler commit'), 1, NULL))`,
   unacknowledged: "COUNT(IF(STATE = 'Waiting for semi-sync ACK from replica', 1, NULL))",
-  // A slow consumer of the binary log must not hide a hung commit.
+  // Count only the replication account, so that another slow binlog consumer cannot hide a hung
+  // commit.
   sending: `COUNT(IF(COMMAND = 'Binlog Dump GTID' AND STATE LIKE 'Sending%'
     AND USER = '${USERS.replication}', 1, NULL))`,
 })} FROM performance_schema.processlist), NULL)`;
 
-/** The activity of a primary's disk. Nearly all miscellaneous operations are syncs. */
+/** A primary's disk activity. COUNT_MISC approximates the number of syncs, which dominate it. */
 const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   binlogBytes: "SUM(IF(EVENT_NAME = 'wait/io/file/sql/binlog', SUM_NUMBER_OF_BYTES_WRITE, 0))",
   syncs: `SUM(IF(EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file',
@@ -107,15 +111,15 @@ const statement = (row: string): string =>
 
 /** A member's whole status in one row and one round trip. */
 export const STATUS_STATEMENT = statement(rowIn(EPOCH_TABLE));
-/** The same for a member whose epoch row has its old place. */
+/** The status query for a member whose epoch row is still in the table of version 0.1.0. */
 export const STATUS_STATEMENT_OLD = statement(rowIn(OLD_EPOCH_TABLE));
-/** The same for a member that has no table for the epoch row yet. */
+/** The status query for a member that has no epoch table yet. */
 export const STATUS_STATEMENT_WITHOUT_ROW = statement('NULL');
 
 /**
- * Asks a member for its status.
+ * Queries a member's status.
  * @param run runs one statement
- * @param members N
+ * @param members the number of members in the cluster
  * @throws whatever `run` throws
  */
 export async function askStatus(
@@ -140,8 +144,8 @@ export async function askStatus(
 }
 
 /**
- * The trace level that records that the member may have written since it started. Its default does
- * not say so.
+ * The value of `rpl_semi_sync_replica_trace_level` that flags a member as possibly having written
+ * since it started. It differs from the variable's default.
  */
 export const WROTE = 33;
 
@@ -161,13 +165,13 @@ const NO_RECEIVER: RawReceiver = {
 const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
 
 /**
- * SOURCE_USER of the epoch's channel: the server_uuid without dashes, since the
- * column has 32 characters.
+ * SOURCE_USER of the epoch channel for a member that counts toward the quorum: its server_uuid,
+ * without dashes to fit the column's 32 characters.
  */
 export const promiserOf = (serverUuid: string): string =>
   serverUuid.replaceAll('-', '').toLowerCase();
 
-/** SOURCE_USER of a member that is marked as errant. Seven digits go, to stay at 32 characters. */
+/** SOURCE_USER of an errant member. Seven UUID digits are dropped to stay within 32 characters. */
 export const errantPromiserOf = (serverUuid: string): string => ERRANT + lineageOf(serverUuid);
 
 const ERRANT = 'errant-';
@@ -175,13 +179,13 @@ const ERRANT = 'errant-';
 const isMarkedErrant = ({ promise, serverUuid }: RawStatus): boolean =>
   promise?.user.startsWith(ERRANT) === true && promise.user === errantPromiserOf(serverUuid);
 
-/** SOURCE_USER of the epoch's channel once the data may be incomplete. */
+/** SOURCE_USER of the epoch channel once the member is marked for a re-seed. */
 export const GIVEN_UP = 'wiped';
 
 function readStatus(raw: RawStatus, members: number): MemberStatus {
   const receiver = raw.receiver ?? NO_RECEIVER;
   const isGivenUp = raw.promise?.user === GIVEN_UP;
-  // After a CLONE that failed the data is gone, but mysqld still lists what its relay logs had.
+  // After a failed CLONE the data is gone, but mysqld still reports its old received GTID set.
   const hasNothing = isGivenUp && raw.executed === '';
   const executed = parseGtidSet(raw.executed);
   const { durability, guarantor, skipsSyncs } = readDurability(raw);

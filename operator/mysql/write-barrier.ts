@@ -2,7 +2,7 @@ import type { Clock } from '../ports.ts';
 import type { MemberControl } from './control.ts';
 import type { AdminSession } from './session.ts';
 
-/** mysqld removes the barrier of an operator that hangs after this long, s. */
+/** If the operator hangs, mysqld removes the barrier after this many seconds. */
 const LIFETIME_S = 10;
 const QUICK_MS = 2000;
 const POLL_MS = 5;

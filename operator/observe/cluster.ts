@@ -19,16 +19,16 @@ import { LoadSampler } from './load.ts';
 import { Standstill } from './standstill.ts';
 import { MemberWatcher } from './watcher.ts';
 
-/** From one round of questions to all members to the next, ms. */
+/** Interval between polls of all members, ms. */
 const ROUND_MS = 250;
-/** The same while the primary is silent, ms. */
+/** The shorter poll interval that is used while the primary is silent, ms. */
 const SUSPICIOUS_ROUND_MS = 50;
-/** The primary counts as silent for that after so long, ms. */
+/** Polling speeds up once the primary has not responded for this long, ms. */
 const SUSPICION_MS = 300;
-/** How long a failover on a timeout damps further ones, ms. */
+/** How long a failover that a timeout caused extends the timeouts for a busy primary, ms. */
 const RECENT_MS = 300_000;
 
-/** What {@link ClusterWatch} needs. */
+/** Options for {@link ClusterWatch}. */
 export interface ClusterWatchOptions {
   readonly platform: Platform;
   readonly login: Login;
@@ -36,13 +36,13 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   /** Called when there may be something to decide. */
   readonly nudge: () => void;
-  /** Called when the operator itself stood still, with how long, ms. */
+  /** Called after the operator's own event loop was stalled, with the duration in ms. */
   readonly stoodStill: (lateMs: number) => void;
 }
 
-/** What the operator itself is doing. */
+/** The operator's running repairs and pending switchover. */
 export interface OperatorWork {
-  /** By member. */
+  /** A description of each running repair, keyed by member name. */
   readonly work: ReadonlyMap<string, string>;
   readonly switchover: ClusterObservation['switchover'];
 }
@@ -52,7 +52,7 @@ interface Stall {
   readonly ms: number;
 }
 
-/** Watches all members. {@link ClusterWatch.observe} tells what is known of them. */
+/** Polls all members. {@link ClusterWatch.observe} returns the combined result. */
 export class ClusterWatch {
   readonly watchers: readonly MemberWatcher[];
   readonly #options: ClusterWatchOptions;
@@ -86,7 +86,7 @@ export class ClusterWatch {
     );
   }
 
-  /** Begins to ask all members, round by round. */
+  /** Starts polling all members periodically. */
   start(): void {
     this.#round(this.#options.clock.now());
   }
@@ -129,13 +129,13 @@ export class ClusterWatch {
     return { ...load, diskWaitMs: lessGrace(load.diskWaitMs), ageMs };
   }
 
-  /** Whether a sample of the last second shows that. */
+  /** Whether a load sample from the last second shows that the member is overloaded. */
   #isBusy(name: string): boolean {
     const load = this.#loadOf(name);
     return load !== undefined && load.ageMs < SILENCE_MS && isBusy(load);
   }
 
-  /** A silent or stalled primary has been replaced. */
+  /** Records that a silent or stalled primary has been replaced. */
   recordTimeout(): void {
     this.#timeoutsAt = [...this.#recentTimeouts(), this.#options.clock.now()];
   }
@@ -144,7 +144,7 @@ export class ClusterWatch {
     return this.#timeoutsAt.filter((at) => at > this.#options.clock.now() - RECENT_MS);
   }
 
-  /** A member is promoted in this epoch: from now on, data of an earlier one is old. */
+  /** Records that a member was promoted in this epoch, which makes data of earlier epochs stale. */
   knowEpoch(epoch: number): void {
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
   }
@@ -165,13 +165,15 @@ export class ClusterWatch {
     );
   }
 
-  /** Asks these members now, or all of them, and waits until each has answered or failed. */
+  /**
+   * Polls the named members now, or all by default, and waits until each has responded or failed.
+   */
   async refresh(names?: readonly string[]): Promise<void> {
     const asked = this.watchers.filter(({ member }) => names?.includes(member.name) ?? true);
     await Promise.all(asked.map((watcher) => watcher.pollAfresh()));
   }
 
-  /** All that is known now, with what the operator is doing. */
+  /** Builds the input for a decision from the latest polls and the operator's running work. */
   observe({ work, switchover }: OperatorWork): ClusterObservation {
     const { platform, clock } = this.#options;
     const now = clock.now();
@@ -202,7 +204,7 @@ export class ClusterWatch {
     };
   }
 
-  /** All members with their last status, without what only time can tell. */
+  /** All members with their last status, but without the durations that {@link observe} tracks. */
   known(): readonly MemberObservation[] {
     return this.watchers.map((watcher) => {
       const { name, host, port } = watcher.member;
@@ -219,7 +221,7 @@ export class ClusterWatch {
     });
   }
 
-  /** How long ago each member last answered, ms. */
+  /** How long ago each member last responded, ms. */
   lastContactMs(): ReadonlyMap<string, number> {
     return new Map(
       this.watchers.map(({ member, times }) => [
@@ -234,7 +236,7 @@ export class ClusterWatch {
     return this.#watcherOf(name)?.latency.graceMs ?? 0;
   }
 
-  /** The same for a commit, which needs the primary and its fastest replica. */
+  /** Like {@link graceMs}, for a commit, which depends on the primary and its fastest replica. */
   commitGraceMs(primary: string): number {
     const replicas = this.watchers.filter(({ member }) => member.name !== primary);
     const [fastest = 0] = replicas.map(({ latency }) => latency.graceMs).toSorted((a, b) => a - b);
@@ -242,8 +244,8 @@ export class ClusterWatch {
   }
 
   #coldStartMs(members: readonly MemberObservation[], now: number): number | undefined {
-    const there = responding(members);
-    const isCold = there.every(isClosed) && there.length >= quorum(members.length);
+    const reachable = responding(members);
+    const isCold = reachable.every(isClosed) && reachable.length >= quorum(members.length);
     this.#coldStartAt = isCold ? (this.#coldStartAt ?? now) : undefined;
     return this.#coldStartAt === undefined ? undefined : now - this.#coldStartAt;
   }
@@ -260,12 +262,15 @@ export class ClusterWatch {
     return isLate(watcher) && watcher?.contact().kind === 'silent';
   }
 
-  /** If the operator stood still, everything that it has observed is void. */
+  /**
+   * Discards the observations if the operator itself was stalled, since their timing is unreliable.
+   */
   #checkStandstill(now: number): void {
     const lateMs = this.#standstill.check(now);
     if (lateMs === 0) return;
     this.#options.stoodStill(lateMs);
-    // The timeouts allow for this delay. An operator that is always late must still detect failures.
+    // Keep the observations if the grace periods cover the delay. An operator that is always late
+    // must still detect failures.
     if (this.watchers.every(({ latency }) => 2 * lateMs < latency.graceMs)) return;
     for (const watcher of this.watchers) watcher.discard();
     this.#errant.forgetAll();
@@ -273,8 +278,8 @@ export class ClusterWatch {
   }
 
   /**
-   * For how long the commits of the last primary have hung, as it says itself, or as its silence
-   * shows: see {@link HungDisk}.
+   * How long the last primary's commits have been hung. This comes from its status or, while it is
+   * silent, from {@link HungDisk}.
    */
   #stalledPrimary(members: readonly MemberObservation[], now: number): Stall {
     const primary = lastPrimary(members);
@@ -289,7 +294,8 @@ export class ClusterWatch {
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
     const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
-    // A busy member's poll has a long timeout, so no login follows. A sample proves as much.
+    // A successful load sample counts as a login. A busy member's poll has a long timeout, so there
+    // is no reconnect to show that it is reachable.
     const sampledAt = this.#sampler?.name === name ? (this.#sampler.last?.at ?? 0) : 0;
     const isSampled = sampledAt > Math.max(respondedAt + SILENCE_MS, watcher.openedAt ?? 0);
     const hungMs = this.#hungDisk.lastingMs({

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { gtids, uuidOf } from '../decide/fixtures.ts';
 import { ErrantTransactions } from './errant.ts';
 
-/** What mysql-1 had, and when it said so; what the primary had, and when that was asked. */
-type Look = readonly [
+/** One poll: mysql-1's GTID set and response time, then the primary's set and query time. */
+type PollResult = readonly [
   executed: string,
   respondedAt: number,
   has: string,
@@ -13,10 +13,10 @@ type Look = readonly [
   primary?: number,
 ];
 
-/** For how long mysql-1 has had errant transactions, at each look. */
-function lasting(...looks: readonly Look[]): readonly number[] {
+/** Returns, for each poll, how long mysql-1 has had errant transactions. */
+function lasting(...polls: readonly PollResult[]): readonly number[] {
   const errant = new ErrantTransactions();
-  return looks.map(([executed, respondedAt, has, askedAt, now, primary = 0]) =>
+  return polls.map(([executed, respondedAt, has, askedAt, now, primary = 0]) =>
     errant.lastingMs('mysql-1', {
       executed: gtids(executed),
       respondedAt,
@@ -26,7 +26,7 @@ function lasting(...looks: readonly Look[]): readonly number[] {
   );
 }
 
-test('transactions are errant once the primary, asked later, still lacks them', () => {
+test('transactions are errant once a later poll of the primary still lacks them', () => {
   assert.deepEqual(
     lasting(
       ['0:1-5,1:1', 100, '0:1-5', 90, 110],
@@ -49,7 +49,7 @@ test('a commit that a replica shows before its primary is not errant', () => {
   );
 });
 
-test('a suspicion ends with the primary that the member was compared with', () => {
+test('suspected errant transactions are forgotten when the primary changes', () => {
   assert.deepEqual(
     lasting(
       ['0:1-6', 100, '0:1-5', 90, 110],

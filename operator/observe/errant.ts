@@ -1,6 +1,6 @@
 import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
 
-/** The answers of a member and of the primary. Times are on the operator's monotonic clock, ms. */
+/** Poll results of a member and the primary. Times are on the operator's monotonic clock, ms. */
 export interface Responses {
   readonly executed: GtidSet;
   readonly respondedAt: number;
@@ -13,24 +13,24 @@ export interface Responses {
 }
 
 interface Suspicion {
-  /** Transactions that the member had and the primary had not. */
+  /** Transactions that the member had and the primary lacked. */
   readonly extra: GtidSet;
   readonly respondedAt: number;
-  /** server_uuid of that primary. */
+  /** The server_uuid of the primary that the member was compared with. */
   readonly primary: string;
-  /** When the primary, asked later than the member, still did not have them. */
+  /** When a later poll of the primary confirmed that it still lacked the transactions. */
   readonly confirmedAt: number | undefined;
 }
 
 /**
- * Finds members with transactions that the primary lacks. For a moment that is normal: the
- * answers are of different times, and a replica may apply a transaction before the primary, which
- * waits for its acknowledgment.
+ * Finds members with transactions that the primary lacks. A brief difference is normal: the members
+ * are polled at different times, and a replica may apply a transaction while the primary is still
+ * waiting for its acknowledgment.
  */
 export class ErrantTransactions {
   readonly #suspicions = new Map<string, Suspicion>();
 
-  /** For how long the member has certainly had such transactions, ms; 0 when it has none. */
+  /** How long the member has had confirmed errant transactions, ms; 0 when it has none. */
   lastingMs(member: string, { executed, respondedAt, primary, now }: Responses): number {
     const known = this.#suspicions.get(member);
     const before = known?.primary === primary.uuid ? known : undefined;

@@ -23,7 +23,7 @@ test('commits hang while sessions wait and no transaction is finished', () => {
   );
 });
 
-test('a large transaction on its way to a replica is no hung commit', () => {
+test('a large transaction that is being sent to a replica is not a hung commit', () => {
   const commits = new HungCommits();
   const sending = member(0, { waiting: 2, sending: true });
   assert.equal(commits.lastingMs(sending, at(1000)), 0);
@@ -63,7 +63,7 @@ test('a commit of 200 MB gets 20 s to sync the binary log', () => {
   assert.equal(commits.lastingMs(writing(5.2e9), at(24_000)), 3000);
 });
 
-test('bytes of earlier commits extend no later stall', () => {
+test('bytes written by earlier commits do not extend the allowance for a later stall', () => {
   const commits = new HungCommits();
   const idle = (binlogBytes: number) => member(0, { disk: { binlogBytes, syncs: 0 } });
   commits.lastingMs(idle(0), at(1000));
@@ -71,7 +71,7 @@ test('bytes of earlier commits extend no later stall', () => {
   assert.equal(commits.lastingMs(writing(2e8), at(6000)), 2000);
 });
 
-test('completed syncs show that a disk is only busy, but excuse no missing acknowledgment', () => {
+test('completed syncs count as progress, unless an acknowledgment is missing or the disk is full', () => {
   const commits = new HungCommits();
   commits.lastingMs(writing(0, 1), at(1000));
   assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);

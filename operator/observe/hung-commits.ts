@@ -2,11 +2,14 @@ import { count, sameGtidSet, subtract } from '../../common/gtid/set.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 
-/** A slow disk still syncs this much of the binary log, bytes per ms: 10 MB/s. */
+/** The assumed sync throughput of a slow disk, in bytes per ms (10 MB/s). */
 const SLOWEST_SYNC = 10_000;
 /** Bytes written this long before the last commit may belong to the next one, ms. */
 const OVERLAP_MS = 1000;
-/** A transaction that takes so long to receive counts as progress, wherever it is in the queue, ms. */
+/**
+ * Receiving one transaction for this long counts as progress, even if it is not in the commit group
+ * that is waiting, ms.
+ */
 const LARGE_MS = 1000;
 
 interface Sample {
@@ -21,9 +24,12 @@ interface Sample {
 export class HungCommits {
   #last: { readonly name: string; readonly status: MemberStatus } | undefined;
   #progressAt = 0;
-  /** At most so many commits are in the group that waits for its acknowledgment. */
+  /** An upper bound on the size of the commit group that is waiting for its acknowledgment. */
   #groupSize = Infinity;
-  /** Oldest first, from shortly before the last progress. */
+  /**
+   * Samples of the bytes written to the binary log, oldest first, since just before the last
+   * progress.
+   */
   #samples: Sample[] = [];
 
   /** Starts over, after a period without observations. */
@@ -76,16 +82,17 @@ const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
   (!now.awaitsAcknowledgment && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
 
 /**
- * Whether a transaction is on its way into a relay log. A connection that was cut looks the same
- * until the replica gives it up.
+ * Whether a transaction is being transferred to the replica's relay log. A broken connection looks
+ * the same until the replica times out.
  */
 const isInTransit = (primary: MemberStatus, replica: MemberStatus): boolean =>
   (primary.sending && replica.receiver.state === 'on') ||
   (primary.awaitsAcknowledgment && isReceiving(replica));
 
 /**
- * While one group of commits waits, the primary keeps sending those of other sessions. A replica that
- * receives these has already sent its acknowledgment.
+ * Whether the replica has already received the whole commit group that is waiting. The primary
+ * keeps sending later commits during that wait, and a replica that is receiving those has already
+ * sent its acknowledgment.
  */
 const hasWholeGroup = (primary: MemberStatus, replica: MemberStatus, groupSize: number): boolean =>
   (replica.receiver.queueingMs ?? 0) < LARGE_MS &&

@@ -16,13 +16,13 @@ const view = (now: number, more: Partial<PrimaryView> = {}): PrimaryView => ({
   ...more,
 });
 
-/** The result of the last of several looks. */
-function lastOf(...looks: readonly PrimaryView[]): number | undefined {
+/** Feeds the observations to a detector, and returns its last result. */
+function lastOf(...polls: readonly PrimaryView[]): number | undefined {
   const disk = new HungDisk();
-  return looks.map((one) => disk.lastingMs(one)).at(-1);
+  return polls.map((one) => disk.lastingMs(one)).at(-1);
 }
 
-test('a disk hangs since the primary last answered, or last sent its replicas anything', () => {
+test("measures a hung disk from the primary's last response or last replicated transaction", () => {
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000)), 4000);
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000, { respondedAt: 1000 })), 3000);
   assert.equal(
@@ -37,19 +37,19 @@ test('a disk hangs since the primary last answered, or last sent its replicas an
   );
 });
 
-test('commits that hung in the last answer count from then on', () => {
+test('measures from the start of the stall if commits already hung in the last response', () => {
   assert.equal(lastOf(view(0), view(4000, { respondedAt: 2000, hungAt: 700 })), 3300);
 });
 
-test('a primary that accepts no login may only be out of reach', () => {
+test('reports no hung disk if the primary has accepted no recent login', () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: undefined })), 0);
   assert.equal(lastOf(view(0), view(4000, { openedAt: 1000 })), 0);
 });
 
-test('a login that was followed by an answer says nothing', () => {
+test('reports no hung disk if the primary responded after the login', () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: 2000, respondedAt: 2001 })), 0);
 });
 
-test('another primary begins at zero', () => {
+test('resets the duration when the primary changes', () => {
   assert.equal(lastOf(view(0), view(4000, { primary: 'mysql-1' })), 0);
 });

@@ -1,43 +1,40 @@
 import { EMPTY_GTID_SET, sameGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 
 /**
- * An older login says nothing about now, ms. After each question without an
- * answer there is a new one.
+ * How long a successful login counts as evidence that the primary is reachable, ms. The operator
+ * logs in again after each poll that times out.
  */
 const LOGIN_MS = 2500;
 
 /**
- * What is known of the primary, and of what has reached its replicas. Times are on the
- * operator's monotonic clock, ms.
+ * An observation of the primary and of its replicas' progress. Times are on the operator's
+ * monotonic clock, ms.
  */
 export interface PrimaryView {
   readonly primary: string;
-  /** When it last answered. */
+  /** When the primary last responded to a poll. */
   readonly respondedAt: number;
-  /**
-   * Since when its commits have hung, as far as that answer says; the time of the
-   * answer when they did not.
-   */
+  /** When commits began to hang according to the last response; `respondedAt` if none were hung. */
   readonly hungAt: number;
-  /** When it last accepted a login; undefined: never. */
+  /** When the primary last accepted a login; undefined if it never has. */
   readonly openedAt: number | undefined;
-  /** What each of the other members has received. */
+  /** The received GTID set of each other member. */
   readonly received: readonly GtidSet[];
   readonly now: number;
 }
 
 /**
- * Notices a primary whose disk hangs: it accepts logins and answers no question, while its
- * replicas receive nothing new. Its heartbeats go on, so they say nothing. mysqld may need the
- * disk for the status itself (it reads the epoch row). A primary that cannot
- * be reached accepts no login.
+ * Detects a primary with a hung disk: it accepts logins but completes no status query, and its
+ * replicas receive no new transactions. The status query may need the disk to read the epoch row.
+ * Heartbeats continue, so they prove nothing. The logins distinguish this case from an unreachable
+ * primary.
  */
 export class HungDisk {
   #last:
     | { readonly primary: string; readonly received: readonly GtidSet[]; readonly at: number }
     | undefined;
 
-  /** For how long that has been so, ms; 0 when it is not. To be called at each look. */
+  /** How long the disk has appeared hung, ms; otherwise 0. Call it with each observation. */
   lastingMs({ primary, respondedAt, hungAt, openedAt, received, now }: PrimaryView): number {
     const last = this.#last;
     const isSame =

@@ -3,7 +3,7 @@ import { readCatalog, readVariables } from '../mysql/inspection.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import type { WatcherOptions } from './watcher.ts';
 
-/** Between two reads of the variables, and of the catalog, ms. */
+/** Intervals between reads of the variables and of the catalog, ms. */
 const VARIABLES_MS = 1000;
 const CATALOG_MS = 10_000;
 /** Timeouts of the login and of each statement, ms. A catalog may have many thousand tables. */
@@ -50,14 +50,14 @@ export class Inspector {
   }
 
   /**
-   * Closes a connection that was opened before this time. After a host has lost power it may be
-   * half-open, and a re-seed would wait for the long statement timeout.
+   * Closes the connection if it was opened before `time`. After the member's host has lost power,
+   * the connection may be half-open, and a re-seed would wait for the long statement timeout.
    */
   closeIfOpenedBefore(time: number): void {
     if (this.#connectedAt < time) this.#session?.end();
   }
 
-  /** Ends its connection for good. */
+  /** Closes the connection permanently. */
   stop(): void {
     this.#stopped = true;
     this.#session?.end();
@@ -86,7 +86,8 @@ export class Inspector {
       session.query(sql, STATEMENT_MS);
     const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
     const { bypass, wasWritable } = await readVariables(run);
-    // mysqld forgets a bypass when it restarts, maybe before a paused operator has recorded it.
+    // Keep an earlier replication bypass. mysqld forgets it in a restart, possibly before a paused
+    // operator has recorded it.
     const variables = { serverUuid, wasWritable, bypass: bypass ?? before?.bypass };
     if (before !== undefined) this.#inspection = { ...before, ...variables };
     if (before !== undefined && !withCatalog) return { ...before, ...variables };

@@ -7,14 +7,14 @@ import { adminSession, type Access } from '../mysql/poller.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import type { Platform } from '../ports.ts';
 
-/** The least time between two samples: normally, and while the primary is slow. */
+/** The minimum interval between samples: CALM_MS normally, SUSPECT_MS while the primary is slow. */
 const CALM_MS = 900;
 const SUSPECT_MS = 200;
-/** Long, because a new login would wait in the same queue. */
+/** The sample's timeout is long, because a new login would be delayed by the same overload. */
 const TIMEOUT_MS = 10_000;
-/** When a load ends, the commits and polls that have queued behind it need time to finish. */
+/** How long a load peak is remembered. The commits and polls that queued up need time to finish. */
 const PEAK_MS = 2000;
-/** A thread that has only been preempted also seems to wait, so a wait must persist this long. */
+/** A wait counts only if it persists this long, because a preempted thread also seems to wait. */
 const PERSISTS_MS = 1000;
 
 interface Sample {
@@ -69,7 +69,7 @@ export class LoadSampler {
     void (this.#isQuerying ? this.#countThreads(now) : this.#query(now));
   }
 
-  /** Closes its connection for good. */
+  /** Closes the connection permanently. */
   stop(): void {
     this.#stopped = true;
     this.#session?.end();
@@ -90,7 +90,8 @@ export class LoadSampler {
       this.#silentSince = undefined;
       this.#sessions = Number(rows[0]?.['sessions'] ?? 0);
       const load = readLoad(rows);
-      // A file operation may have waited for a CPU as long as this query.
+      // Subtract this query's delay, because a file operation may have waited just as long for a
+      // CPU.
       const delayMs = clock.now() - since;
       if (load === undefined) this.#samples = [];
       else this.#record({ ...load, diskWaitMs: load.diskWaitMs - delayMs }, since);
@@ -102,8 +103,9 @@ export class LoadSampler {
   }
 
   /**
-   * When hundreds of threads wake at once, mysqld sends nothing until each has had its time slice.
-   * Only its kernel can tell that from a freeze.
+   * Gets the number of runnable threads from the platform while mysqld does not respond. When
+   * hundreds of threads wake at once, mysqld sends nothing until each has had its time slice, and
+   * only the kernel can distinguish that from a freeze.
    */
   async #countThreads(since: number): Promise<void> {
     const { runnableThreads } = this.#options.platform;

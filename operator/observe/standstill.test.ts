@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Standstill, StandstillReport } from './standstill.ts';
 
-test('a standstill is reported once', () => {
+test('reports each event loop stall only once', () => {
   const standstill = new Standstill();
   standstill.expect(1000);
   assert.equal(standstill.check(1150), 0);
@@ -10,7 +10,7 @@ test('a standstill is reported once', () => {
   assert.equal(standstill.check(61_001), 0);
 });
 
-test('a person is told once, when it begins to matter', () => {
+test('warns when stalls add up to a second, and not again until after a quiet minute', () => {
   const report = new StandstillReport();
   assert.equal(report.add(214, 1000), undefined);
   assert.equal(report.add(600, 3000), undefined);

@@ -1,15 +1,15 @@
-/** If a timer of the operator is later than this, the operator itself stood still, ms. */
+/** A timer that fires more than this late means that the operator itself was stalled, ms. */
 export const LATE_MS = 200;
 
 /**
- * Notices that the operator stood still: its machine slept, it was stopped, or it was
- * too busy. Its timers then fire before it reads answers that have long arrived, and
+ * Detects that the operator's event loop was stalled, because its machine slept or the process was
+ * stopped or too busy. Its timers then fire before it reads responses that arrived long ago, and
  * every member looks silent.
  */
 export class Standstill {
   #due: number | undefined;
 
-  /** When the next check is due, on the monotonic clock, ms. */
+  /** Sets the time at which the next check is due, on the monotonic clock, ms. */
   expect(due: number): void {
     this.#due = due;
   }
@@ -23,23 +23,21 @@ export class Standstill {
   }
 }
 
-/** A person is told when the operator stood still for so long within the window, ms. */
+/** A warning is logged when stalls add up to this much within WINDOW_MS. */
 const NOTICEABLE_MS = 1000;
 const WINDOW_MS = 10_000;
-/** Then not again before so long without it, ms. */
+/** The warning is repeated only after this long without noticeable stalls, ms. */
 const QUIET_MS = 60_000;
 
-/**
- * Decides when a person is told. On a busy machine the operator stands still many times a minute.
- */
+/** Rate-limits the warning about stalls, which occur many times a minute on a busy machine. */
 export class StandstillReport {
   #recent: readonly { readonly at: number; readonly ms: number }[] = [];
   #lastAt = -Infinity;
 
   /**
-   * Adds up how long the operator stood still.
-   * @param now monotonic ms
-   * @returns what to tell a person; undefined when it does not matter, or was told already
+   * Records a stall of the operator.
+   * @param now the time on a monotonic clock, ms
+   * @returns the warning to log; undefined if the stalls are minor or were already reported
    */
   add(lateMs: number, now: number): string | undefined {
     this.#recent = [
@@ -48,9 +46,9 @@ export class StandstillReport {
     ];
     const total = this.#recent.reduce((sum, { ms }) => sum + ms, 0);
     if (total < NOTICEABLE_MS) return undefined;
-    const isNews = now - this.#lastAt > QUIET_MS;
+    const isUnreported = now - this.#lastAt > QUIET_MS;
     this.#lastAt = now;
-    if (!isNews) return undefined;
+    if (!isUnreported) return undefined;
     return (
       `This machine is overloaded: the operator was stalled for ${(total / 1000).toFixed(1)} s ` +
       `within the last ${WINDOW_MS / 1000} s, which delays the detection of a failed primary`

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type FailedQuery, SessionError } from '../mysql/session.ts';
 import { MemberWatcher } from './watcher.ts';
 
-/** The contact, and the pauses before the next attempts, after polls that failed in this way. */
+/** Runs polls that fail with this error, and returns the contact state and the retry delays. */
 async function fail(code: string, errno: number, polls = 1) {
   const pauses: number[] = [];
   const clock = {
@@ -40,7 +40,7 @@ for (const [code, errno] of Object.entries({
   EAI_AGAIN: -3001,
   EHOSTDOWN: -112,
 })) {
-  test(`${code} is silence, so the replicas decide whether the primary is lost`, async () => {
+  test(`treats ${code} as silence, which the replicas must confirm before a failover`, async () => {
     assert.deepEqual((await fail(code, errno)).contact, { kind: 'silent', forMs: 0, code });
   });
 }
@@ -49,7 +49,7 @@ test('an error from MySQL shows that the member is running', async () => {
   assert.equal((await fail('ER_ACCESS_DENIED_ERROR', 1045)).contact.kind, 'unusable');
 });
 
-test('where nothing listens, the next attempt follows at once', async () => {
+test('retries a refused connection after 20 ms', async () => {
   assert.deepEqual(await pausesAfter('ECONNREFUSED', -111), [20]);
 });
 
@@ -61,7 +61,7 @@ test('treats an unreachable host as silent, and keeps trying', async () => {
   assert.deepEqual(await pausesAfter('EHOSTUNREACH', -113), [1]);
 });
 
-test('an unknown name is looked up again with the next round only', async () => {
+test('does not retry a failed DNS lookup before the next regular poll', async () => {
   assert.deepEqual(
     [await pausesAfter('ENOTFOUND', -3008), await pausesAfter('EAI_AGAIN', -3001)],
     [[], []],

@@ -14,61 +14,67 @@ import {
 import { askStatus } from '../mysql/status.ts';
 import type { Clock } from '../ports.ts';
 
-/** How long a member may take to answer. Then its connection is given up, ms. */
+/** Timeout for a status poll, after which the connection is closed, ms. */
 const RESPONSE_MS = 1000;
-/** The same for the next attempt on a busy member. Abandoned polls would add to its load. */
+/** Timeout for retrying a poll on an overloaded member. Abandoned polls would add to its load. */
 const BUSY_RESPONSE_MS = 8000;
-/** A member whose last answer is older counts as silent, ms. Members are asked every 250 ms. */
+/** A member is silent if its last response is older than this, ms. Polls run every 250 ms. */
 const FRESH_MS = 600;
-/** Between two attempts to connect where nothing listens, ms. */
+/** Delay between attempts to reconnect to a member that refuses connections, ms. */
 const RECONNECT_MS = 20;
-/** Attempts after a lost connection that wait only 1, 2, … ms. */
+/** The number of quick retries after a lost connection, with delays of 1, 2, … ms. */
 const QUICK_RETRIES = 4;
-/** Short, since tools such as mydumper refuse to work beside a long-running query. */
+/**
+ * The statement that detects a shutdown. It is short and repeated, since tools such as mydumper
+ * refuse to run alongside a long-running query.
+ */
 const SLEEP = 'DO SLEEP(1)';
-/** Only the polls detect a silent member, so this is generous, ms. */
+/** Timeout for the SLEEP, ms. It is generous, because the status polls detect a silent member. */
 const SLEEP_TIMEOUT_MS = 7_200_000;
-/** The least time between two connections that sleep, ms. */
+/** The minimum interval between attempts to open the connection that detects a shutdown, ms. */
 const SLEEP_AGAIN_MS = 1000;
 
 const ER_SERVER_SHUTDOWN = 1053;
 /**
- * The name is unknown, as that of a pod that waits for its node, or the
- * name server does not answer.
+ * DNS errors: the name is unknown, as for a pod that has no node yet, or the DNS server does not
+ * respond.
  */
 const NO_NAME = new Set(['ENOTFOUND', 'EAI_AGAIN']);
 
-/** What {@link MemberWatcher} needs. */
+/** Options for {@link MemberWatcher}. */
 export interface WatcherOptions {
   readonly member: MemberAddress;
   readonly login: Login;
-  /** N. */
+  /** The number of members in the cluster. */
   readonly members: number;
   readonly open: OpenSession;
   readonly clock: Clock;
   /** Called when something has changed that may need a decision at once. */
   readonly nudge: () => void;
-  /** Whether it is known to be overloaded. */
+  /** Whether the member is known to be overloaded. */
   readonly isBusy?: () => boolean;
 }
 
 type Trouble = Extract<Contact, { kind: 'refused' | 'stopping' | 'unusable' }>;
 
 /**
- * Watches one member over a connection to its admin port. It only reports. A second
- * connection sleeps in a statement: a shutdown of mysqld ends that at once, while idle
- * connections notice it seconds later.
+ * Polls one member's status on its admin port, and changes nothing. A second connection runs SLEEP
+ * continuously to detect a shutdown: mysqld interrupts running statements immediately, but closes
+ * idle connections only seconds later.
  */
 export class MemberWatcher {
   readonly member: MemberAddress;
   readonly latency = new Latency();
   readonly #options: WatcherOptions;
   #session: AdminSession | undefined;
-  /** The question that is waiting for its answer. */
+  /** The poll in flight. */
   #polling: Promise<void> | undefined;
   #trouble: Trouble | undefined;
   #status: MemberStatus | undefined;
-  /** The `server_uuid` under which it was seen to be reset, until the member records that. */
+  /**
+   * The member's `server_uuid` when a GTID reset was detected. Kept until the member is durably
+   * marked for a re-seed.
+   */
   #resetUuid: string | undefined;
   #isFresh = false;
   /** Polls that have failed in a row. */
@@ -88,35 +94,33 @@ export class MemberWatcher {
     this.#respondedAt = options.clock.now();
   }
 
-  /** Its last status, however old. */
+  /** The member's last status, however old. */
   get status(): MemberStatus | undefined {
     return this.#status;
   }
 
-  /**
-   * When the last status was asked for, and when it came, on the operator's monotonic clock, ms.
-   */
+  /** When the last successful poll was sent and returned, on the operator's monotonic clock, ms. */
   get times(): { readonly askedAt: number; readonly respondedAt: number } {
     return { askedAt: this.#askedAt, respondedAt: this.#respondedAt };
   }
 
-  /** When it last accepted a login, on the same clock; undefined: never. */
+  /** When the member last accepted a login, on the monotonic clock; undefined if it never has. */
   get openedAt(): number | undefined {
     return this.#openedAt;
   }
 
-  /** How it answers now. */
+  /** Whether the member is currently responding, and if not, why. */
   contact(): Contact {
     if (this.#trouble !== undefined) return this.#trouble;
     const forMs = this.#options.clock.now() - this.#respondedAt;
     const isRecent = forMs <= FRESH_MS + this.latency.graceMs;
-    const responses = this.#session !== undefined && this.#isFresh && isRecent;
-    return responses ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
+    const isResponding = this.#session !== undefined && this.#isFresh && isRecent;
+    return isResponding ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
   }
 
   /**
-   * Forgets answers and silence: the operator itself stood still. Only the
-   * next answer counts again.
+   * Resets the contact state after the operator itself was stalled. The member is not considered
+   * responsive until its next response.
    */
   discard(): void {
     this.#respondedAt = this.#options.clock.now();
@@ -124,7 +128,7 @@ export class MemberWatcher {
     this.#isFresh = false;
   }
 
-  /** Asks for the status, unless a question is waiting for its answer already. Never rejects. */
+  /** Polls the status, or joins the poll that is already in flight. Never rejects. */
   poll(): Promise<void> {
     if (this.#stopped) return Promise.resolve();
     this.#polling ??= this.#ask().then(() => {
@@ -133,20 +137,20 @@ export class MemberWatcher {
     return this.#polling;
   }
 
-  /** Waits for the question in flight, then asks again. Never rejects. */
+  /** Waits for the poll in flight, then polls again. Never rejects. */
   async pollAfresh(): Promise<void> {
     await this.#polling;
     await this.poll();
   }
 
-  /** Ends its connections for good. */
+  /** Closes both connections permanently. */
   stop(): void {
     this.#stopped = true;
     this.#session?.end();
     this.#sleeper?.end();
   }
 
-  /** Never rejects. */
+  /** Runs one status poll, and records its result or failure. Never rejects. */
   async #ask(): Promise<void> {
     try {
       const session = (this.#session ??= await this.#connect());
@@ -174,7 +178,7 @@ export class MemberWatcher {
       this.#resetUuid = response.serverUuid;
     const status =
       response.serverUuid === this.#resetUuid ? { ...response, gap: WAS_RESET } : response;
-    const isNews =
+    const hasChanged =
       this.#trouble !== undefined ||
       !this.#isFresh ||
       before === undefined ||
@@ -187,7 +191,7 @@ export class MemberWatcher {
     this.#askedAt = askedAt;
     this.#respondedAt = this.#options.clock.now();
     this.latency.record(this.#respondedAt - askedAt);
-    if (isNews) this.#options.nudge();
+    if (hasChanged) this.#options.nudge();
   }
 
   #failed(error: unknown): void {
@@ -196,12 +200,14 @@ export class MemberWatcher {
     this.#code = codeOf(error);
     this.#session?.end();
     this.#session = undefined;
-    // A member that said that it shuts down is stopping, also when it refuses connections.
+    // A member that reported a shutdown stays `stopping`, even once it refuses connections.
     if (before !== 'stopping') this.#trouble = troubleOf(error);
     if (this.#trouble?.kind !== before) this.#options.nudge();
-    // To look up a missing name without a pause would keep the lookups of other members waiting.
+    // After a DNS error, wait for the next regular poll. Rapid retries would delay the lookups of
+    // the other members.
     if (this.#stopped || this.#trouble?.kind === 'unusable' || NO_NAME.has(this.#code)) return;
-    // A dying mysqld closes its sockets one by one, and only a refusal proves the crash.
+    // Retry quickly: a dying mysqld closes its sockets one by one, and only a refused connection
+    // proves the crash.
     const isDying = this.#trouble === undefined && this.#failures <= QUICK_RETRIES;
     this.#options.clock.after(isDying ? this.#failures : RECONNECT_MS, () => void this.poll());
   }
@@ -231,10 +237,10 @@ export class MemberWatcher {
     return session;
   }
 
-  /** Keeps a statement running that only a shutdown ends before its time. */
+  /** Keeps a SLEEP running, and polls as soon as a shutdown interrupts it. */
   async #watchShutdown(now: number): Promise<void> {
     if (this.#sleeper?.alive === true || this.#stopped) return;
-    // No second login begins while this one is in flight.
+    // Prevent a second login while this one is in flight.
     this.#sleepsSince = Infinity;
     try {
       const sleeper = await this.#open().finally(() => (this.#sleepsSince = now));
@@ -245,7 +251,7 @@ export class MemberWatcher {
       sleeper.end();
       return;
     } catch {
-      // Whatever ended it: the next question tells what it means.
+      // Ignore the error: the poll below determines the member's state.
     }
     this.#sleeper?.end();
     this.#sleeper = undefined;
@@ -253,7 +259,7 @@ export class MemberWatcher {
   }
 }
 
-/** What an error says about the member; undefined when it only says that there was no answer. */
+/** Classifies a failed poll; undefined if the error shows only that MySQL did not respond. */
 function troubleOf(error: unknown): Trouble | undefined {
   if (codeOf(error) === 'ECONNREFUSED') return { kind: 'refused' };
   const errno = errnoOf(error);
@@ -262,7 +268,10 @@ function troubleOf(error: unknown): Trouble | undefined {
   return { kind: 'unusable', problem: error instanceof Error ? error.message : String(error) };
 }
 
-/** What a decision may rest on, but for transactions and ages, which change all the time. */
+/**
+ * The status fields whose change triggers an immediate decision. GTID sets and ages are left out,
+ * because they change constantly.
+ */
 const factsOf = (status: MemberStatus): readonly unknown[] => [
   status.serverUuid,
   status.readOnly,

@@ -4,7 +4,7 @@ import { parseEventStatement, type EventStatement } from './event-statement.ts';
 const DEADLINE_MS = 30_000;
 /** Binlog events per query: few enough not to delay the control loop. */
 const PAGE = 2000;
-/** No older file is begun once so many bytes are read. */
+/** Once this many bytes have been read, no older binary log is opened. */
 const MOST_BYTES = 256 * 2 ** 20;
 
 /**

@@ -6,16 +6,16 @@ export interface EventStatement {
   readonly verb: 'CREATE' | 'CREATE IF NOT EXISTS' | 'ALTER' | 'DROP';
   readonly event: EventName;
   readonly renamedTo: EventName | undefined;
-  /** Undefined: it keeps its status. */
+  /** Whether the statement enables or disables the event; undefined if it does neither. */
   readonly enabled: boolean | undefined;
 }
 
-/** The clauses of an event come before its body, and are shorter than this. */
+/** Only this many characters are parsed, which covers all clauses before an event's body. */
 const HEAD_LENGTH = 20_000;
 
 interface Token {
   readonly kind: TokenKind;
-  /** Without its quotes. */
+  /** The token's text, without quotes. */
   readonly text: string;
 }
 
@@ -26,7 +26,7 @@ class Tokens {
   readonly #rest: Token[] = [];
 
   constructor(sql: string) {
-    // The server logs a versioned comment that it has skipped as a plain comment.
+    // Treat every versioned comment as executed: the server logs skipped ones as plain comments.
     const dialect = { ...DEFAULT_DIALECT, version: Infinity };
     const tokens = new Tokenizer(Buffer.from(sql.slice(0, HEAD_LENGTH)), dialect);
     while (tokens.next() !== 'end')

@@ -13,7 +13,7 @@ import {
 import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 
-/** For a member to start, or to be re-seeded, on a busy machine. */
+/** Timeout for a member to start, or to be re-seeded, on a busy machine. */
 const PATIENCE_MS = 120_000;
 
 const client = await clientOf(operator);
@@ -46,7 +46,7 @@ const RECORDED =
 const others = (): readonly string[] =>
   cluster.members.map(({ name }) => name).filter((name) => name !== primary);
 
-/** Exactly these events run from now on, on the primary alone. */
+/** Asserts that exactly these events are running, and only on the primary. */
 async function run(...events: readonly string[]): Promise<void> {
   await on(primary, 'DELETE FROM shop.run');
   await becomes(
@@ -85,7 +85,7 @@ test('enabled events run on the primary, and disabled ones do not', async () => 
   await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
 });
 
-test('they move with a switchover and back, with their definers and character sets', async () => {
+test('events follow a switchover and back, and keep their definers and character sets', async () => {
   const first = primary;
   for (const to of [others()[0], first]) {
     await switchover(to);
@@ -123,7 +123,7 @@ test('a finished one-time event does not run again on the next primary', async (
   await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
 });
 
-test('they run on a member that was re-seeded and has no binlog of them', async () => {
+test('events run on a re-seeded member whose binary logs do not contain them', async () => {
   const member = cluster.member(others()[0] ?? '');
   await takeDown(cluster, member);
   rmSync(member.dataDir, { recursive: true });
@@ -137,7 +137,7 @@ test('they run on a member that was re-seeded and has no binlog of them', async 
   await run('tick', 'zähler');
 });
 
-test('changes right before a crash count, although nothing recorded them', async () => {
+test('event changes just before a crash survive, although the operator had not recorded them', async () => {
   await client.order('/pause');
   await on(
     primary,
@@ -163,7 +163,7 @@ test('changes right before a crash count, although nothing recorded them', async
   await run('new', 'off', 'zähler');
 });
 
-test('they run after a restart of all members', async () => {
+test('events run after a restart of all members', async () => {
   cluster.down.clear();
   await waitUntilHealthy(operator, PATIENCE_MS);
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));

@@ -6,13 +6,15 @@ export interface EventName {
 
 /** A row of `information_schema.events`. */
 export interface ScheduledEvent extends EventName {
-  /** An event that arrives by replication is `REPLICA_SIDE_DISABLED`, whatever it was. */
+  /**
+   * A replicated event is always `REPLICA_SIDE_DISABLED`, regardless of its status on the source.
+   */
   readonly status: 'ENABLED' | 'DISABLED' | 'REPLICA_SIDE_DISABLED';
-  /** When it was created or last altered, seconds since 1970. The same on all members. */
+  /** When the event was created or last altered, in Unix seconds. The same on all members. */
   readonly alteredAt: number;
-  /** Seconds since then. */
+  /** Seconds since `alteredAt`. */
   readonly age: number;
-  /** `user@host`. */
+  /** The definer's account, as `user@host`. */
   readonly definer: string;
   readonly characterSet: string;
   readonly collation: string;
@@ -25,6 +27,6 @@ export interface EventRecord extends EventName {
   readonly enabled: boolean;
 }
 
-/** The same for all spellings of a name: event names are case-insensitive. */
+/** A map key for an event. It is lowercased, because event names are case-insensitive. */
 export const keyOf = ({ schema, name }: EventName): string =>
   JSON.stringify([schema, name.toLowerCase()]);

@@ -1,12 +1,13 @@
 import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
 
 /**
- * An event is recorded only so long after its last change, s. `LAST_ALTERED` has whole seconds, so
- * an earlier record would still look valid after a second change within the same second.
+ * An event's status is recorded only once it has been unchanged for this long. `LAST_ALTERED` has
+ * whole seconds, so an earlier record would still look valid after another change in the same
+ * second.
  */
 const SETTLED_SECONDS = 2;
 
-/** What the primary needs so that its events and their records agree. */
+/** The changes that bring the primary's scheduled events and their records into agreement. */
 export interface Plan {
   /** Events whose status differs from a valid record. */
   readonly restore: readonly { readonly event: ScheduledEvent; readonly enabled: boolean }[];

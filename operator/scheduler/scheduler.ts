@@ -41,16 +41,16 @@ export function keepEventsRunning(
 }
 
 /**
- * Looks after the scheduled events of one member. Replication drops the status of an event, so the
- * primary records it in a replicated table, and its successor restores it from there. What changed
- * too late for a record is looked up in the successor's binlog.
+ * Reconciles the scheduled events of one member. Replication drops the status of an event, so the
+ * primary records it in a replicated table, and the next primary restores it from there. Changes
+ * that were too recent to be recorded are looked up in the new primary's binary logs.
  */
 class EventKeeper {
   readonly #context: Context;
   readonly #loop: ControlLoop;
   readonly #member: string;
   readonly #prepared = new WeakSet<AdminSession>();
-  /** Versions of events that were looked up in vain. */
+  /** Event versions whose status was not found in the binary logs, and is not looked up again. */
   readonly #unknown = new Set<string>();
   readonly #reported = new Set<string>();
   /** Whether there may be records. While there are none and no events, the table is not read. */
@@ -80,7 +80,8 @@ class EventKeeper {
     if (!this.#prepared.has(session)) await limitLockWaits(session);
     this.#prepared.add(session);
     const { setting, isRunning, isOpen } = await readScheduler(session);
-    // MySQL would start it in the middle of the next promotion, when super_read_only goes off.
+    // Turn the scheduler off on a member that is not the open primary. MySQL would otherwise start
+    // it midway through the next promotion, when super_read_only is turned off.
     if (!isOpen && setting === 'ON') await stopScheduler(session);
     if (!isOpen || !this.#mayWrite) return;
     const events = await readEvents(session);
@@ -122,7 +123,7 @@ class EventKeeper {
   }
 
   async #restore(session: AdminSession, event: ScheduledEvent, enabled: boolean): Promise<void> {
-    // A user may have altered it since it was read.
+    // Reread the event, because a user may have altered it in the meantime.
     const [now] = await readEvents(session, event);
     const isUnchanged = now?.status === event.status && now.alteredAt === event.alteredAt;
     if (!isUnchanged || !this.#mayWrite) return;
@@ -133,7 +134,7 @@ class EventKeeper {
       // One event that cannot be altered must not hold up the others.
       return this.report(error as Error);
     }
-    // One event for all of them: the journal records the same text only once in a row.
+    // This logs one entry for all enabled events, because the journal drops consecutive duplicates.
     if (enabled)
       this.#context.journal.note(
         'SCHEDULED_EVENTS_ENABLED',
@@ -141,7 +142,7 @@ class EventKeeper {
       );
   }
 
-  /** Reports what MySQL refused, once. The control loop reports members that do not answer. */
+  /** Logs each non-transient MySQL error once. The control loop reports unreachable members. */
   report(error: Error): void {
     const errno = errnoOf(error) ?? 0;
     const isRefusal = errno > 0 && !PASSING.has(errno);

@@ -18,7 +18,7 @@ const CREATE_RECORDS = `CREATE TABLE ${RECORDS} (
   enabled BOOLEAN NOT NULL,
   PRIMARY KEY (event_schema, event_name))`;
 
-/** The thread stops by itself after some errors, while the variable stays ON. */
+/** Also checks the scheduler thread, which stops after some errors while the variable stays ON. */
 const SCHEDULER = `SELECT @@global.event_scheduler AS setting,
   NOT (@@global.read_only OR @@global.offline_mode) AS isOpen,
   EXISTS (SELECT 1 FROM performance_schema.threads
@@ -41,7 +41,7 @@ export async function readScheduler(session: AdminSession): Promise<SchedulerSta
   };
 }
 
-/** Starts the scheduler, unless the member has been closed since the caller looked. */
+/** Starts the scheduler, unless the member has become read-only or offline in the meantime. */
 export async function startScheduler(session: AdminSession): Promise<void> {
   await session.query(
     `SET GLOBAL event_scheduler =
@@ -59,7 +59,7 @@ export async function limitLockWaits(session: AdminSession): Promise<void> {
   await session.query(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_SECONDS}`, DEADLINE_MS);
 }
 
-/** @param only undefined: all events */
+/** @param only the one event to read; by default, all events are read */
 export async function readEvents(
   session: AdminSession,
   only?: EventName,
@@ -133,7 +133,8 @@ export async function setStatus(
   event: ScheduledEvent,
   enabled: boolean,
 ): Promise<void> {
-  // ALTER EVENT stores the character set of its session, by which the old body is then read.
+  // Use the event's own character set. ALTER EVENT stores the session's, and MySQL then interprets
+  // the existing body with it.
   await session.query('SET character_set_client = ?, collation_connection = ?', DEADLINE_MS, [
     event.characterSet,
     event.collation,

@@ -17,7 +17,7 @@ const after = (sql: readonly string[], records: readonly EventRecord[] = []): bo
     records,
   ).enabled;
 
-test('reads the status clause, and no word in a name, string, comment or body', () => {
+test('reads the status clause, and ignores keywords in a name, string, comment or body', () => {
   assert.equal(after([`CREATE DEFINER=\`event\`@\`%\` EVENT job ${SCHEDULE} DO SELECT 1`]), true);
   assert.equal(after([`CREATE EVENT job ${SCHEDULE} disable on replica DO SELECT 1`]), false);
   assert.equal(
@@ -50,12 +50,12 @@ test('the last statement with a status wins, across renames', () => {
   );
 });
 
-test('an older record counts only where a statement explains the change', () => {
+test('uses an older record only if a logged statement explains why the event changed', () => {
   assert.equal(after(['ALTER EVENT old RENAME TO job'], recorded('old', true)), true);
   assert.equal(after([], recorded('job', true)), undefined);
 });
 
-test('CREATE EVENT IF NOT EXISTS counts only where the event did not exist', () => {
+test('CREATE EVENT IF NOT EXISTS sets the status only if the event did not exist', () => {
   const create = `CREATE EVENT IF NOT EXISTS job ${SCHEDULE} DO SELECT 1`;
   assert.equal(after([create]), true);
   assert.equal(after(['ALTER EVENT job DISABLE', create]), false);

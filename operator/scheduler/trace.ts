@@ -1,9 +1,9 @@
 import type { EventStatement } from './event-statement.ts';
 import { keyOf, type EventName, type EventRecord } from './events.ts';
 
-/** What the last statements say about an event. */
+/** An event's status, as derived from the most recent statements in the binary logs. */
 export interface Trace {
-  /** Undefined: neither the statements nor the records tell. */
+  /** Undefined if neither the statements nor the records determine the status. */
   readonly enabled: boolean | undefined;
   /** Older statements cannot change the result. */
   readonly isFinal: boolean;
@@ -12,7 +12,7 @@ export interface Trace {
 /**
  * Follows an event back through its statements, to the last one that set its status. Pure.
  * @param statements oldest first, up to the present
- * @param records count for the time before the statements
+ * @param records the events' recorded status from before these statements
  */
 export function trace(
   event: EventName,

@@ -4,9 +4,9 @@ import { eventually } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
 
 /**
- * Stops the replicas' receivers, and runs each script on the primary until its commit is in the binary
- * log. No operator may be running.
- * @returns waits for what the clients are told
+ * Stops the replicas' receivers, and runs each script on the primary until its commit is in the
+ * binary log. No operator may be running.
+ * @returns a function that waits for the result that each client receives
  */
 export async function hangCommits(
   primary: TestMember,

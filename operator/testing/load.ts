@@ -14,32 +14,33 @@ import { connectSql, type SqlSession } from '../../proof/harness/sql.ts';
 import type { Operator } from '../operator.ts';
 import { valueOnEach } from './root.ts';
 
-/** Table of the tests' rows: each value is written by one client once. */
+/** The table that the tests write to. Each value is written exactly once, by one client. */
 const TABLE = `${DATABASE}.probe`;
 /**
- * Between two writes, and between two looks for a primary; ms. Members that start need the cores.
+ * Delays between writes and between searches for a primary, ms. They leave CPU time for members
+ * that are starting.
  */
 const PAUSE_MS = 5;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
-/** What writers were told. */
+/** A set of running writers, and their acknowledged writes. */
 export interface Load {
   /** Values whose commit, and the statement after it, succeeded. */
   readonly acknowledged: readonly string[];
-  /** Waits until so many more are acknowledged. */
+  /** Waits until `count` more writes are acknowledged. */
   readonly more: (count?: number, options?: Patience) => Promise<void>;
-  /** Ends the writers after what they are at. */
+  /** Stops the writers after their current write. */
   readonly stop: () => Promise<void>;
 }
 
-/** Makes the table, on the primary. */
+/** Creates the test table on the primary. */
 export const makeTable = (primary: TestMember): Promise<void> =>
   primary.run(`CREATE TABLE IF NOT EXISTS ${TABLE}
     (id BIGINT AUTO_INCREMENT PRIMARY KEY, value VARCHAR(64) NOT NULL)`);
 
 /**
- * Writers that each find the primary themselves, as the service does.
- * @param epochTable where they look for the epoch row
+ * Starts writers that each discover the primary themselves, as the service does.
+ * @param epochTable the table from which they read the epoch row
  */
 export function startLoad(
   { members, over }: TestCluster,
@@ -54,7 +55,7 @@ export function startLoad(
     for (let number = 0; !state.stopped; number += 1) {
       const connection = await findPrimary(members, epochTable);
       if (connection === undefined) {
-        await sleep(LOOK_MS);
+        await sleep(POLL_MS);
         continue;
       }
       try {
@@ -63,7 +64,7 @@ export function startLoad(
           await sleep(PAUSE_MS);
         }
       } catch {
-        // Not acknowledged: counts as unknown, and another primary is looked for.
+        // The write's outcome is unknown, so it is not recorded. Search for the primary again.
       }
       connection.destroy();
     }
@@ -89,7 +90,7 @@ export async function write(connection: Connection, value: string): Promise<stri
 }
 
 /**
- * A client's connection to the member, without the rights that pass offline_mode and read_only.
+ * Connects as an ordinary client, without the privileges that bypass offline_mode and read_only.
  */
 export async function clientOf({ host, port }: TestMember): Promise<SqlSession> {
   return await connectSql({
@@ -131,13 +132,13 @@ async function askPrimary(member: TestMember, epochTable: string): Promise<Prima
     const epoch = (rows[0] as { readonly epoch?: number } | undefined)?.epoch ?? 0;
     if (epoch > 0) return { epoch, connection };
   } catch {
-    // A member that is closed or on its way out is no primary.
+    // A member that is closed or shutting down is not the primary.
   }
   connection.destroy();
   return undefined;
 }
 
-/** How often each value is on a member. */
+/** Counts the rows with each value on a member. */
 export async function rowsOn(member: TestMember): Promise<ReadonlyMap<string, number>> {
   const connection = await member.connect('operator');
   const [rows] = await connection.query<RowDataPacket[]>(
@@ -160,8 +161,8 @@ export async function sameEverywhere(
 }
 
 /**
- * Waits until the cluster is well, and finds every acknowledged value
- * exactly once on every member.
+ * Waits until the cluster is healthy, and asserts that every acknowledged value exists exactly once
+ * on every member.
  */
 export async function checkNothingLost(
   { members }: TestCluster,

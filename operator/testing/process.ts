@@ -6,18 +6,18 @@ import { type TestCluster, eventually } from '../../proof/harness/cluster.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import type { OperatorView } from '../view.ts';
 
-/** An operator as a process of its own, for killing and stopping. */
+/** An operator in a child process, which a test can kill or freeze. */
 export interface OperatorProcess {
   readonly kill: (signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP' | 'SIGCONT') => void;
-  /** Settles when it has ended. */
+  /** Settles when the process has exited. */
   readonly ended: Promise<unknown>;
-  /** Its `GET /status`; undefined while it does not answer. */
+  /** Fetches `GET /status`; undefined if the operator does not respond. */
   readonly status: () => Promise<OperatorView | undefined>;
 }
 
 /**
- * Starts `operator/main.ts` and waits until it answers. It ends with the
- * cluster, whatever state it is in.
+ * Starts `operator/main.ts` and waits until it responds. The process is killed when the cluster
+ * stops.
  */
 export async function spawnOperator(
   { members, passwords, mark, over }: TestCluster,
@@ -40,7 +40,8 @@ export async function spawnOperator(
   });
   const leave = (): void => void child.kill('SIGKILL');
   process.once('exit', leave);
-  // A test that fails leaves it running, or stopped: it would keep the test's process alive.
+  // A failed test can leave the operator running or frozen, which would keep the test process
+  // alive.
   over.addEventListener('abort', leave);
   const ended = once(child, 'exit').then(() => process.removeListener('exit', leave));
   const status = async (): Promise<OperatorView | undefined> => {

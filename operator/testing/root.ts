@@ -40,7 +40,7 @@ export async function clientAsRoot(
       { env, maxBuffer: 1e8, timeout: 120_000 },
       (_, stdout, stderr) => resolve({ stdout, stderr }),
     );
-    // The client stops reading at its first error.
+    // Ignore write errors: the client stops reading its input at its first error.
     stdin?.on('error', () => undefined).end(input);
   });
 }

@@ -57,7 +57,7 @@ export async function runningLoad(): Promise<Load> {
   return load;
 }
 
-/** One acknowledged write. */
+/** Inserts one row, and waits for its acknowledgment. */
 export async function insertOn(member: TestMember, value: string): Promise<void> {
   using client = await clientOf(member);
   await write(client, value);

@@ -18,7 +18,7 @@ export interface OperatorClient {
   readonly order: (path: string, body?: unknown) => Promise<{ ok: boolean; text: string }>;
 }
 
-/** Lets an operator of this process listen on loopback. */
+/** Starts an in-process operator's HTTP server on loopback, and returns a client for it. */
 export async function clientOf({ server }: Operator): Promise<OperatorClient> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

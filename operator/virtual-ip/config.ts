@@ -7,11 +7,11 @@ export interface ForwardedPort {
   readonly target: number;
 }
 
-/** What the manifests tell every agent. */
+/** The settings that the manifests pass to every agent. */
 export interface AgentSettings extends VirtualIpSettings {
-  /** Of the edge pods. */
+  /** The namespace of the edge pods. */
   readonly namespace: string;
-  /** For keepalived's files. */
+  /** The directory for keepalived's files. */
   readonly directory: string;
   readonly ports: readonly ForwardedPort[];
 }

@@ -11,7 +11,9 @@ import { EDGE_NODES_PATH, membersOf, type EdgeNode, type VrrpMember } from './me
 
 const NODES_EVERY_MS = 2000;
 const NODES_DEADLINE_MS = 10_000;
-/** A node that loses its label stays a peer for so long, to hand over the address. */
+/**
+ * A node that loses its edge label stays a VRRP peer for this long, to hand over the virtual IP.
+ */
 const DEPARTURE_MS = 30_000;
 
 const CLOCK: Clock = {
@@ -41,7 +43,7 @@ export class Discovery {
     this.#log = log;
   }
 
-  /** @throws ConfigError when this is no edge node */
+  /** This node's VRRP settings. @throws ConfigError when it is not an edge node */
   get own(): VrrpMember {
     if (this.#own !== undefined) return this.#own;
     const label = `${EDGE_NODE_LABEL.key}=${EDGE_NODE_LABEL.value}`;

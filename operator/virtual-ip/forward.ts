@@ -4,7 +4,7 @@ import type { AgentSettings } from './config.ts';
 
 type Forwarding = Pick<AgentSettings, 'routerId' | 'address' | 'ports'>;
 
-/** Before kube-proxy's chains, which have -100. */
+/** The nftables hook priority. These chains must run before kube-proxy's, which have -100. */
 const PRIORITY = -110;
 
 /**
@@ -12,7 +12,7 @@ const PRIORITY = -110;
  *
  * kube-proxy's NodePort rules match only while the node has the address, and in nftables mode not
  * at all. Established connections depend on conntrack, not on this table.
- * @param pod its IP; undefined removes the table
+ * @param pod the edge pod's IP address; undefined removes the table
  */
 function forwardRules({ routerId, address, ports }: Forwarding, pod: string | undefined): string {
   const table = `ip holdfast_forward_${routerId}`;
@@ -32,7 +32,10 @@ function forwardRules({ routerId, address, ports }: Forwarding, pod: string | un
 /** Keeps the node's DNAT pointed at one edge pod. */
 export class Forwarder {
   readonly #forwarding: Forwarding;
-  /** Null until the first update, since a killed agent leaves its table behind. */
+  /**
+   * The IP address of the current target. Null (unknown) until the first update, since a killed
+   * agent leaves its table behind.
+   */
   #pod: string | undefined | null = null;
   #updating: Promise<void> | undefined;
   #failure: Error | undefined;

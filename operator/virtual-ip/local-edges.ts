@@ -20,7 +20,10 @@ export class LocalEdges {
     return this.#edges;
   }
 
-  /** A pod counts once it has been ready. From then on the agent's probes decide: they are faster. */
+  /**
+   * Adds each pod once it has been ready. After that, the agent's own probes determine its health,
+   * because they are faster than the readiness probe.
+   */
   update(pods: readonly Pod[]): void {
     this.#edges = pods.flatMap((pod) => {
       const { name } = pod.metadata;

@@ -1,3 +1,12 @@
+/*
+ * The main process of a keepalived pod. It runs VRRP for the virtual IP on one edge node, and
+ * forwards that address to an edge pod on the same node.
+ *
+ * - discovery.ts: tracks the edge nodes (members.ts) and this node's edge pods (local-edges.ts)
+ * - forward.ts: maintains the DNAT rules
+ * - servers/keepalived/: the agent that configures and runs keepalived
+ */
+
 import { networkInterfaces } from 'node:os';
 import { Problem } from '../../common/errors/problem.ts';
 import { ApiError } from '../../common/kubernetes-client/api.ts';
@@ -9,8 +18,6 @@ import { agentConfig, type AgentConfig } from './config.ts';
 import { Discovery } from './discovery.ts';
 import { Forwarder } from './forward.ts';
 import { interfaceFor } from './members.ts';
-
-/* The main process of a keepalived pod. */
 
 const program = (name: string): Program => ({
   version: '',
@@ -46,7 +53,8 @@ async function main(config: AgentConfig): Promise<void> {
       serve: false,
       realtime: true,
       healthUrls: forwarder.isForwarding ? discovery.edges.all.map((one) => one.healthUrl) : [],
-      // Network policies hide a peer's edge pods. Their connections survive a rollout of its agent.
+      // Probe the peer's agent, because network policies hide its edge pods. Connections to those
+      // pods survive a restart of that agent.
       peers: discovery.peers.map(({ address }) => ({
         address,
         healthUrl: `http://${address}:${config.statusPort}/healthz`,

@@ -5,7 +5,7 @@ import { PRIORITY_LABEL } from '../../common/deployment/virtual-ip-pods.ts';
 import { ConfigError } from '../../config/environment.ts';
 import { priorityOf, type VirtualIpSettings } from '../../config/sections/virtual-ip.ts';
 
-/** What is read of a node. */
+/** The fields of a Kubernetes Node that the agent reads. */
 export interface EdgeNode {
   readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
   readonly status?: {
@@ -18,11 +18,11 @@ export interface VrrpMember {
   readonly node: string;
   readonly address: string;
   readonly priority: number;
-  /** Why its label was ignored. */
+  /** Why the node's priority label was ignored. */
   readonly problem?: string;
 }
 
-/** As for `edge.virtualIp.priorities`. */
+/** The valid range of a VRRP priority, the same as for `edge.virtualIp.priorities`. */
 const LOWEST = 2;
 const HIGHEST = 254;
 

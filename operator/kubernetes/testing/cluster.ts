@@ -43,43 +43,43 @@ export async function makeNamespace(): Promise<TestNamespace> {
   return namespace;
 }
 
-/** A way to the API server that can be cut. */
+/** An API client whose network connection a test can disrupt. */
 export interface CutApi {
   readonly api: Api;
   /** Ends all connections. */
   readonly cut: () => void;
-  /** Takes connections and answers nothing, like a server that was unplugged. */
+  /** Accepts connections but never responds, like a server that was unplugged. */
   readonly silence: () => void;
-  /** Works again. */
+  /** Restores normal forwarding. */
   readonly mend: () => void;
   readonly close: () => Promise<void>;
 }
 
 /**
- * Leads to the API server through a door of the test's own, whose name the server's
- * certificate does not have.
+ * Connects to the API server through a local TCP proxy. TLS verification is off, because the
+ * server's certificate does not include the proxy's address.
  */
 export async function cuttableApi(from: KubeConfig = defaultKubeConfig()): Promise<CutApi> {
   const cluster = from.getCurrentCluster();
-  const door = await openDoor(new URL(cluster?.server ?? ''));
+  const proxy = await startProxy(new URL(cluster?.server ?? ''));
   const config = new KubeConfig();
   config.loadFromClusterAndUser(
-    { ...cluster, name: 'cut', server: `https://127.0.0.1:${door.port}`, skipTLSVerify: true },
+    { ...cluster, name: 'cut', server: `https://127.0.0.1:${proxy.port}`, skipTLSVerify: true },
     { ...from.getCurrentUser(), name: 'test' },
   );
   const api = new Api(config);
   return {
     api,
-    ...door,
+    ...proxy,
     close: async () => {
       api.close();
-      await door.close();
+      await proxy.close();
     },
   };
 }
 
-/** Passes bytes on in both directions, as long as it may. */
-async function openDoor(target: URL): Promise<Omit<CutApi, 'api'> & { readonly port: number }> {
+/** Starts a TCP proxy that forwards in both directions until it is cut or silenced. */
+async function startProxy(target: URL): Promise<Omit<CutApi, 'api'> & { readonly port: number }> {
   const open = new Set<Socket>();
   const state = { silent: false };
   const server = createServer((client) => {
@@ -117,8 +117,7 @@ async function openDoor(target: URL): Promise<Omit<CutApi, 'api'> & { readonly p
 }
 
 /**
- * The API server as the operator's own account sees it, with the Role of the
- * manifests and nothing else.
+ * Creates an API client for a service account that has only the operator's Role from the manifests.
  */
 export async function accountApi({ api, name }: TestNamespace): Promise<Api> {
   const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${name}`;
