@@ -29,7 +29,7 @@ let page: Page;
 
 before(async () => {
   if (OPTIONS.skip !== false) return;
-  // With links, parts can be cut off.
+  // `--links` routes connections through proxies, so that components can be partitioned.
   [stack, browser] = await Promise.all([TestStack.start('--links'), openBrowser()]);
   page = await openPage(browser);
 });
@@ -44,59 +44,63 @@ const titled = (words: string, on = page): Promise<unknown> =>
   on.waitForSelector(`#headline:has-text("${words}")`);
 const shown = (part: string, state: string): Promise<unknown> =>
   page.waitForSelector(`#${part}[data-state=${state}]`);
-/** Waits until the last of the 16 parts is up, too. */
+/** Waits until all 16 components are up. */
 const allUp = (): Promise<unknown> => page.locator('.part[data-state=up]').nth(15).waitFor();
 const pidOf = async (part: string): Promise<number> => (await stack.processNamed(part)).pid ?? 0;
 
-/** No request failed, and no write was lost or done twice. */
+/** Asserts that no request failed, and that no write was lost or duplicated. */
 async function allIsRight(): Promise<void> {
   const figures = [await textOf('failed'), await textOf('lost'), await textOf('twice')];
   assert.deepEqual(figures, ['0', '0', '0']);
 }
 
-/** The first part of a kind in a role, such as `mysql` and `replica`. */
+/** Returns the first component with the given kind and role, such as `mysql` and `replica`. */
 async function partIn(kind: string, role: string): Promise<string> {
   const card = page.locator(`.part[id^=${kind}][data-state=up][data-role=${role}]`).first();
   return (await card.getAttribute('id')) ?? '';
 }
 
 /**
- * Presses a button of a part, as a person does: first the card, then what is to be done. Waits
- * until the dashboard shows it: a fault in its log, since some parts are back before the next frame.
+ * Clicks a component's card and then an action, and waits for the effect. For a fault it waits for
+ * the log entry, because some components recover before the next frame.
  */
 async function press(part: string, action: Fault | 'back'): Promise<void> {
   const done = action === 'back' ? '' : FAULTS[action].done;
-  const told = page.locator(`#log span:has-text("${part} ${done}")`);
-  const before = await told.count();
+  const entries = page.locator(`#log span:has-text("${part} ${done}")`);
+  const before = await entries.count();
   await page.click(`#${part}`);
   await page.click(`#actions [data-do=${action}]`);
-  await (action === 'back' ? shown(part, 'up') : told.nth(before).waitFor());
+  await (action === 'back' ? shown(part, 'up') : entries.nth(before).waitFor());
 }
 
-/** Waits until another member has taken over. Leaves slow motion, unless that is over before. */
+/** Waits until another member has taken over. Exits slow motion if it is still playing. */
 async function takeover(): Promise<void> {
   const toLive = page.click('#explanation button:has-text("Back to live")', { timeout: 10_000 });
   await toLive.catch(() => undefined);
   await titled('took over after');
 }
 
-/** Has a scenario told, and waits until something is broken. */
-async function tell(scenario: Scenario): Promise<void> {
+/** Starts a scenario, and waits until a component is down. */
+async function startScenario(scenario: Scenario): Promise<void> {
   const broken = page.waitForSelector('.part:not([data-state=up])');
   await Promise.all([broken, page.click(`[data-story=${scenario}]`)]);
 }
 
-test('browsers that open the service are led to the page, others are not', OPTIONS, async () => {
-  await page.goto(stack.url);
-  assert.equal(page.url(), stack.dashboardUrl);
-  await shown('mysql-0', 'up');
-  const program = await fetch(`${stack.url}/`, { redirect: 'manual' });
-  const [type] = program.headers.get('content-type')?.split(';') ?? [];
-  assert.deepEqual([program.status, type], [404, 'application/problem+json']);
-  const headers = { accept: 'text/html' };
-  const api = await fetch(`${stack.url}/api/property`, { redirect: 'manual', headers });
-  assert.equal(api.status, 200);
-});
+test(
+  'redirects browsers from the service root to the dashboard, but not API clients',
+  OPTIONS,
+  async () => {
+    await page.goto(stack.url);
+    assert.equal(page.url(), stack.dashboardUrl);
+    await shown('mysql-0', 'up');
+    const program = await fetch(`${stack.url}/`, { redirect: 'manual' });
+    const [type] = program.headers.get('content-type')?.split(';') ?? [];
+    assert.deepEqual([program.status, type], [404, 'application/problem+json']);
+    const headers = { accept: 'text/html' };
+    const api = await fetch(`${stack.url}/api/property`, { redirect: 'manual', headers });
+    assert.equal(api.status, 200);
+  },
+);
 
 /** Kills the primary in the dashboard, and waits until the dashboard shows it. */
 const killAndSee = (primary: string): Promise<void> =>
@@ -108,7 +112,7 @@ const killAndSee = (primary: string): Promise<void> =>
   document.querySelector('[data-story=primary-kill]').click();
 })`);
 
-test('a click kills the primary, and no client notices', OPTIONS, async (context) => {
+test('killing the primary from the dashboard causes no client errors', OPTIONS, async (context) => {
   await page.waitForSelector('#twice-of:has-text("all rows verified")');
   const { operator: before } = await stack.status();
   const [application] = await connectApplication(stack, 1);
@@ -134,23 +138,27 @@ test('a click kills the primary, and no client notices', OPTIONS, async (context
   assert.equal(await page.textContent('[data-figure=replay]'), '1');
 });
 
-test('every other kind of part is killed by a click, and comes back', OPTIONS, async () => {
-  await allUp();
-  const redis = await partIn('redis', 'replica');
-  const killed = new Map<string, number>();
-  for (const name of ['nginx-0', 'web-0', redis, 'sentinel-0', 'gateway-0', 'operator']) {
-    const pid = await pidOf(name);
-    assert.notEqual(pid, 0);
-    killed.set(name, pid);
-    await press(name, 'kill');
-    await waitFor(`the end of ${name}`, async () => stateOf(pid) === 'gone');
-  }
-  await allUp();
-  for (const [name, pid] of killed) assert.notEqual(await pidOf(name), pid, name);
-  await allIsRight();
-});
+test(
+  'every other kind of component can be killed from the dashboard, and recovers',
+  OPTIONS,
+  async () => {
+    await allUp();
+    const redis = await partIn('redis', 'replica');
+    const killed = new Map<string, number>();
+    for (const name of ['nginx-0', 'web-0', redis, 'sentinel-0', 'gateway-0', 'operator']) {
+      const pid = await pidOf(name);
+      assert.notEqual(pid, 0);
+      killed.set(name, pid);
+      await press(name, 'kill');
+      await waitFor(`the end of ${name}`, async () => stateOf(pid) === 'gone');
+    }
+    await allUp();
+    for (const [name, pid] of killed) assert.notEqual(await pidOf(name), pid, name);
+    await allIsRight();
+  },
+);
 
-slowTest('parts are frozen by a click, and come back', OPTIONS, async () => {
+slowTest('components can be frozen from the dashboard, and recover', OPTIONS, async () => {
   await allUp();
   const redis = await partIn('redis', 'replica');
   for (const name of [redis, 'sentinel-1']) {
@@ -160,95 +168,115 @@ slowTest('parts are frozen by a click, and come back', OPTIONS, async () => {
     await press(name, 'back');
     assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
   }
-  // The supervisor ends those that serve HTTP after two seconds of silence, and starts them again.
+  // The supervisor restarts HTTP servers that do not respond for two seconds.
   for (const name of ['web-1', 'operator', 'nginx-1', 'gateway-1']) await press(name, 'freeze');
   await allUp();
   await allIsRight();
 });
 
-slowTest('parts are cut off by a click, and go on running', OPTIONS, async () => {
-  await allUp();
-  const primary = await partIn('mysql', 'primary');
-  for (const name of ['web-0', 'operator', primary]) {
-    const pid = await pidOf(name);
-    await press(name, 'cut');
-    if (name === primary) await takeover();
-    assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
-    await press(name, 'back');
-  }
-  assert.notEqual((await stack.status()).operator?.primary, primary);
-  await allIsRight();
-});
+slowTest(
+  'the isolate button partitions a component without stopping its process',
+  OPTIONS,
+  async () => {
+    await allUp();
+    const primary = await partIn('mysql', 'primary');
+    for (const name of ['web-0', 'operator', primary]) {
+      const pid = await pidOf(name);
+      await press(name, 'cut');
+      if (name === primary) await takeover();
+      assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
+      await press(name, 'back');
+    }
+    assert.notEqual((await stack.status()).operator?.primary, primary);
+    await allIsRight();
+  },
+);
 
-slowTest('the other scenarios happen as they are told', OPTIONS, async () => {
-  await allUp();
-  const frozen = await partIn('mysql', 'primary');
-  await tell('primary-freeze');
-  await takeover();
-  assert.equal(stateOf(await pidOf(frozen)), 'stopped');
-  await page.click('#explanation button:has-text("Recover it")');
-  await allUp();
+slowTest(
+  'the remaining scenario buttons inject the faults that they describe',
+  OPTIONS,
+  async () => {
+    await allUp();
+    const frozen = await partIn('mysql', 'primary');
+    await startScenario('primary-freeze');
+    await takeover();
+    assert.equal(stateOf(await pidOf(frozen)), 'stopped');
+    await page.click('#explanation button:has-text("Recover it")');
+    await allUp();
 
-  const master = await partIn('redis', 'master');
-  const pid = await pidOf(master);
-  await tell('master-kill');
-  await allUp();
-  assert.notEqual(await pidOf(master), pid);
-  assert.notEqual(await partIn('redis', 'master'), '');
+    const master = await partIn('redis', 'master');
+    const pid = await pidOf(master);
+    await startScenario('master-kill');
+    await allUp();
+    assert.notEqual(await pidOf(master), pid);
+    assert.notEqual(await partIn('redis', 'master'), '');
 
-  const before = new Map((await stack.status()).processes.map(({ name, pid }) => [name, pid]));
-  await tell('one-of-everything');
-  await takeover();
-  await allUp();
-  const { processes } = await stack.status();
-  const changed = processes.filter(({ name, pid }) => before.get(name) !== pid);
-  const kinds = new Set<string>(changed.map(({ kind }) => kind));
-  // On a busy machine the supervisor may have started others again as well.
-  for (const kind of ['mysql', 'nginx', 'redis', 'web']) assert.ok(kinds.has(kind), kind);
+    const before = new Map((await stack.status()).processes.map(({ name, pid }) => [name, pid]));
+    await startScenario('one-of-everything');
+    await takeover();
+    await allUp();
+    const { processes } = await stack.status();
+    const changed = processes.filter(({ name, pid }) => before.get(name) !== pid);
+    const kinds = new Set<string>(changed.map(({ kind }) => kind));
+    // On a busy machine, the supervisor may have restarted other processes too.
+    for (const kind of ['mysql', 'nginx', 'redis', 'web']) assert.ok(kinds.has(kind), kind);
 
-  await tell('surprise');
-  // The supervisor ends what is frozen only if it serves HTTP. What is cut off stays so.
-  const stays = page.locator(
-    '.part[data-state=cut], ' +
-      '.part:is([id^=mysql], [id^=redis], [id^=sentinel])[data-state=frozen]',
+    await startScenario('surprise');
+    // The supervisor restarts a frozen process only if it serves HTTP, and never heals a partition.
+    const stays = page.locator(
+      '.part[data-state=cut], ' +
+        '.part:is([id^=mysql], [id^=redis], [id^=sentinel])[data-state=frozen]',
+    );
+    if ((await stays.count()) > 0) await page.click('#explanation button:has-text("Recover it")');
+    await allUp();
+    await allIsRight();
+  },
+);
+
+test(
+  'the dashboard keeps working and counts no failures when both nginx processes are killed',
+  OPTIONS,
+  async () => {
+    for (const name of ['nginx-0', 'nginx-1']) await press(name, 'kill');
+    await allUp();
+    await page.waitForSelector('#verdict[data-serving=true]');
+    await allIsRight();
+  },
+);
+
+test(
+  'the dashboard reports an interrupted event stream, and reconnects',
+  OPTIONS,
+  async (context) => {
+    const [port = 0] = await freePorts(1);
+    const link = await Link.open(port, Number(new URL(stack.dashboardUrl).port));
+    const far = await browser.newPage();
+    context.after(async () => {
+      await far.close();
+      await link.close();
+    });
+    await far.goto(`http://127.0.0.1:${port}/`);
+    await titled('holdfast runs on your machine', far);
+    await sleep(2000);
+    link.cut();
+    await titled('No connection since', far);
+    assert.equal(await far.textContent('#serving'), 'Unknown');
+    // Make the gap in the timeline wide enough for its "no data" label.
+    await sleep(3000);
+    link.mend();
+    await titled('holdfast runs on your machine', far);
+    await far.waitForSelector('#timeline text:has-text("no data")');
+  },
+);
+
+test("commands require the dashboard's token and origin", OPTIONS, async () => {
+  const dashboardResponse = await fetch(stack.dashboardUrl);
+  assert.match(
+    dashboardResponse.headers.get('content-security-policy') ?? '',
+    /frame-ancestors 'none'/,
   );
-  if ((await stays.count()) > 0) await page.click('#explanation button:has-text("Recover it")');
-  await allUp();
-  await allIsRight();
-});
-
-test('with both edges dead the page goes on, and tells what ended with them', OPTIONS, async () => {
-  for (const name of ['nginx-0', 'nginx-1']) await press(name, 'kill');
-  await allUp();
-  await page.waitForSelector('#verdict[data-serving=true]');
-  await allIsRight();
-});
-
-test('a page whose stream is cut says so, and goes on', OPTIONS, async (context) => {
-  const [port = 0] = await freePorts(1);
-  const link = await Link.open(port, Number(new URL(stack.dashboardUrl).port));
-  const far = await browser.newPage();
-  context.after(async () => {
-    await far.close();
-    await link.close();
-  });
-  await far.goto(`http://127.0.0.1:${port}/`);
-  await titled('holdfast runs on your machine', far);
-  await sleep(2000);
-  link.cut();
-  await titled('No connection since', far);
-  assert.equal(await far.textContent('#serving'), 'Unknown');
-  // Wide enough for the words in the gap.
-  await sleep(3000);
-  link.mend();
-  await titled('holdfast runs on your machine', far);
-  await far.waitForSelector('#timeline text:has-text("no data")');
-});
-
-test('only a page that the server gave out may press a button', OPTIONS, async () => {
-  const answer = await fetch(stack.dashboardUrl);
-  assert.match(answer.headers.get('content-security-policy') ?? '', /frame-ancestors 'none'/);
-  const [, token = ''] = /name="holdfast-token" content="([^"]+)"/.exec(await answer.text()) ?? [];
+  const [, token = ''] =
+    /name="holdfast-token" content="([^"]+)"/.exec(await dashboardResponse.text()) ?? [];
   const body = JSON.stringify({ do: 'load', load: 'gentle' });
   const order = async (headers: Record<string, string>): Promise<number> =>
     (await fetch(`${stack.dashboardUrl}order`, { method: 'POST', headers, body })).status;
@@ -258,30 +286,37 @@ test('only a page that the server gave out may press a button', OPTIONS, async (
   assert.equal((await fetch(`${stack.dashboardUrl}stream`)).status, 403);
 });
 
-test('the load can be turned off, and leaves no row behind', OPTIONS, async () => {
+test('turning the test load off deletes all its rows', OPTIONS, async () => {
   await page.click('.load label:has-text("off")');
   await page.waitForSelector('#twice-of:has-text("no rows to verify")');
   await allIsRight();
 });
 
-test('the page is usable by keyboard, on a phone and by night', OPTIONS, async (context) => {
-  // Two pages at once would only slow each other down.
-  await page.goto('about:blank');
-  for (const screen of SCREENS) {
-    const one = await browser.newPage({ ...screen, reducedMotion: 'reduce', bypassCSP: true });
-    context.after(() => one.close());
-    let bytes = 0;
-    one.on('response', (response) => {
-      bytes += Number(response.headers()['content-length'] ?? 0);
-    });
-    await one.goto(stack.dashboardUrl);
-    await one.waitForSelector('#mysql-0[data-state=up]');
-    await assertAccessible(one, 'sentinel-2');
-    await one.keyboard.press('Escape');
-    assert.equal(await one.evaluate('document.activeElement.id'), 'sentinel-2');
-    assert.equal(await one.evaluate('document.documentElement.scrollWidth'), screen.viewport.width);
-    assert.equal(await one.evaluate('document.getAnimations().length'), 0);
-    assert.ok(bytes > 0 && bytes < 60_000, `${bytes} bytes`);
-    context.diagnostic(`${bytes} bytes over the wire`);
-  }
-});
+test(
+  'the dashboard is usable by keyboard, on a phone and in dark mode',
+  OPTIONS,
+  async (context) => {
+    // Unload the shared tab, because two open dashboards would slow each other down.
+    await page.goto('about:blank');
+    for (const screen of SCREENS) {
+      const one = await browser.newPage({ ...screen, reducedMotion: 'reduce', bypassCSP: true });
+      context.after(() => one.close());
+      let bytes = 0;
+      one.on('response', (response) => {
+        bytes += Number(response.headers()['content-length'] ?? 0);
+      });
+      await one.goto(stack.dashboardUrl);
+      await one.waitForSelector('#mysql-0[data-state=up]');
+      await assertAccessible(one, 'sentinel-2');
+      await one.keyboard.press('Escape');
+      assert.equal(await one.evaluate('document.activeElement.id'), 'sentinel-2');
+      assert.equal(
+        await one.evaluate('document.documentElement.scrollWidth'),
+        screen.viewport.width,
+      );
+      assert.equal(await one.evaluate('document.getAnimations().length'), 0);
+      assert.ok(bytes > 0 && bytes < 60_000, `${bytes} bytes`);
+      context.diagnostic(`${bytes} bytes over the wire`);
+    }
+  },
+);

@@ -8,7 +8,7 @@ import { overlapsOn } from './testing/overlaps.ts';
 import { openScene, virtualIpAt, type Counts, type Scene } from './testing/scene.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
-/** A directory for a screenshot of each layout. */
+/** If set, a screenshot of each layout is saved in this directory. */
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
 const DEFAULT: Counts = { nginx: 2, web: 2, redis: 3, sentinel: 3, gateway: 2 };
@@ -57,7 +57,7 @@ async function scale(scene: Scene, page: Page, counts: Counts): Promise<void> {
   if (gateway > 0) await page.waitForSelector(`#gateway-${gateway - 1}:has-text("2,000 clients")`);
 }
 
-/** Checks the system's font, and DejaVu Sans, which is the widest of the common ones. */
+/** Checks for overlaps with the system font and with DejaVu Sans, the widest common font. */
 async function assertNoOverlap(page: Page, layout: string): Promise<void> {
   for (const font of ['', "'DejaVu Sans', Verdana, sans-serif"]) {
     await page.evaluate(`document.documentElement.style.setProperty('--sans', "${font}")`);
@@ -135,7 +135,7 @@ test('the check finds overlapping cards and overflowing text', OPTIONS, async (c
   assert.ok(found.includes('a badge covers "mysql-0"'), found.join('\n'));
 });
 
-test('the details of a process close when it is scaled down', OPTIONS, async (context) => {
+test('the details popover closes when its process is scaled down', OPTIONS, async (context) => {
   const [scene, page] = await visit(context, 1440);
   await scale(scene, page, LARGE);
   await page.click('#web-7');
@@ -145,7 +145,7 @@ test('the details of a process close when it is scaled down', OPTIONS, async (co
   assert.equal(await page.isVisible('#edge-pause'), false);
 });
 
-/** The nginx cards at which a flow ends. */
+/** A browser script that lists the nginx cards at which a traffic line ends. */
 const REACHED = `[...document.querySelectorAll('#edges .part')].filter((card) => {
   const [box, origin] = [card, document.querySelector('.flows')].map((one) => one.getBoundingClientRect());
   return [...document.querySelectorAll('.flows .band')].some((path) => {

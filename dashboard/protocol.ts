@@ -1,11 +1,12 @@
 /**
- * What the dashboard is told, and what it may ask. It draws a stream of news and sends orders, whatever
- * stands behind it: nothing here knows of processes, pids or ports.
+ * The protocol between the dashboard's server and the browser. The browser renders a stream of
+ * events (`News`) and sends commands (`Order`). The types are independent of the platform, so they
+ * contain no PIDs or process ports.
  */
 
 /**
- * How a part is: `starting` until it serves, `healing` until it has what it missed, `promoting`
- * until it takes writes, `ending` while it finishes what it has begun.
+ * The state of a component. It is `starting` until it serves requests, `healing` until it has
+ * caught up, `promoting` until it accepts writes, and `ending` during a graceful shutdown.
  */
 export type State =
   | 'up'
@@ -18,27 +19,27 @@ export type State =
   | 'promoting'
   | 'ending';
 
-/** One process of the stack, such as mysql-0 or a web process. */
+/** A component: one process of the stack, such as mysql-0 or a web process. */
 export interface Part {
   /** Such as `mysql-0`. */
   readonly name: string;
   readonly state: State;
-  /** `primary`, `replica` or `master`; empty where a part has only one. */
+  /** `primary`, `replica` or `master`. Empty for components that have no roles. */
   readonly role: string;
-  /** Seconds that a replica is behind; null: it is none, or nobody knows. */
+  /** The replication lag. Null if it is unknown or the component is not a replica. */
   readonly lagSeconds: number | null;
-  /** Transactions that it lacks; null: nobody knows. */
+  /** The number of transactions that the member lacks, or null if unknown. */
   readonly missing: number | null;
-  /** What is wrong with a member that runs; absent: nothing. */
+  /** The problem of a running member, if it has one. */
   readonly alert?: 'writes blocked' | 'applier blocked' | 'errant' | 'still applying';
-  /** Clients that are connected to an edge; null: it is none, or the system does not say. */
+  /** The number of clients connected to an nginx. Null if unknown, and for other components. */
   readonly clients: number | null;
 }
 
-/** The virtual IP of the edge. Names are those of parts, such as `nginx-0`. */
+/** The virtual IP in front of nginx. Nodes are identified by component name, such as `nginx-0`. */
 export interface VirtualIp {
   readonly address: string;
-  /** null: no nginx holds the address. */
+  /** The nginx that holds the address, or null if none does. */
   readonly holder: string | null;
   readonly nodes: readonly {
     readonly name: string;
@@ -50,39 +51,41 @@ export interface VirtualIp {
   readonly isBypassed?: boolean;
 }
 
-/** Statements that the gateway has held, and its recoveries of sessions by outcome. */
+/** The number of statements that the gateway has held, and of session recoveries by outcome. */
 export type GatewayCounts = Readonly<
   Record<'held' | 'resume' | 'replay' | 'committed' | 'abort' | 'close', number>
 >;
 
 /** The MySQL endpoint for applications. */
 export interface GatewayView {
-  /** HOST:PORT for reads and writes, and for reads from replicas. */
+  /** HOST:PORT of the read-write endpoint. `readAddress` is the endpoint for replica reads. */
   readonly address: string;
   readonly readAddress: string;
-  /** Client connections of each process that responds, by name. */
+  /** The number of client connections of each responding process, by process name. */
   readonly connections: Readonly<Record<string, number>>;
-  /** Sessions and logins that wait for a member now. */
+  /** The number of sessions and logins that are currently waiting for a member. */
   readonly waiting: number;
-  /** Sessions that flow control delays, on all shards. Undefined while it limits none. */
+  /**
+   * The number of sessions delayed by flow control, on all shards. Undefined while it is inactive.
+   */
   readonly throttled?: number;
-  /** Of all processes, including what was read from those that have been restarted since. */
+  /** Totals over all gateway processes, including the counts read before a process restarted. */
   readonly counts: GatewayCounts;
 }
 
 /**
- * What can be done to a part. `delete`: its pod is stopped in order, and replaced. `pause`: an
- * nginx is frozen together with its keepalived.
+ * A fault that can be injected into a component. `delete` terminates its pod gracefully, and
+ * Kubernetes replaces it. `pause` freezes an nginx together with its keepalived.
  */
 export type Fault = 'kill' | 'freeze' | 'pause' | 'cut' | 'delete';
 
-/** Parts that can be cut off, where the stack goes over links. */
+/** Whether a component can be partitioned, provided that the stack runs with `--links`. */
 export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients)/.test(name);
 
-/** Parts that each shard has for itself, under the same names. All others serve every shard. */
+/** Whether each shard has its own component of this name. All other components are shared. */
 export const isOfShard = (name: string): boolean => /^(mysql|operator|backup)/.test(name);
 
-/** The shard that news or an order is about; absent: shard 0, or none. */
+/** The shard that an event or command refers to. Omitted for shard 0 and shared components. */
 interface OfShard {
   readonly shard?: number;
 }
@@ -100,14 +103,14 @@ export type Scenario =
   | 'one-of-everything'
   | 'surprise';
 
-/** What the dashboard's own clients saw in {@link MOMENT_MS}. Its figures are final. */
+/** The test clients' traffic in one interval of {@link MOMENT_MS}. The values are never revised. */
 export interface Moment {
-  /** Answers to reads and writes. */
+  /** The number of completed reads. `writes` is the number of completed writes. */
   readonly reads: number;
   readonly writes: number;
-  /** Writes that were under way and took, or have taken by now, longer than usual. */
+  /** The number of in-flight writes that took, or have so far taken, longer than usual. */
   readonly held: number;
-  /** The slowest answers, milliseconds; 0: there was none. */
+  /** The maximum latency in milliseconds, or 0 if no request completed. */
   readonly slowestRead: number;
   readonly slowestWrite: number;
 }
@@ -116,69 +119,72 @@ export interface Moment {
 export const MOMENT_MS = 10;
 
 /**
- * What the dashboard's own clients and the checker of their history say. All but `comparedAt` counts
- * since the load began.
+ * The results of the test clients and their history checker. All fields except `comparedAt` are
+ * cumulative since the load started.
  */
 export interface Verdict {
   readonly requests: number;
-  /** Without those that {@link endedWithEdge}. */
+  /** The number of failed requests, excluding those in {@link endedWithEdge}. */
   readonly failed: number;
-  /** Requests on connections that a killed or frozen nginx held: nobody can answer them. */
+  /** Requests that were unavoidably lost because their nginx was killed or frozen. */
   readonly endedWithEdge: number;
   readonly acknowledged: number;
-  /** Clients that write, and so the most writes that can wait. */
+  /** The number of writing clients, which is also the maximum number of waiting writes. */
   readonly writers: number;
   readonly lost: number;
   readonly twice: number;
-  /** Answers that showed something older than they may. */
+  /** The number of reads that returned staler data than allowed. */
   readonly wrongReads: number;
-  /** When every row was last compared with what was acknowledged, ms since 1970; null: not yet. */
+  /** When the rows were last compared with the acknowledged writes (Unix ms), or null if never. */
   readonly comparedAt: number | null;
   readonly comparedRows: number;
-  /** Between two acknowledgments, ms; null: there were none. */
+  /** The longest gap between two acknowledged writes, or null if there were none. */
   readonly longestPauseMs: number | null;
 }
 
-/** One thing in the log. */
+/** An entry of the event log. */
 export interface Said {
   readonly sign: 'yes' | 'dead' | 'frozen' | 'cut' | 'promoting' | 'healing';
   readonly text: string;
   readonly more: string;
 }
 
-/** What a dashboard must know before all else. */
+/** The first event of a stream, which describes the platform. */
 export interface Hello {
   readonly kind: 'hello';
   readonly at: number;
-  /** `simulation`: the operator's code runs on simulated members. Nobody starts them again. */
+  /**
+   * In a `simulation`, the operator's code runs against simulated members, which are not restarted
+   * automatically.
+   */
   readonly where: 'machine' | 'kubernetes' | 'simulation';
-  /** What can be done to parts there. */
+  /** The faults that this platform supports. */
   readonly faults: readonly Fault[];
-  /** What cannot be done there, and why; empty: everything can. */
+  /** Explains which faults are unavailable and why. Empty if all are available. */
   readonly hint: string;
   readonly log: readonly (Said & { readonly at: number })[];
 }
 
-/** One line of the stream. `at`: when it was so, ms since 1970 by the sender's clock. */
+/** An event: one line of the stream. `at` is its time in Unix ms, by the sender's clock. */
 export type News = OfShard & Content;
 
 type Content =
-  /** The first line: all that came before it is void. */
+  /** The first event. It resets all state from earlier events. */
   | Hello
-  /** Nothing new. It comes at least once a second, so that silence means that the stream is cut. */
+  /** A heartbeat. It is sent at least once a second, so silence indicates a lost connection. */
   | { readonly kind: 'beat'; readonly at: number }
-  /** How many shards there are. It is not sent while there is one. */
+  /** The number of shards. Not sent if there is only one. */
   | { readonly kind: 'shards'; readonly at: number; readonly count: number }
-  /** What `hello` says of shard 0, for another shard. */
+  /** The supported faults of an additional shard. `hello` has those of shard 0. */
   | ({ readonly kind: 'faults' } & Pick<Hello, 'at' | 'faults' | 'hint'>)
-  /** Parts that are otherwise than they were told before; `gone`: those that are no more. */
+  /** The components that changed since the last event. `gone` lists the removed ones. */
   | {
       readonly kind: 'parts';
       readonly at: number;
       readonly parts: readonly Part[];
       readonly gone?: readonly string[];
     }
-  /** What the operator thinks; `epoch` and `primary` are null while it does not answer. */
+  /** The operator's status. `epoch` and `primary` are null while the operator does not respond. */
   | {
       readonly kind: 'operator';
       readonly at: number;
@@ -187,7 +193,9 @@ type Content =
       readonly reason: string;
       readonly expectedFailoverSeconds?: number | null;
     }
-  /** Up to when everything could be restored, and when a full copy was last proven to be whole. */
+  /**
+   * The latest restorable time (`until`), and when a full backup was last verified (`provenAt`).
+   */
   | {
       readonly kind: 'backup';
       readonly at: number;
@@ -196,7 +204,7 @@ type Content =
       readonly problem: string;
     }
   | { readonly kind: 'fault'; readonly at: number; readonly part: string; readonly fault: Fault }
-  /** A step of a failover; `members` are those that it is about. */
+  /** A failover step and the members involved in it. */
   | {
       readonly kind: 'step';
       readonly at: number;
@@ -204,39 +212,42 @@ type Content =
       readonly members: readonly string[];
       readonly text: string;
     }
-  /** null: it is disabled. That is also the state after a `hello`. */
+  /** `virtualIp` is null if the virtual IP is disabled, which is the default after a `hello`. */
   | { readonly kind: 'virtual-ip'; readonly at: number; readonly virtualIp: VirtualIp | null }
-  /** null: there is none, as after a `hello`. */
+  /** `migration` is null if there is no migration, which is the default after a `hello`. */
   | { readonly kind: 'migration'; readonly at: number; readonly migration: Migration | null }
-  /** null: it is off, as after a `hello`. `episode`: the counts of a failover that has just ended. */
+  /**
+   * `gateway` is null if the gateway is disabled, which is the default after a `hello`. `episode`
+   * has the counts for a failover that has just ended.
+   */
   | {
       readonly kind: 'gateway';
       readonly at: number;
       readonly gateway: GatewayView | null;
       readonly episode?: GatewayCounts;
     }
-  /** `refusal`: why the dashboard has turned its clients off. */
+  /** The selected test load. `refusal` is the reason if the server has turned the load off. */
   | { readonly kind: 'load'; readonly at: number; readonly load: Load; readonly refusal?: string }
-  /** Moments that follow each other; the first began at `at`. */
+  /** Consecutive traffic intervals, the first of which started at `at`. */
   | { readonly kind: 'traffic'; readonly at: number; readonly moments: readonly Moment[] }
   | { readonly kind: 'verdict'; readonly at: number; readonly verdict: Verdict }
   | ({ readonly kind: 'said'; readonly at: number } & Said);
 
-/** What a press of a button asks for. */
+/** A command that the browser sends when a button is clicked. */
 export type Order =
   | ({ readonly do: Fault | 'back'; readonly part: string } & OfShard)
   | ({ readonly do: 'story'; readonly story: Scenario } & OfShard)
   | { readonly do: 'load'; readonly load: Load };
 
-/** What an engineer asks next of a part. */
+/** The diagnostic details shown in a component's popover. */
 export interface Details {
-  /** Pairs of a name and a value, in the order to be shown. */
+  /** Name-value pairs in display order. */
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** The last lines of its log, oldest first. */
+  /** The last lines of the component's log, oldest first. */
   readonly log: readonly string[];
 }
 
-/** The state of `holdfast migrate`, in words. */
+/** The state of `holdfast migrate`, as display text. */
 export interface Migration {
   readonly summary: string;
   readonly problem?: string;

@@ -23,7 +23,7 @@ const RECORDING: readonly News[] = [
   { kind: 'step', at: AT + 4120, step: 'release', members: ['mysql-1'], text: '' },
 ];
 
-test('a drill that is over is shown again, and nobody can break it', OPTIONS, async (context) => {
+test('replays a recorded drill without offering fault injection', OPTIONS, async (context) => {
   const { port, close } = await serveDashboard(0, replayed(RECORDING));
   const browser = await openBrowser();
   context.after(async () => {

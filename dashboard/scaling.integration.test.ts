@@ -13,7 +13,7 @@ import { Visitor } from './visitor.ts';
 import { World } from './world/world.ts';
 
 const OPTIONS = { timeout: 175_000 };
-const HEARD_MS = 60_000;
+const EVENT_TIMEOUT_MS = 60_000;
 
 async function visit(context: TestContext, settings: string[]): Promise<[TestStack, Visitor]> {
   const stack = await TestStack.start(...set(...settings));
@@ -29,19 +29,19 @@ function worldOf({ news }: Visitor): World {
   return world;
 }
 
-/** The next verdict for which the rows were verified. */
+/** Waits until the checker has verified the rows again, and returns its result. */
 async function verified(visitor: Visitor): Promise<Verdict> {
   const now = Date.now();
   const heard = visitor.heard(
     'verdict',
     ({ verdict }) => (verdict.comparedAt ?? 0) > now,
-    HEARD_MS,
+    EVENT_TIMEOUT_MS,
   );
   return (await heard).verdict;
 }
 
 test(
-  'the dashboard follows holdfast scale, with an API that needs tokens',
+  'the dashboard reflects holdfast scale when the API requires tokens',
   OPTIONS,
   async (context) => {
     const directory = temporaryDirectory('holdfast-tokens-');
@@ -52,18 +52,18 @@ test(
     const scale = (...counts: string[]) => stack.output('scale', ...counts);
     const added = ['nginx-2', 'web-2', 'redis-3', 'sentinel-3'];
 
-    await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, HEARD_MS);
+    await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, EVENT_TIMEOUT_MS);
     await scale('edge=3', 'web=3', 'redis=4', 'sentinel=4');
     await visitor.heard(
       'beat',
       () => added.every((name) => worldOf(visitor).is(name, 'up')),
-      HEARD_MS,
+      EVENT_TIMEOUT_MS,
     );
     await scale('edge=2', 'web=2', 'redis=3', 'sentinel=3');
     await visitor.heard(
       'beat',
       () => !added.some((name) => worldOf(visitor).parts.has(name)),
-      HEARD_MS,
+      EVENT_TIMEOUT_MS,
     );
 
     const { failed, endedWithEdge, lost, twice } = await verified(visitor);
@@ -80,10 +80,21 @@ test(
   },
 );
 
-test('the test clients turn off at a rate limit, and say why', OPTIONS, async (context) => {
-  const [, visitor] = await visit(context, ['api.rateLimit.perSecond=2', 'api.rateLimit.burst=5']);
-  const { refusal = '' } = await visitor.heard('load', ({ load }) => load === 'off', HEARD_MS);
-  assert.match(refusal, /rate limit \(429\)\. Raise api\.rateLimit\.perSecond/);
-  const { failed, lost, twice } = await verified(visitor);
-  assert.deepEqual([failed, lost, twice], [0, 0, 0]);
-});
+test(
+  'the test clients stop and report the reason when they hit the rate limit',
+  OPTIONS,
+  async (context) => {
+    const [, visitor] = await visit(context, [
+      'api.rateLimit.perSecond=2',
+      'api.rateLimit.burst=5',
+    ]);
+    const { refusal = '' } = await visitor.heard(
+      'load',
+      ({ load }) => load === 'off',
+      EVENT_TIMEOUT_MS,
+    );
+    assert.match(refusal, /rate limit \(429\)\. Raise api\.rateLimit\.perSecond/);
+    const { failed, lost, twice } = await verified(visitor);
+    assert.deepEqual([failed, lost, twice], [0, 0, 0]);
+  },
+);

@@ -61,7 +61,7 @@ async function finalVerdict() {
   return (await visitor.heard('verdict', isIdle, WAIT_MS)).verdict;
 }
 
-slowTest('a shard that is added appears, and its rows are verified', OPTIONS, async () => {
+slowTest('shows a newly added shard, and verifies its rows', OPTIONS, async () => {
   await page.waitForSelector('.part[data-role=primary]');
   await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, WAIT_MS);
   assert.equal(await page.isVisible('#shards'), false);
@@ -74,53 +74,64 @@ slowTest('a shard that is added appears, and its rows are verified', OPTIONS, as
   assert.deepEqual([lost, twice, wrongReads], [0, 0, 0]);
 });
 
-slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, async (context) => {
-  context.after(async () => {
-    for (const id of ['#headline', '#log']) context.diagnostic(await page.innerText(id));
-  });
-  await load();
-  await page.click('[data-shard="1"]');
-  const first = await statusOf(0);
-  const second = await statusOf(1);
-  const primary = second.operator?.primary ?? '';
-  const pid = second.processes.find(({ name }) => name === primary)?.pid;
-  await page.click(`#${primary}[data-role=primary]`);
-  await page.waitForSelector(`#actions-title:has-text("Shard 1: ${primary}")`);
-  await page.waitForSelector(`#actions-facts:has-text("pid ${pid},")`);
-  await page.click('#actions [data-do=kill]');
+slowTest(
+  'killing the primary of shard 1 from the dashboard loses no write',
+  OPTIONS,
+  async (context) => {
+    context.after(async () => {
+      for (const id of ['#headline', '#log']) context.diagnostic(await page.innerText(id));
+    });
+    await load();
+    await page.click('[data-shard="1"]');
+    const first = await statusOf(0);
+    const second = await statusOf(1);
+    const primary = second.operator?.primary ?? '';
+    const pid = second.processes.find(({ name }) => name === primary)?.pid;
+    await page.click(`#${primary}[data-role=primary]`);
+    await page.waitForSelector(`#actions-title:has-text("Shard 1: ${primary}")`);
+    await page.waitForSelector(`#actions-facts:has-text("pid ${pid},")`);
+    await page.click('#actions [data-do=kill]');
 
-  await logged(`Shard 1: ${primary} was killed`);
-  await page.waitForSelector('#headline:has-text("took over after")');
-  const successor = (await statusOf(1)).operator?.primary ?? '';
-  assert.notEqual(successor, primary);
-  assert.match(await page.innerText('#headline'), new RegExp(`^Shard 1: ${successor} took over`));
-  assert.equal(await page.locator('#steps .done').count(), 5);
-  await Promise.all([logged(`Shard 1: ${primary} is back as a replica`), healthy(1)]);
-  assert.equal(await page.textContent('[data-shard="1"] .leader'), `primary ${successor}`);
-  assert.equal((await statusOf(0)).operator?.epoch, first.operator?.epoch);
+    await logged(`Shard 1: ${primary} was killed`);
+    await page.waitForSelector('#headline:has-text("took over after")');
+    const successor = (await statusOf(1)).operator?.primary ?? '';
+    assert.notEqual(successor, primary);
+    assert.match(await page.innerText('#headline'), new RegExp(`^Shard 1: ${successor} took over`));
+    assert.equal(await page.locator('#steps .done').count(), 5);
+    await Promise.all([logged(`Shard 1: ${primary} is back as a replica`), healthy(1)]);
+    assert.equal(await page.textContent('[data-shard="1"] .leader'), `primary ${successor}`);
+    assert.equal((await statusOf(0)).operator?.epoch, first.operator?.epoch);
 
-  const verdict = await finalVerdict();
-  context.diagnostic(JSON.stringify(verdict));
-  assert.deepEqual([verdict.failed, verdict.lost, verdict.twice, verdict.wrongReads], [0, 0, 0, 0]);
-  assert.equal(await page.textContent('#lost'), '0');
-});
+    const verdict = await finalVerdict();
+    context.diagnostic(JSON.stringify(verdict));
+    assert.deepEqual(
+      [verdict.failed, verdict.lost, verdict.twice, verdict.wrongReads],
+      [0, 0, 0, 0],
+    );
+    assert.equal(await page.textContent('#lost'), '0');
+  },
+);
 
-slowTest('a scenario breaks the selected shard, and the shared parts', OPTIONS, async () => {
-  await load();
-  const first = await statusOf(0);
-  const second = await statusOf(1);
-  await page.click('[data-story=one-of-everything]');
-  await logged(`Shard 1: ${second.operator?.primary} was killed`);
-  await page.waitForSelector('#log span:text-is("web-1 was killed")');
-  const { lost, twice } = await finalVerdict();
-  await healthy(1);
-  assert.deepEqual(
-    [lost, twice, (await statusOf(0)).operator?.epoch],
-    [0, 0, first.operator?.epoch],
-  );
-  const refusal = await visitor.order({ do: 'kill', part: 'mysql-0', shard: 2 });
-  assert.equal(refusal, 'Shard 2 does not exist, or cannot be reached yet.');
-});
+slowTest(
+  'a scenario affects only the selected shard and the shared components',
+  OPTIONS,
+  async () => {
+    await load();
+    const first = await statusOf(0);
+    const second = await statusOf(1);
+    await page.click('[data-story=one-of-everything]');
+    await logged(`Shard 1: ${second.operator?.primary} was killed`);
+    await page.waitForSelector('#log span:text-is("web-1 was killed")');
+    const { lost, twice } = await finalVerdict();
+    await healthy(1);
+    assert.deepEqual(
+      [lost, twice, (await statusOf(0)).operator?.epoch],
+      [0, 0, first.operator?.epoch],
+    );
+    const refusal = await visitor.order({ do: 'kill', part: 'mysql-0', shard: 2 });
+    assert.equal(refusal, 'Shard 2 does not exist, or cannot be reached yet.');
+  },
+);
 
 slowTest('rows that disappear from shard 1 are reported as lost', OPTIONS, async () => {
   await load();

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { News, Order } from './protocol.ts';
 
-/** Looks at a dashboard as a browser does, but draws nothing. */
+/** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
-  /** Everything that was told so far. */
+  /** All events received so far. */
   readonly news: News[] = [];
   readonly #url: string;
   readonly #headers: Readonly<Record<string, string>>;
@@ -13,7 +13,7 @@ export class Visitor {
     [this.#url, this.#headers] = [url, { 'x-holdfast-token': token }];
   }
 
-  /** It must {@link leave}. */
+  /** Connects to a dashboard. The caller must call {@link leave}. */
   static async at(url: string): Promise<Visitor> {
     const html = await (await fetch(url)).text();
     const [, token = ''] = /name="holdfast-token" content="([^"]+)"/.exec(html) ?? [];
@@ -26,13 +26,19 @@ export class Visitor {
     this.#leaving.abort();
   }
 
-  /** Presses a button. @returns why it was not done; empty: it was */
+  /**
+   * Sends a command.
+   * @returns the error message, or an empty string on success
+   */
   async order(order: Order): Promise<string> {
     const request = { method: 'POST', headers: this.#headers, body: JSON.stringify(order) };
     return await (await fetch(`${this.#url}order`, request)).text();
   }
 
-  /** Waits for news. @throws Error when they do not come in time */
+  /**
+   * Waits for a matching event.
+   * @throws Error on timeout
+   */
   async heard<K extends News['kind']>(
     kind: K,
     is: (news: Extract<News, { kind: K }>) => boolean,

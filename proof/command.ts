@@ -1,19 +1,19 @@
 import { Problem } from '../common/errors/problem.ts';
 import { UsageError } from '../common/terminal/command.ts';
 
-/** Something that a person runs by its name: a drill, or a measurement. */
+/** A drill or benchmark that the user selects by name. */
 export interface Named {
   readonly onlyByName?: boolean;
   readonly name: string;
-  /** What it does, for the list. */
+  /** The description shown in the list. */
   readonly says: string;
 }
 
-/** Prints them all. */
+/** Prints each name with its description. */
 export const list = (all: readonly Named[]): void =>
   void process.stdout.write(inColumns(all.map(({ name, says }) => [name, says])));
 
-/** Rows of cells as lines of text, with the cells of a column below each other. */
+/** Formats rows as a text table with aligned columns. */
 export function inColumns(rows: readonly (readonly string[])[]): string {
   const widthOf = (column: number): number =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0));
@@ -29,9 +29,9 @@ export function inColumns(rows: readonly (readonly string[])[]): string {
 }
 
 /**
- * Finds them by their names.
- * @param names `all`: every one without `onlyByName`
- * @throws UsageError
+ * Selects drills or benchmarks by name.
+ * @param names `all` selects every entry without `onlyByName`
+ * @throws UsageError for an unknown name
  */
 export function chosen<T extends Named>(
   names: readonly string[],
@@ -49,7 +49,11 @@ export function chosen<T extends Named>(
   });
 }
 
-/** Ctrl-C ends a command and everything that it has started. @param why it ended, as a sentence */
+/**
+ * Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP, so that a command can stop everything
+ * it has started.
+ * @param why the message of the abort reason
+ */
 export function untilInterrupted(why: string): AbortSignal {
   const interrupted = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
@@ -57,5 +61,5 @@ export function untilInterrupted(why: string): AbortSignal {
   return interrupted.signal;
 }
 
-/** Tells the user what goes on, beside the results. */
+/** Prints a progress message to stderr, separate from the results on stdout. */
 export const say = (text: string): void => void process.stderr.write(`${text}\n`);

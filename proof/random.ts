@@ -1,13 +1,13 @@
 import { randomFrom } from '../common/values/random.ts';
 
-/** Draws at random: always the same for the same seed. */
+/** A seeded pseudorandom generator. The same seed always produces the same sequence. */
 export class Random {
-  /** From 0 up to, and without, 1. */
+  /** Returns a number in [0, 1). */
   readonly next: () => number;
 
   /**
-   * @param seed any whole number
-   * @param stream tells apart several sources of the same seed
+   * @param seed any integer
+   * @param stream selects one of several independent sequences for the same seed
    */
   constructor(seed: number, stream = 0) {
     this.next = randomFrom(
@@ -18,12 +18,12 @@ export class Random {
     for (let warm = 0; warm < 3; warm += 1) this.next();
   }
 
-  /** From `least` up to, and without, `most`. */
+  /** Returns a number in [least, most). */
   between(least: number, most: number): number {
     return least + this.next() * (most - least);
   }
 
-  /** A whole number from `least` to `most`, both included. */
+  /** Returns an integer from `least` to `most`, inclusive. */
   whole(least: number, most: number): number {
     return least + Math.floor(this.next() * (most - least + 1));
   }
@@ -32,19 +32,19 @@ export class Random {
     return this.next() < probability;
   }
 
-  /** @throws Error when there is nothing to pick */
+  /** @throws Error if the list is empty */
   pick<T>(list: readonly T[]): T {
     const picked = list[Math.floor(this.next() * list.length)];
     if (picked === undefined) throw new Error('Cannot pick an element from an empty list.');
     return picked;
   }
 
-  /** Spreads over orders of magnitude: short is as likely as long. */
+  /** Returns a log-uniform number, so that each order of magnitude is equally likely. */
   spread(least: number, most: number): number {
     return least * (most / least) ** this.next();
   }
 }
 
-/** A list to pick from, in which each entry stands as often as its weight says. */
+/** Repeats each entry `weight` times, so that a uniform pick from the list is weighted. */
 export const weighted = <T>(entries: readonly (readonly [T, weight: number])[]): readonly T[] =>
   entries.flatMap(([entry, weight]) => Array.from({ length: weight }, () => entry));

@@ -17,7 +17,7 @@ interface ChaosReport {
   readonly seed: number;
   readonly sums: Sums & { readonly rounds: number };
   readonly complaints: readonly string[];
-  /** The complaints about rows that changed after their round had been verified. */
+  /** Violations for rows that changed after their round had been verified. */
   readonly changedRows: readonly string[];
 }
 

@@ -5,9 +5,10 @@ import { streamOptions, type TlsPeer } from '../mysql-client/encryption.ts';
 import { storedIn, type StoredProperty } from './history/notes.ts';
 
 /**
- * Opens a session on a MySQL member. The caller ends it.
- * @param user the operator's account may read everything, and change system variables
- * @param tls with it, TLS is required
+ * Opens a session on a MySQL member. The caller must close it.
+ * @param user defaults to the operator's account, which can read everything and set system
+ * variables
+ * @param tls if given, TLS is required
  */
 export async function openSession(
   port: number,
@@ -24,19 +25,22 @@ export async function openSession(
     dateStrings: true,
     ...streamOptions(tls),
   });
-  // A member may die while nothing is asked of it. The next statement gets the error.
+  // A member can fail while the connection is idle. The next statement reports the error.
   sql.on('error', () => undefined);
   return sql;
 }
 
 const PROPERTY = `${DATABASE}.${TABLES.property}`;
-/** Loads make rows that sort before this, and there is an index for that. */
+/** All test rows have a `sold_time` before 1975, which lets this query use an index. */
 const LOADED = `SELECT id, address, land_size FROM ${PROPERTY}
   WHERE sold_time < '1975-01-01' AND address LIKE ?`;
-/** Small transactions: replicas and other clients do not wait for them. */
+/** Rows are deleted in small batches, so that replicas and other clients are not delayed. */
 const DELETED_AT_ONCE = 100;
 
-/** All rows of a load. @param marker what their addresses begin with */
+/**
+ * Reads all rows that a test load has written.
+ * @param marker the prefix of their `address` column
+ */
 export async function markedRows(
   sql: Connection,
   marker: string,

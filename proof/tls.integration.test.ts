@@ -29,7 +29,10 @@ import { type TestMember, startMembers, testPrograms } from './harness/servers.t
 import { waitFor } from './harness/wait.ts';
 import { openSession } from './sql.ts';
 
-/* Each kind of client connects to a real member twice. The first time, its greeting lacks TLS. */
+/*
+ * Tests TLS downgrade protection. Each kind of client connects to a real member twice, the first
+ * time through a proxy that removes TLS from the server's greeting.
+ */
 
 const LIMIT = { timeout: 60_000 };
 const HOST = 'localhost';
@@ -71,8 +74,11 @@ async function onReplica(sql: string, ...values: readonly unknown[]) {
   return await session.query(sql, 30_000, values).finally(session.end);
 }
 
-/** @param port undefined: the member itself, as on one machine */
-const homeAt = (port?: number): Databases => ({
+/**
+ * @param port the port to connect to with TLS. If omitted, connects in plaintext like a local
+ * stack.
+ */
+const adapterAt = (port?: number): Databases => ({
   store: { read: () => Promise.resolve(undefined), write: () => Promise.resolve() },
   primary: () =>
     Promise.resolve({
@@ -129,7 +135,10 @@ async function streamBinlogs(port: number, without = EMPTY_GTID_SET): Promise<vo
   if (ending !== undefined) throw new Error(ending);
 }
 
-/** @param variable the one that has the host: ASK for another member, POD_IP for the pod's own */
+/**
+ * @param variable the shell variable for the host: ASK for another member, POD_IP for the pod
+ * itself
+ */
 async function podScript(port: number, variable: string): Promise<void> {
   write(USERS.supervisor, passwords.supervisor);
   const functions = readFileSync(join(ROOT, 'charts-ts/scripts/mysql-client.sh'), 'utf8');
@@ -172,7 +181,7 @@ const CLIENTS: Record<string, readonly [RegExp, (port: number) => Promise<unknow
   ],
   'a database command': [
     BY_US,
-    (port) => onPrimary(homeAt(port), 'Listing', ({ query }) => query('SELECT 1')),
+    (port) => onPrimary(adapterAt(port), 'Listing', ({ query }) => query('SELECT 1')),
   ],
   'a drill': [
     BY_DRIVER,
@@ -190,39 +199,53 @@ const CLIENTS: Record<string, readonly [RegExp, (port: number) => Promise<unknow
 };
 
 for (const [client, [message, attempt]] of Object.entries(CLIENTS)) {
-  test(`${client} refuses a greeting without TLS, and sends nothing`, LIMIT, async () => {
-    using hiding = await startProxy(source.port, { hidesTls: true });
-    await assert.rejects(attempt(hiding.port), { message });
-    await waitFor('the client to disconnect', async () => hiding.closed() > 0);
-    assert.equal(hiding.sent(), 0);
-    using honest = await startProxy(source.port, {});
-    await attempt(honest.port);
-    assert.ok(honest.sent() > 0);
-  });
+  test(
+    `${client} sends nothing and disconnects if the server's greeting lacks TLS`,
+    LIMIT,
+    async () => {
+      using hiding = await startProxy(source.port, { hidesTls: true });
+      await assert.rejects(attempt(hiding.port), { message });
+      await waitFor('the client to disconnect', async () => hiding.closed() > 0);
+      assert.equal(hiding.sent(), 0);
+      using honest = await startProxy(source.port, {});
+      await attempt(honest.port);
+      assert.ok(honest.sent() > 0);
+    },
+  );
 }
 
-test("requireTls sets, keeps and lifts an existing account's requirement", LIMIT, async () => {
-  async function declare(requireTls: boolean | undefined, port?: number): Promise<string> {
-    const wanted = { database: 'shop', user: 'shop', isDeclared: true, requireTls };
-    await onPrimary(homeAt(port), 'Creating', (primary) => ensureDatabase(primary, wanted, 'any'));
-    return await value(root, "SELECT ssl_type FROM mysql.user WHERE user = 'shop'");
-  }
-  assert.equal(await declare(undefined, source.port), '');
-  assert.equal(await declare(true, source.port), 'ANY');
-  assert.equal(await declare(undefined, source.port), 'ANY');
-  assert.equal(await declare(false, source.port), '');
-  assert.equal(await declare(true, source.port), 'ANY');
-  // On one machine, nobody could log in otherwise.
-  assert.equal(await declare(true), '');
-});
+test(
+  "requireTls sets, keeps and removes an existing account's TLS requirement",
+  LIMIT,
+  async () => {
+    async function declare(requireTls: boolean | undefined, port?: number): Promise<string> {
+      const wanted = { database: 'shop', user: 'shop', isDeclared: true, requireTls };
+      await onPrimary(adapterAt(port), 'Creating', (primary) =>
+        ensureDatabase(primary, wanted, 'any'),
+      );
+      return await value(root, "SELECT ssl_type FROM mysql.user WHERE user = 'shop'");
+    }
+    assert.equal(await declare(undefined, source.port), '');
+    assert.equal(await declare(true, source.port), 'ANY');
+    assert.equal(await declare(undefined, source.port), 'ANY');
+    assert.equal(await declare(false, source.port), '');
+    assert.equal(await declare(true, source.port), 'ANY');
+    // A local stack connects in plaintext, so requiring TLS there would lock the account out.
+    assert.equal(await declare(true), '');
+  },
+);
 
-test('on one machine, data from Kubernetes admits plaintext after a start', LIMIT, async () => {
-  await root.query(requirementStatement('SSL'));
-  const executed = await value(root, 'SELECT @@global.gtid_executed');
-  await assert.rejects(source.connect('operator'), { code: 'ER_ACCESS_DENIED_ERROR' });
-  await source.kill('SIGKILL');
-  await source.start();
-  const connection = await source.connect('operator');
-  assert.equal(await value(connection, 'SELECT @@global.gtid_executed'), executed);
-  connection.destroy();
-});
+test(
+  'a local start removes the TLS requirement from accounts that were created on Kubernetes',
+  LIMIT,
+  async () => {
+    await root.query(requirementStatement('SSL'));
+    const executed = await value(root, 'SELECT @@global.gtid_executed');
+    await assert.rejects(source.connect('operator'), { code: 'ER_ACCESS_DENIED_ERROR' });
+    await source.kill('SIGKILL');
+    await source.start();
+    const connection = await source.connect('operator');
+    assert.equal(await value(connection, 'SELECT @@global.gtid_executed'), executed);
+    connection.destroy();
+  },
+);

@@ -50,10 +50,10 @@ function buttonsFor(world: World, part: string): string {
     .join('');
 }
 
-/** Tells what is known of a part; null when nothing is. */
+/** Fetches the details of a component. Resolves to null if none are available. */
 export type Ask = (part: string) => Promise<Details | null>;
 
-/** Shows what can be done to a part, and what is known of it, beside its card. */
+/** Opens a popover beside a component's card, with its fault buttons and details. */
 export function offer(world: World, name: string, detailsOf: Ask): void {
   const part = world.parts.get(name);
   if (part === undefined) return;
@@ -82,11 +82,11 @@ export function offer(world: World, name: string, detailsOf: Ask): void {
   refreshing = setInterval(refresh, REFRESH_MS);
 }
 
-/** A part may change while somebody looks at what can be done to it. */
+/** Redraws the popover, because a component's state can change while the popover is open. */
 export function refreshActions(world: World): void {
   const part = world.parts.get(shown);
   if (shown !== '' && part === undefined) {
-    // It was scaled down, and its card is gone.
+    // The component was removed by a scale-down, so its card is gone.
     shown = '';
     byId('actions').hidePopover();
   }
@@ -103,7 +103,7 @@ function drawDetails(details: Details | null): void {
   fill(byId('actions-log'), escaped((details?.log ?? []).join('\n')));
 }
 
-/** Beside the card, else below it, and always inside the window. */
+/** Positions the popover beside the card, or below if there is no room, inside the viewport. */
 function place(actions: HTMLElement, card: HTMLElement): void {
   const at = card.getBoundingClientRect();
   const { width, height } = actions.getBoundingClientRect();

@@ -16,17 +16,17 @@ import {
 import type { World } from '../world/world.ts';
 import { all, byId, escaped, fill, sign, write } from './elements.ts';
 
-/** What the cards show besides the world. */
+/** The inputs for drawing the cards that are not part of the `World` view model. */
 export interface Now {
-  /** The moment that the picture shows, and the time. */
+  /** The time being displayed, which is earlier than `now` during slow motion. */
   readonly at: number;
   readonly now: number;
-  /** What the clients see; null: not known. */
+  /** The test clients' traffic, or null if it is unknown. */
   readonly sample: Sample | null;
   readonly isUnheard: boolean;
 }
 
-/** The strip at the top. It is always live. */
+/** Draws the status bar at the top. It shows live values even during slow motion. */
 export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void {
   const { verdict, load } = world;
   const words = isUnheard ? 'Unknown' : servingOf(world);
@@ -86,7 +86,7 @@ function comparisonOf({ wrongReads, comparedAt, comparedRows }: Verdict, now: nu
   return `${what} ${((now - comparedAt) / 1000).toFixed(1)} s ago`;
 }
 
-/** A figure that must be 0. */
+/** Draws an error counter, and highlights it if it is not 0. */
 function figure(id: string, value: number, of: string): void {
   write(id, number(value));
   write(`${id}-of`, of);
@@ -112,12 +112,15 @@ export function drawHeadline({ title, text, mark, button }: Headline): void {
   const part = button?.part === undefined ? '' : ` data-part="${button.part}"`;
   const help =
     button === undefined ? '' : `<button data-do="${button.do}"${part}>${button.text}</button>`;
-  // Apart from the text, which changes with each frame: a button that is replaced while it is
-  // pressed gets no click.
+  // The button has its own element because the text is replaced on every frame, and a button that
+  // is replaced while pressed receives no click event.
   fill(byId('explanation-help'), help);
 }
 
-/** Every part, the operator's words, and the clients. The style sheet turns states into looks. */
+/**
+ * Draws the component cards, the operator's reason for its decision, and the client traffic. The
+ * style sheet determines the appearance of each state.
+ */
 export function drawCards(world: World, { sample, at }: Now): void {
   for (const card of all('.part')) drawPart(world, card);
   drawQueue(sample?.held ?? 0, world.verdict?.writers ?? 1);
@@ -137,7 +140,7 @@ export function drawCards(world: World, { sample, at }: Now): void {
 
 const DOTS = 16;
 
-/** The writes that wait, and which part of all writers that is, in dots. */
+/** Draws the number of waiting writes, and a row of dots for the share of writers that wait. */
 function drawQueue(held: number, writers: number): void {
   const lit = Math.ceil((held / Math.max(1, writers)) * DOTS);
   const dots = Array.from(
@@ -168,7 +171,7 @@ function drawFailover(world: World, at: number): void {
   drawSpan('failover', tookMs ?? Math.max(0, at - beganAt), { what, more });
 }
 
-/** Signs of states that have none of their own. */
+/** Substitute icons for the states that have no icon of their own. */
 const ICONS: Partial<Readonly<Record<State, string>>> = { starting: 'healing', ending: 'dead' };
 
 function drawPart(world: World, card: HTMLElement): void {
@@ -180,7 +183,7 @@ function drawPart(world: World, card: HTMLElement): void {
       ? `fenced off from ${world.failover.from}`
       : SAYS[state] || role;
   Object.assign(card.dataset, { state, role: state === 'up' ? role : '' });
-  // Small cards have no room for the state in words.
+  // Small cards have no room for a state label, so the state is also a tooltip.
   card.title = SAYS[state];
   const use = card.querySelector('use');
   const icon = `#sign-${ICONS[state] ?? state}`;
@@ -200,14 +203,14 @@ function loadOf({ gateway }: World, name: string): string {
   return connections === undefined ? '' : counted(connections, 'client');
 }
 
-/** Only one operator acts. */
+/** The caption of an operator's card: the epoch for the active operator, otherwise "standby". */
 const dutyOf = ({ epoch }: World, { role }: Part): string =>
   role === 'stands by' ? 'standby' : epoch === null ? '' : `epoch ${epoch}`;
 
 function lagOf({ state, role, lagSeconds, missing, alert }: Part): string {
   if (alert !== undefined) return alert;
   if (state === 'healing' && missing !== null && missing > 0) {
-    // One large transaction is little to go, and may take minutes.
+    // Prefer the lag in seconds to the count, because one large transaction can take minutes.
     const seconds = lagSeconds ?? 0;
     return seconds >= 1 ? `lag ${number(seconds)}\u00a0s` : `${number(missing)} to apply`;
   }
@@ -259,7 +262,7 @@ const TONES: Readonly<Record<string, string>> = {
   yes: 'good',
 };
 
-/** The log, the newest on top. */
+/** Draws the event log, newest entry first. */
 export function drawLog({ log }: World): void {
   fill(
     byId('log'),

@@ -1,4 +1,4 @@
-/** An element that `index.html` has. */
+/** Returns an element of `index.html`, and throws if it does not exist. */
 export function byId(id: string): HTMLElement {
   const element = document.getElementById(id);
   if (element === null) throw new Error(`The dashboard has no element ${id}.`);
@@ -9,7 +9,7 @@ export const all = (selector: string): readonly HTMLElement[] => [
   ...document.querySelectorAll<HTMLElement>(selector),
 ];
 
-/** The choices of the load. */
+/** The radio buttons that select the test load. */
 export const loadInputs = (): readonly HTMLInputElement[] => [
   ...document.querySelectorAll<HTMLInputElement>('[name=load]'),
 ];
@@ -17,8 +17,8 @@ export const loadInputs = (): readonly HTMLInputElement[] => [
 const filled = new WeakMap<Element, string>();
 
 /**
- * Sets what is inside an element. Does nothing when that is there already: so nothing flickers, and
- * nothing is read aloud twice.
+ * Sets an element's inner HTML unless it is unchanged. That avoids flicker and repeated screen
+ * reader announcements.
  */
 export function fill(element: Element, html: string): void {
   if (filled.get(element) === html) return;
@@ -28,12 +28,12 @@ export function fill(element: Element, html: string): void {
 
 export const write = (id: string, text: string): void => fill(byId(id), escaped(text));
 
-/** Text that comes from elsewhere may contain anything. */
+/** Escapes untrusted text for use in HTML. */
 export const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 
 export const sign = (name: string, tone = ''): string =>
   `<svg class="sign ${tone}" aria-hidden="true"><use href="#sign-${name}"/></svg>`;
 
-/** Phones and narrow windows show the picture from top to bottom. */
+/** Whether the diagram uses the vertical layout for phones and narrow windows. */
 export const isUpright = (): boolean => matchMedia('(max-width: 1180px)').matches;

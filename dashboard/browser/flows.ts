@@ -8,16 +8,16 @@ interface Flow {
   readonly from: string;
   readonly to: string;
   readonly kind: Kind;
-  /** Of the band, and the distance of its dots, in pixels. */
+  /** The line width in pixels. `every` is the spacing of the moving dots, also in pixels. */
   readonly width: number;
   readonly every: number;
-  /** So that the dots of parallel flows do not march in step: part of a distance. */
+  /** Offsets the dots by a fraction of their spacing, so that parallel flows are out of phase. */
   readonly shift: number;
 }
 
 type How = Pick<Flow, 'kind' | 'width' | 'every'>;
 
-/** Where a card stands in the picture. */
+/** A card's bounding box and center within the diagram. */
 interface Bounds {
   readonly left: number;
   readonly right: number;
@@ -28,8 +28,8 @@ interface Bounds {
 }
 
 /**
- * All parts of a layer talk to all of the next. Their lines meet on the way, so each part needs no
- * more than one.
+ * Connects two layers. Every component talks to all components of the next layer, but the lines
+ * meet at a junction, so one line per component is enough.
  */
 function join(from: readonly string[], to: readonly string[], how: How): readonly Flow[] {
   if (from.length === 0 || to.length === 0) return [];
@@ -53,7 +53,7 @@ function flowsOf(world: World): readonly Flow[] {
   const writes = { kind: 'writes', width: 6, every: 26 * dense } as const;
   const up = (kind: string): readonly string[] =>
     world.names(kind).filter((name) => world.is(name, 'up'));
-  // In a simulation the clients do what a web process does.
+  // The simulation has no web processes, so its clients connect to the database directly.
   const edges = ends(entrances(world));
   const webs = ends(up(world.isSimulated ? 'clients' : 'web'));
   const targets = edges.length + webs.length === 4 ? webs.toReversed() : webs;
@@ -64,14 +64,17 @@ function flowsOf(world: World): readonly Flow[] {
   return [...toWebs, ...readsOf(world, webs, reads), ...writesOf(world, webs, writes), ...always];
 }
 
-/** From each gateway that has clients. On a phone, the gateway is not beside the members. */
+/**
+ * Returns the flows from each gateway that has clients. The vertical layout has none, because the
+ * gateways are not beside the members there.
+ */
 function gatewayFlows(world: World): readonly Flow[] {
   const used = world
     .names('gateway')
     .filter((name) => world.is(name, 'up') && (world.gateway?.connections[name] ?? 0) > 0);
   if (used.length === 0 || isUpright()) return [];
   const flows = writesOf(world, used, { kind: 'writes', width: 6, every: 26 });
-  // The flows of the test clients include replication.
+  // Avoid drawing replication twice: the test clients' flows already include it.
   const hasCopies = world.load !== 'off' && !world.isDatabaseOnly;
   return flows.filter(({ kind }) => kind !== 'copies' || !hasCopies);
 }
@@ -83,12 +86,12 @@ function entrances(world: World): readonly string[] {
   return world.names('nginx').filter((name) => world.is(name, 'up'));
 }
 
-/** Where lines end: at each card, or once at the frame of a pool. */
+/** The IDs of the elements where lines end: each card, or the shared frame of a pool of cards. */
 const ends = (names: readonly string[]): readonly string[] => [
   ...new Set(names.map((name) => poolOf(name)?.id ?? name)),
 ];
 
-/** Members that are up, but for the primary. */
+/** The members that are up, excluding the primary. */
 const replicasOf = (world: World): readonly string[] =>
   world
     .names('mysql')
@@ -96,7 +99,7 @@ const replicasOf = (world: World): readonly string[] =>
       (name) => world.is(name, 'up') && world.parts.get(name)?.role.endsWith('primary') !== true,
     );
 
-/** Pages come from Redis, and from the replicas what it lacks. */
+/** Returns the read flows: to Redis for cached responses, and to the replicas for cache misses. */
 function readsOf(world: World, webs: readonly string[], reads: How): readonly Flow[] {
   const replicas = replicasOf(world);
   // Without Sentinels, every Redis server is a master.
@@ -114,7 +117,7 @@ function readsOf(world: World, webs: readonly string[], reads: How): readonly Fl
   return join(webs, readable, reads);
 }
 
-/** Without a primary: where writes will go next. */
+/** Returns the write and replication flows. Without a primary, shows where writes are pending. */
 function writesOf(world: World, webs: readonly string[], writes: How): readonly Flow[] {
   const members = world.names('mysql');
   const primary = members.find(
@@ -130,7 +133,10 @@ function writesOf(world: World, webs: readonly string[], writes: How): readonly 
   return join(webs, next, { kind: 'soon', width: 0, every: 0 });
 }
 
-/** Draws them anew only when one comes, goes or moves, so that the dots of the others run on. */
+/**
+ * Draws the flows. The SVG is replaced only when a flow is added, removed or moved, so that the dot
+ * animation is not restarted.
+ */
 export function drawFlows(world: World): void {
   const svg = all('.flows')[0] as unknown as SVGSVGElement;
   const box = svg.getBoundingClientRect();
@@ -153,7 +159,7 @@ export function drawFlows(world: World): void {
 }
 
 interface Knot extends Bounds {
-  /** Where the vertical line between Redis and MySQL is on a phone, px from the left. */
+  /** The x position in pixels of the line between Redis and MySQL in the vertical layout. */
   readonly trunk: number;
 }
 
@@ -174,7 +180,7 @@ function pathOf(flow: Flow, a: Bounds, b: Bounds, knot: Knot): string {
   );
 }
 
-/** From one member to another, on their right side. */
+/** The SVG path between two members, which curves around the right side of their cards. */
 function around(a: Bounds, b: Bounds): string {
   const bulge = isUpright() ? 13 : 30;
   return `M${a.right} ${a.y}C${a.right + bulge} ${a.y} ${b.right + bulge} ${b.y} ${b.right} ${b.y}`;
@@ -183,7 +189,7 @@ function around(a: Bounds, b: Bounds): string {
 interface Line {
   readonly start: Bounds;
   readonly end: Bounds;
-  /** Reads run above writes. */
+  /** The offset from the card's center in pixels, so that reads are drawn above writes. */
   readonly side: number;
   readonly knot: Knot;
   readonly from: string;
@@ -192,7 +198,7 @@ interface Line {
 
 type Point = readonly [x: number, y: number];
 
-/** Left to right, through a knot where all lines of a layer meet. */
+/** The SVG path from left to right, through the junction where all lines of a layer meet. */
 function across({ start: a, end: b, side, knot, from, to }: Line): string {
   const bend = ([x1, y1]: Point, [x2, y2]: Point): string => {
     const x = (x1 + x2) / 2;
@@ -212,7 +218,7 @@ function across({ start: a, end: b, side, knot, from, to }: Line): string {
   return `M${start.join()}${bend(start, first)}L${last.join()}${bend(last, end)}`;
 }
 
-/** Top to bottom on a phone. */
+/** The SVG path from top to bottom, for the vertical layout. */
 function down({ start: a, end: b, side, knot, from, to }: Line): string {
   const bend = ([x1, y1]: Point, [x2, y2]: Point): string => {
     const y = (y1 + y2) / 2;

@@ -3,7 +3,7 @@ import { number } from '../world/words.ts';
 import type { World } from '../world/world.ts';
 import { all, byId, write } from './elements.ts';
 
-/** Shows the gateway's addresses and counters. Its processes are cards like all others. */
+/** Draws the gateway's addresses and counters. `drawCards` draws the cards of its processes. */
 export function drawGateway(world: World): void {
   const { gateway } = world;
   byId('gateways').hidden = world.names('gateway').length === 0;

@@ -1,20 +1,26 @@
 import { byName, type World } from '../world/world.ts';
 import { all, isUpright } from './elements.ts';
 
-/** A layer with more processes than this becomes a pool. A phone has room for one row of two. */
+/**
+ * A layer with more processes than this is drawn as a pool: small cards in one frame. A phone has
+ * room for one row of two cards.
+ */
 const MOST_CARDS = { wide: 4, upright: 2 } as const;
 
-/** Marks the cards that are copies. */
+/** The cards that were cloned at run time, as opposed to those in `index.html`. */
 const copies = new WeakSet<HTMLElement>();
 
-/** What a card takes up in its list. */
+/** The list item that contains a card, or the card itself if it is not in a list. */
 const itemOf = (card: HTMLElement): HTMLElement => card.closest('li') ?? card;
 
-/** The frame around a part's card, if its layer is a pool. */
+/** The frame around a component's card, or null if its layer is not drawn as a pool. */
 export const poolOf = (name: string): Element | null =>
   document.getElementById(name)?.closest('.pool') ?? null;
 
-/** Shows one card for each part. `index.html` has the first of each kind, and the others are copies. */
+/**
+ * Shows one card per component. `index.html` defines the first card of each kind, and the others
+ * are cloned from it.
+ */
 export function arrangeCards(world: World): void {
   const { parts } = world;
   if (parts.size === 0 && world.shards.length === 0) return;

@@ -1,3 +1,8 @@
+/*
+ * The dashboard's browser entry point. It reads the server's events (`stream.ts`), plays them into
+ * the view model (`../world/`), draws each frame (`picture.ts`), and sends clicks as commands.
+ */
+
 import type { Load, News, Order, Scenario } from '../protocol.ts';
 import { Playhead } from '../world/playhead.ts';
 import { Shards } from '../world/shards.ts';
@@ -9,10 +14,10 @@ import { draw, refuse } from './picture.ts';
 import { detailsOf, listen, send } from './stream.ts';
 import { markNews, record } from './timeline.ts';
 
-/** Few frames: the dashboard shares its cores with what it shows. */
+/** The frame rate is low because the dashboard shares CPU cores with the stack that it shows. */
 const FRAME_MS = 75;
-/** News come twice a second; after so long without any the dashboard says that it does not know. */
-const DEAF_MS = 1500;
+/** Events arrive twice a second. After this long without one, the status is shown as unknown. */
+const SILENCE_MS = 1500;
 const LATE_MS = 200;
 
 const shards = new Shards();
@@ -22,23 +27,24 @@ const playhead = new Playhead((news) => {
   markNews(news, shards.view);
 });
 
-/** What the clock of whoever tells the news is ahead of the browser's, in milliseconds. */
+/** How far the server's clock is ahead of the browser's, in milliseconds. */
 let ahead = 0;
-let heardAt = Date.now();
+let lastEventAt = Date.now();
 let isWelcome = false;
 /** Time of the last frame, by the browser's clock. */
 let framedAt = performance.now();
 
 const now = (): number => Date.now() + ahead;
-const deafSince = (): number | null => (Date.now() - heardAt > DEAF_MS ? heardAt + ahead : null);
+const deafSince = (): number | null =>
+  Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
 
-function hear(news: News): void {
-  heardAt = Date.now();
-  if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - heardAt;
+function onEvent(news: News): void {
+  lastEventAt = Date.now();
+  if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - lastEventAt;
   if (news.kind === 'hello') isWelcome = true;
   if (news.kind === 'traffic') traffic.add(news.at, news.moments);
   playhead.add(news, shards.selected);
-  // Who presses a button does not wait for the next frame.
+  // Show the effect of a button immediately instead of on the next frame.
   if (news.kind === 'fault' || news.kind === 'load') drawNow();
 }
 
@@ -62,7 +68,7 @@ function frame(): void {
   const passedMs = performance.now() - framedAt;
   framedAt += passedMs;
   if (!isWelcome || document.hidden) return;
-  // A busy machine draws fewer frames. Slow motion takes no longer for that.
+  // Advance slow motion by the elapsed time, so that dropped frames do not prolong it.
   playhead.advance(playhead.isSlow ? passedMs : FRAME_MS, now(), () => {
     const { at, isSlow } = playhead;
     record(shards.view, traffic, { at, isSlow });
@@ -70,10 +76,10 @@ function frame(): void {
   drawNow();
 }
 
-const order = async (asked: Order): Promise<void> => {
-  // On Kubernetes an action takes as long as kubectl.
+const order = async (command: Order): Promise<void> => {
+  // On Kubernetes, a command is as slow as kubectl, so show a progress message.
   const late = setTimeout(() => refuse('In progress…'), LATE_MS);
-  const why = await send(asked);
+  const why = await send(command);
   clearTimeout(late);
   refuse(why);
 };
@@ -106,5 +112,5 @@ for (const input of loadInputs()) {
   input.addEventListener('change', () => void order({ do: 'load', load: input.value as Load }));
 }
 
-void listen(hear);
+void listen(onEvent);
 setInterval(frame, FRAME_MS);

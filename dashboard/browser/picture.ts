@@ -14,23 +14,23 @@ import { drawVirtualIp } from './virtual-ip.ts';
 
 const REFUSAL_MS = 6000;
 
-/** What is drawn besides the world. */
+/** The inputs for drawing a frame that are not part of the `World` view model. */
 export interface Look extends Now {
   readonly isSlow: boolean;
   readonly headline: Headline;
-  /** What the clients see at present; the picture may be at an earlier moment. */
+  /** The test clients' current traffic, even while the diagram shows an earlier time. */
   readonly live: Sample | null;
 }
 
-/** Draws the whole page as it is at one moment. */
-export function draw(world: World, look: Look): void {
+/** Draws one frame of the whole dashboard. */
+export function draw(world: World, frame: Look): void {
   document.body.classList.toggle('database-only', world.isDatabaseOnly);
-  drawVerdict(world, { ...look, sample: look.live });
+  drawVerdict(world, { ...frame, sample: frame.live });
   drawMigration(world);
   drawShards(world);
-  drawHeadline(look.headline);
+  drawHeadline(frame.headline);
   arrangeCards(world);
-  drawCards(world, look);
+  drawCards(world, frame);
   drawVirtualIp(world);
   drawGateway(world);
   drawFlows(world);
@@ -40,11 +40,11 @@ export function draw(world: World, look: Look): void {
   const picture = all('.picture')[0];
   picture?.classList.toggle('untouched', world.fault === null && world.failover === null);
   picture?.classList.toggle('watched', world.faults.length === 0);
-  picture?.classList.toggle('slowed', look.isSlow);
-  picture?.classList.toggle('deaf', look.isUnheard);
+  picture?.classList.toggle('slowed', frame.isSlow);
+  picture?.classList.toggle('deaf', frame.isUnheard);
 }
 
-/** Says for a while why something was not done; undefined: it was. */
+/** Shows for a few seconds why a command was refused. `undefined` hides the message. */
 export function refuse(why: string | undefined): void {
   const refusal = byId('refusal');
   refusal.hidden = why === undefined;

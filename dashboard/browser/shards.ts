@@ -3,7 +3,7 @@ import { SAYS } from '../world/words.ts';
 import type { World } from '../world/world.ts';
 import { byId, escaped, fill, write } from './elements.ts';
 
-/** One tile for each shard, if there are several. A click on it selects the shard. */
+/** Draws one tile per shard if there are several shards. Clicking a tile selects its shard. */
 export function drawShards({ shards, shard: selected }: World): void {
   const row = byId('shards');
   row.hidden = shards.length === 0;

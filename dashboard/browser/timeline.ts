@@ -5,9 +5,9 @@ import type { TrafficMemory } from '../world/traffic.ts';
 import type { World } from '../world/world.ts';
 import { byId } from './elements.ts';
 
-/** There is one column for each frame, so that slow motion stretches the timeline. */
+/** The number of columns to keep. Each frame adds one, so slow motion stretches the timeline. */
 const KEPT = 600;
-/** Rates are those of so many milliseconds. */
+/** The window over which request rates are averaged. */
 const SPAN_MS = 500;
 const SLOW_SPAN_MS = 40;
 const TICK_MS = 5000;
@@ -17,7 +17,10 @@ let marks: Mark[] = [];
 /** The last nginx that held the virtual IP. */
 let holder: string | undefined;
 
-/** Notes for the next column what is worth a mark. @param world names the shards, if it has several */
+/**
+ * Queues a marker for the next timeline column if the event is notable.
+ * @param world used to name the shard if there are several
+ */
 export function markNews(news: News, world?: World): void {
   const shard = news.shard ?? 0;
   if (news.kind === 'fault') {
@@ -39,8 +42,8 @@ export function markNews(news: News, world?: World): void {
 }
 
 /**
- * Adds a column to the timeline, for the moment that the dashboard shows. Slow motion goes back in time,
- * so its columns replace those of the same time. Also counts the writes that wait for a failover.
+ * Adds a timeline column for the displayed time. Slow motion rewinds, so its columns replace those
+ * already recorded for that period. Also counts the writes that wait for a failover.
  */
 export function record(
   world: World,

@@ -1,9 +1,12 @@
 import type { World } from '../world/world.ts';
 import { all, byId, escaped, fill, write } from './elements.ts';
 
-/** Shows the virtual IP on the card of its holder, each nginx's priority, and the two buttons. */
+/**
+ * Draws the virtual IP on its holder's card, each nginx's priority, and the pause and resume
+ * buttons.
+ */
 export function drawVirtualIp(world: World): void {
-  // The site has no edge.
+  // The demo website (`proof/site/`) has no nginx layer.
   if (document.getElementById('edges') === null) return;
   const { virtualIp, holder } = world;
   write('edges-how', virtualIp === null ? 'redundant proxies' : 'one virtual IP');
@@ -23,7 +26,7 @@ function vrrpOf(world: World, name: string): string {
   const { virtualIp, holder } = world;
   const node = virtualIp?.nodes.find((one) => one.name === name);
   if (virtualIp === null || node === undefined) return '';
-  // A paused keepalived still believes that it is the master.
+  // A paused keepalived is still reported as master, so check the nginx's state too.
   const isOut = !world.is(name, 'up') || node.state === 'fault';
   const state = isOut ? 'out of service' : node.state === 'backup' ? 'backup' : 'unknown';
   const text = name === holder ? virtualIp.address : state;

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Audience } from './audience.ts';
 
-test('it begins with the first who looks, and ends a minute after the last', ({ mock }) => {
+test('starts when the first viewer joins, and stops a minute after the last one leaves', ({
+  mock,
+}) => {
   mock.timers.enable({ apis: ['setTimeout'] });
   const seen: string[] = [];
   const audience = new Audience(

@@ -1,7 +1,7 @@
-/** Whoever looks may come back in a moment, as when a dashboard is loaded again. */
+/** The grace period after the last viewer leaves, who may just be reloading the page. */
 const STAYS_MS = 60_000;
 
-/** Counts who looks: it begins with the first one, and ends a minute after the last has left. */
+/** Counts viewers. Calls `begin` when the first joins, and `end` a minute after the last leaves. */
 export class Audience {
   readonly #begin: () => void;
   readonly #end: () => void;
@@ -13,7 +13,7 @@ export class Audience {
     this.#end = end;
   }
 
-  /** @returns to be called once, when that one leaves */
+  /** @returns a function to call once when this viewer leaves */
   join(): () => void {
     this.#count += 1;
     if (this.#leaving === undefined && this.#count === 1) this.#begin();
@@ -26,7 +26,7 @@ export class Audience {
         this.#leaving = undefined;
         this.#end();
       }, STAYS_MS);
-      // A dashboard that is closed for good waits for nobody.
+      // The timer must not keep the process alive after the server has closed.
       this.#leaving.unref();
     };
   }

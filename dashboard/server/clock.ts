@@ -1,2 +1,2 @@
-/** Milliseconds of a clock that never steps, and that all threads of a process share. */
+/** Returns the milliseconds of a monotonic clock that all threads of the process share. */
 export const sharedNow = (): number => Number(process.hrtime.bigint()) / 1e6;

@@ -7,7 +7,7 @@ import type { FailoverStep } from './steps.ts';
 
 const PRIMARY = part('mysql-0', 'primary');
 
-/** The times of a real failover: twice, two steps share a millisecond. */
+/** Step times from a real failover, in which two pairs of steps have the same timestamp. */
 const failoverAt = (start: number): readonly FailoverStep[] =>
   (
     [
@@ -19,8 +19,8 @@ const failoverAt = (start: number): readonly FailoverStep[] =>
     ] as const
   ).map(([step, ms]) => ({ step, at: start + ms, members: ['mysql-1'], text: '' }));
 
-/** Gives the event log one answer of the operator. Returns the steps that were new. */
-function hear(eventLog: EventLog, steps: readonly FailoverStep[]): readonly Step[] {
+/** Feeds the result of one operator poll to the event log. Returns the steps that were new. */
+function feed(eventLog: EventLog, steps: readonly FailoverStep[]): readonly Step[] {
   return steps.flatMap((one) => {
     if (!eventLog.isNew(one)) return [];
     eventLog.step(one);
@@ -28,29 +28,29 @@ function hear(eventLog: EventLog, steps: readonly FailoverStep[]): readonly Step
   });
 }
 
-test('steps of the same millisecond are all told, each once', () => {
+test('reports each failover step exactly once, even if timestamps are equal', () => {
   const eventLog = new EventLog(() => undefined);
   const steps = failoverAt(1000);
-  assert.deepEqual(hear(eventLog, steps.slice(0, 4)), ['notice', 'fence', 'elect', 'promote']);
-  assert.deepEqual(hear(eventLog, steps), ['release']);
-  assert.deepEqual(hear(eventLog, steps), []);
-  assert.equal(hear(eventLog, [...steps, ...failoverAt(2000)]).length, 5);
+  assert.deepEqual(feed(eventLog, steps.slice(0, 4)), ['notice', 'fence', 'elect', 'promote']);
+  assert.deepEqual(feed(eventLog, steps), ['release']);
+  assert.deepEqual(feed(eventLog, steps), []);
+  assert.equal(feed(eventLog, [...steps, ...failoverAt(2000)]).length, 5);
 });
 
-test('a failover that nobody watched is not told, and does not lengthen the next one', () => {
+test("a failover without viewers is not logged, and does not add to the next one's duration", () => {
   const eventLog = new EventLog(() => undefined);
   eventLog.fault(PRIMARY, 'kill', 1000);
-  hear(eventLog, failoverAt(1000).slice(0, 1));
+  feed(eventLog, failoverAt(1000).slice(0, 1));
   eventLog.resume();
-  assert.deepEqual(hear(eventLog, [...failoverAt(1000), ...failoverAt(2000)]), []);
-  hear(eventLog, failoverAt(Date.now() + 1000));
+  assert.deepEqual(feed(eventLog, [...failoverAt(1000), ...failoverAt(2000)]), []);
+  feed(eventLog, failoverAt(Date.now() + 1000));
   assert.equal(eventLog.said.at(-1)?.text, 'mysql-1 took over after 26 ms');
 });
 
-test('a short freeze of the primary does not lengthen the next failover', () => {
+test("a short freeze of the primary does not add to the next failover's duration", () => {
   const eventLog = new EventLog(() => undefined);
   eventLog.fault(PRIMARY, 'freeze', 1000);
   eventLog.part(PRIMARY, 1400);
-  hear(eventLog, failoverAt(60_000));
+  feed(eventLog, failoverAt(60_000));
   assert.equal(eventLog.said.at(-1)?.text, 'mysql-1 took over after 26 ms');
 });

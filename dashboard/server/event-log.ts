@@ -5,20 +5,22 @@ import type { FailoverStep } from './steps.ts';
 
 const KEPT = 40;
 
-/** A sentence with its time, milliseconds since 1970. */
+/** A log entry with its time in Unix milliseconds. */
 export type Entry = Said & { readonly at: number };
 
-/** Puts what happens into sentences, and remembers what was broken. */
+/** Turns events into readable log entries, and tracks which components have failed. */
 export class EventLog {
   readonly #tell: (entry: Entry) => void;
   readonly #said: Entry[] = [];
   readonly #broken = new Set<string>();
   #resumedAt = 0;
-  /** When each step last happened. Each has its own time, since two may share a millisecond. */
+  /** The last time of each step. Tracked per step because two steps can have the same timestamp. */
   readonly #lastAt = new Map<Step, number>();
-  /** Since when writes have to wait: the fault of the primary, or else the operator's notice. */
+  /**
+   * The start of the write outage: when the primary failed, or else when the operator detected it.
+   */
   #waitingSince: number | undefined;
-  /** The last role of each part that had one. */
+  /** The last nonempty role of each component. */
   readonly #roles = new Map<string, string>();
   /** The last nginx that held the virtual IP. */
   #holder: string | undefined;
@@ -31,7 +33,7 @@ export class EventLog {
     return this.#said;
   }
 
-  /** What happened while nobody looked is not told. */
+  /** Resumes logging, and skips the events that occurred while there were no viewers. */
   resume(): void {
     this.#resumedAt = Date.now();
     this.#waitingSince = undefined;
@@ -45,14 +47,14 @@ export class EventLog {
 
   fault({ name, role }: Part, fault: Fault, at: number): void {
     this.#broken.add(name);
-    // A primary that is stopped in order takes writes until another one is ready.
+    // A primary that terminates gracefully accepts writes until its successor is ready.
     if (role === 'primary' && fault !== 'delete') this.#waitingSince = at;
     const { sign, done } = FAULTS[fault];
     const more = role === 'primary' || role === 'master' ? `It was the ${role}.` : '';
     this.say({ at, sign, text: `${name} ${done}`, more });
   }
 
-  /** Whether a step has yet to be told. */
+  /** Whether a step has not been reported yet. */
   isNew({ at, step }: FailoverStep): boolean {
     return at > Math.max(this.#resumedAt, this.#lastAt.get(step) ?? 0);
   }
@@ -67,7 +69,7 @@ export class EventLog {
     this.say({ at, sign: 'promoting', text: said, more: text });
   }
 
-  /** Processes were added or removed by scaling. */
+  /** Logs that scaling has added or removed processes. */
   scaled(how: 'added' | 'removed', names: readonly string[], at = Date.now()): void {
     if (names.length === 0) return;
     for (const name of names) {
@@ -99,7 +101,7 @@ export class EventLog {
     if (state === 'dead' || state === 'frozen') this.#broken.add(name);
     if (state !== 'up' || !this.#broken.delete(name)) return;
     const isNoticed = (this.#lastAt.get('notice') ?? 0) >= (this.#waitingSince ?? 0);
-    // The primary is back before a failover began.
+    // The primary recovered before a failover started.
     if (role === 'primary' && !isNoticed) this.#waitingSince = undefined;
     const as = role === '' ? '' : ` as a ${role}`;
     this.say({ at, sign: 'yes', text: `${name} is back${as}`, more: '' });

@@ -1,20 +1,20 @@
 import { abbreviateGtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import type { OperatorView } from '../../operator/view.ts';
 
-/** A name and a value, as an engineer reads them. */
+/** A name-value pair in a component's details popover. */
 export type Fact = readonly [name: string, value: string];
 
 const shown = (gtids: string | null | undefined): string =>
   typeof gtids === 'string' ? abbreviateGtidSet(parseGtidSet(gtids)) : 'unknown';
 
-/** What the operator knows of a member. */
+/** Formats the operator's status of a member for the details popover. */
 export function factsOfMember({ members }: OperatorView, name: string): readonly Fact[] {
   const member = members.find((one) => one.name === name);
   if (member === undefined) return [];
   const { role, epoch, promised, executed, missingCount, errant, lagSeconds } = member;
   const isPromised = promised !== undefined && promised !== epoch;
   const lag = `${lagSeconds ?? '–'} s, ${missingCount ?? 'unknown'} transactions`;
-  const said = [role, ...(member.evidence ?? []), member.work, member.problem];
+  const phrases = [role, ...(member.evidence ?? []), member.work, member.problem];
   return [
     ['epoch', `${epoch ?? '–'}${isPromised ? `, fenced for ${promised}` : ''}`],
     ['GTID set', shown(executed)],
@@ -27,11 +27,11 @@ export function factsOfMember({ members }: OperatorView, name: string): readonly
       'blocked',
       `${reason}. ${remedy}`,
     ]),
-    ['operator', said.filter((word) => word !== null && word !== undefined).join('; ')],
+    ['operator', phrases.filter((word) => word !== null && word !== undefined).join('; ')],
   ];
 }
 
-/** What it thinks. */
+/** Formats the operator's epoch, situation and decision for the details popover. */
 export function factsOfOperator({
   epoch,
   situation,
@@ -40,10 +40,10 @@ export function factsOfOperator({
   paused,
 }: OperatorView): readonly Fact[] {
   const more = paused ? ', paused by an administrator' : acting ? '' : ', on standby';
-  const said = [decision?.kind, decision?.reason, decision?.remedy];
+  const phrases = [decision?.kind, decision?.reason, decision?.remedy];
   return [
     ['epoch', String(epoch ?? '–')],
     ['situation', `${situation ?? 'unknown'}${more}`],
-    ['decision', said.filter((word) => word !== undefined).join(': ')],
+    ['decision', phrases.filter((word) => word !== undefined).join(': ')],
   ];
 }

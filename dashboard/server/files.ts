@@ -3,7 +3,7 @@ import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
-/** A file as it is sent. */
+/** A static file, ready to be sent to the browser. */
 export interface ServedFile {
   readonly type: string;
   /** Compressed by gzip. */
@@ -19,7 +19,9 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 };
 
-/** Node warns that this is experimental; no user can do anything about it. */
+/**
+ * Strips TypeScript types, and suppresses Node's ExperimentalWarning, which users cannot act on.
+ */
 function withoutTypes(text: string): string {
   const warn: unknown = Reflect.get(process, 'emitWarning');
   Reflect.set(process, 'emitWarning', () => undefined);
@@ -31,9 +33,9 @@ function withoutTypes(text: string): string {
 }
 
 /**
- * Everything that a browser may load, by its path. There is no build step: types are taken out of
- * the TypeScript files, whose names and lines stay as they are.
- * @param token goes into the HTML in the place of `%TOKEN%`
+ * Returns all static files by URL path. There is no build step: types are stripped from the
+ * TypeScript files, which keep their names and line numbers.
+ * @param token replaces `%TOKEN%` in the HTML
  */
 export function servedFiles(token: string): ReadonlyMap<string, ServedFile> {
   const namesIn = (directory: string): readonly string[] =>

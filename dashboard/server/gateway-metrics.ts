@@ -3,14 +3,17 @@ import type { GatewayCounts } from '../protocol.ts';
 
 const TIMEOUT_MS = 1500;
 
-/** What one gateway process reports. Counts are since its start. */
+/** The metrics of one gateway process. Counts are cumulative since it started. */
 export interface GatewayReading {
   readonly connections: number;
   readonly waiting: number;
   readonly counts: GatewayCounts;
 }
 
-/** Fetches `/metrics` from a port on loopback. @throws Error without a timely response */
+/**
+ * Fetches `/metrics` from a loopback port.
+ * @throws Error on a timeout or an HTTP error
+ */
 export async function metricsAt(port: number): Promise<string> {
   const request = { method: 'GET', path: '/metrics' } as const;
   const { status, body } = await ask(port, request, AbortSignal.timeout(TIMEOUT_MS));
@@ -28,7 +31,7 @@ export function readGatewayMetrics(page: string): GatewayReading {
   );
   const value = (name: string): number => Number(series.get(name) ?? 0);
   const recoveries = (outcome: string): number => value(`recoveries_total{outcome="${outcome}"}`);
-  // MySQL's own `KILL` and `wait_timeout` are no outcomes of a failover.
+  // Exclude connections that MySQL closed for `KILL` or `wait_timeout`: no failover caused that.
   const closed = [...series.keys()].filter(
     (name) => name.startsWith('closed_connections_total{') && !name.includes('"member_closed"'),
   );

@@ -7,7 +7,7 @@ import { startOf, type Slot } from './slots.ts';
 
 /**
  * Polls gateway pods through port forwarding, which the network policies do not restrict.
- * @param slots those whose gateway is running
+ * @param slots the slots with a running gateway
  */
 export async function pollGatewayPods(
   { forwards, kube }: InstalledStack,

@@ -6,7 +6,7 @@ import { entryOfEpisode, GatewayWatch } from './gateway-watch.ts';
 
 const ZERO = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
 
-/** Two gateways' real registries. An entry of `starts` that is null does not respond. */
+/** Watches two real metrics registries. Set `starts[i]` to null to make gateway i unresponsive. */
 function watched() {
   const watch = new GatewayWatch();
   const gateways: [GatewayMetrics, GatewayMetrics] = [createMetrics(), createMetrics()];
@@ -25,7 +25,7 @@ function watched() {
   return { watch, gateways, starts, poll };
 }
 
-test('a hold between two polls is one episode for all gateways', async () => {
+test('combines the counter increases of all gateways into one failover episode', async () => {
   const { watch, gateways, poll } = watched();
   await poll();
   assert.equal(await poll(), undefined);
@@ -48,7 +48,7 @@ test('a hold between two polls is one episode for all gateways', async () => {
   assert.deepEqual(watch.factsOf('web-0'), []);
 });
 
-test('a long hold is reported when it has an outcome', async () => {
+test('reports a long-held statement only once it has an outcome', async () => {
   const { gateways, poll } = watched();
   const [{ held, heldStatements, closedConnections }] = gateways;
   await poll();
@@ -76,7 +76,7 @@ test('adds up the throttled sessions of all gateways and shards', async () => {
   assert.equal(waitingText(watch.view, 1.3), '20 throttled; failover 1.3 s');
 });
 
-test('a KILL is no episode, and does not add to the next one', async () => {
+test('a KILL is not reported as a failover episode, and is not counted in the next one', async () => {
   const { gateways, poll } = watched();
   await poll();
   gateways[0].heldStatements.inc();
@@ -88,7 +88,7 @@ test('a KILL is no episode, and does not add to the next one', async () => {
   assert.deepEqual((await poll())?.episode, { ...ZERO, resume: 1 });
 });
 
-test('totals survive a silent gateway and its restart', async () => {
+test('keeps the totals when a gateway stops responding and restarts', async () => {
   const { watch, gateways, starts, poll } = watched();
   gateways[0].recoveries.inc({ outcome: 'abort' }, 2);
   gateways[0].recoveries.inc({ outcome: 'committed' });
@@ -104,7 +104,7 @@ test('totals survive a silent gateway and its restart', async () => {
   assert.deepEqual(watch.view?.counts, { ...ZERO, abort: 4, committed: 2, close: 2 });
 });
 
-test('what happened while nobody watched is counted, but is no episode', async () => {
+test('recoveries without viewers count toward the totals, but are not reported as an episode', async () => {
   const { watch, gateways, poll } = watched();
   await poll();
   gateways[1].recoveries.inc({ outcome: 'replay' });

@@ -9,7 +9,7 @@ import type { SeenGateway } from './platform.ts';
 const NONE: GatewayCounts = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
 const KEYS = Object.keys(NONE) as readonly (keyof GatewayCounts)[];
 
-/** Counters that never rest are reported after so many milliseconds. */
+/** An episode is reported after this long even if its counters are still increasing. */
 const MAX_EPISODE_MS = 10_000;
 
 const add = (a: GatewayCounts, b: GatewayCounts, factor = 1): GatewayCounts =>
@@ -25,8 +25,9 @@ function throttledIn({ processes }: SeenGateway): Pick<GatewayView, 'throttled'>
 }
 
 /**
- * Follows the metrics of the gateway processes. A hold can be shorter than the polling interval, so
- * it is found by the increase of counters. The increases of one failover make one episode.
+ * Tracks the metrics of the gateway processes. A statement can be held for less than the polling
+ * interval, so holds are detected from counter increases. An episode is the sum of the increases
+ * during one failover.
  */
 export class GatewayWatch {
   /** The last reading of each process. */
@@ -41,7 +42,10 @@ export class GatewayWatch {
     return this.#view;
   }
 
-  /** What happened while nobody watched is added to the totals, but makes no episode. */
+  /**
+   * Resumes after a period without viewers, whose increases count toward the totals but not toward
+   * an episode.
+   */
   resume(): void {
     this.#followed.clear();
     this.#episode = undefined;
@@ -73,7 +77,7 @@ export class GatewayWatch {
     return { kind: 'gateway', at, gateway: this.#view, ...(episode && { episode }) };
   }
 
-  /** Of one process; none for any other part. */
+  /** Returns the details of a gateway process, or an empty list for any other component. */
   factsOf(name: string): readonly Fact[] {
     const view = this.#view;
     const counts = this.#last.get(name)?.counts;
@@ -87,7 +91,10 @@ export class GatewayWatch {
     ];
   }
 
-  /** @returns the increase that belongs to an episode */
+  /**
+   * Records a reading.
+   * @returns the counter increases to add to the current episode
+   */
   #take(name: string, start: string, reading: GatewayReading): GatewayCounts {
     const last = this.#last.get(name);
     const isSameProcess =
@@ -100,7 +107,9 @@ export class GatewayWatch {
     return wasFollowed ? increase : NONE;
   }
 
-  /** An episode ends when no session waits, and the counters rest. */
+  /**
+   * Returns the episode's counts once no session is waiting and the counters have stopped changing.
+   */
   #finishedEpisode(
     increase: GatewayCounts,
     waiting: number,
@@ -121,7 +130,7 @@ export class GatewayWatch {
   }
 }
 
-/** The event log's line about an episode. */
+/** Formats the gateway's counts during a failover as an event log entry. */
 export function entryOfEpisode(counts: GatewayCounts, at: number): Entry {
   const { held, resume, replay, committed, abort, close } = counts;
   const recovered = resume + replay + committed + abort;

@@ -9,7 +9,7 @@ const GOOD = {
   'x-holdfast-token': TOKEN,
 };
 
-test('a page that the server gave out may press buttons, under each name of this machine', () => {
+test('accepts a same-origin request with the token for every loopback host name', () => {
   assert.equal(refusal(GOOD, TOKEN), undefined);
   const other = { host: 'localhost:9000', origin: 'http://localhost:9000' };
   assert.equal(refusal({ ...GOOD, ...other }, TOKEN), undefined);
@@ -24,7 +24,7 @@ const HOSTS = [
   '',
 ];
 
-test('another host is refused, also one that begins like this machine', () => {
+test('refuses any other Host header, even one with a loopback name as its prefix', () => {
   for (const host of HOSTS) {
     const why = refusal({ ...GOOD, host, origin: `http://${host}` }, null) ?? '';
     assert.match(why, /is not allowed\. Open the dashboard at localhost/, host);
@@ -42,7 +42,7 @@ const ORIGINS = [
   'null',
 ];
 
-test('a foreign website is refused, also one on another port of this machine', () => {
+test('refuses cross-origin requests, even from another port on localhost', () => {
   for (const origin of ORIGINS) {
     assert.match(
       refusal({ ...GOOD, origin }, TOKEN) ?? '',
@@ -52,7 +52,7 @@ test('a foreign website is refused, also one on another port of this machine', (
   }
 });
 
-test('a missing, a shorter and another token are refused', () => {
+test('refuses a missing, truncated or wrong token', () => {
   for (const token of [undefined, '', '0123', 'f123456789abcdef', `${TOKEN}0`]) {
     const { 'x-holdfast-token': _, ...rest } = GOOD;
     const headers = token === undefined ? rest : { ...rest, 'x-holdfast-token': token };

@@ -1,19 +1,21 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** Has the token that a dashboard was given with its HTML. No foreign website can read or send it. */
+/**
+ * The header for the CSRF token from the dashboard's HTML. Other origins cannot read or send it.
+ */
 const TOKEN_HEADER = 'x-holdfast-token';
 
-/** Names of this machine; any port, so that a dashboard can be looked at through a tunnel. */
+/** The loopback host names. Any port is allowed, so that the dashboard works through a tunnel. */
 const HOST = /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/;
 
 /**
- * Why a request is refused; undefined: it is not. Whoever may press the buttons kills databases, so
- * only a dashboard that this server gave out gets in:
- * - `Host`: a website whose own name points here (DNS rebinding) would else be taken for this page;
- * - `Origin`: a browser says with it which website a request comes from;
- * - the token: made at each start, known only to whoever has read the dashboard.
- * @param token null: the request is for the dashboard itself, which anybody on this machine may read
+ * Returns the reason for refusing a request, or undefined to accept it. The dashboard can kill
+ * databases, so only pages from this server are accepted:
+ * - `Host` must be a loopback name, which prevents DNS rebinding.
+ * - `Origin`, if present, must match `Host`.
+ * - The token must match. It is generated at each start and embedded in the HTML.
+ * @param token null for static files, which any local user may read
  */
 export function refusal(headers: IncomingHttpHeaders, token: string | null): string | undefined {
   const { host = '', origin, [TOKEN_HEADER]: given } = headers;
@@ -28,6 +30,6 @@ export function refusal(headers: IncomingHttpHeaders, token: string | null): str
   return 'The dashboard token is missing or expired. Reload the page.';
 }
 
-/** Takes the same time wherever the two differ. */
+/** Compares tokens in constant time. */
 const isSame = (given: string, token: string): boolean =>
   given.length === token.length && timingSafeEqual(Buffer.from(given), Buffer.from(token));

@@ -11,7 +11,7 @@ import type { Slot } from './slots.ts';
 
 const TIMEOUT_MS = 3000;
 
-/** Replaces the names of edge pods by those of their parts. A node without one is left out. */
+/** Replaces edge pod names with component names. Nodes without an edge pod are omitted. */
 export function namedAsParts(
   { address, holder, nodes }: VirtualIpOnNodes,
   slots: readonly Slot[],
@@ -28,10 +28,10 @@ export function namedAsParts(
   };
 }
 
-/** Observes and pauses the keepalived pods beside the edges. */
+/** Observes and pauses the keepalived pods on the nodes of the edge pods. */
 export class KeepalivedPods {
   readonly #kube: Kube;
-  /** The paused keepalived pods, by the part name of their nginx. */
+  /** The paused keepalived pods, by the component name of their nginx. */
   readonly #paused = new Map<string, string>();
   #status: VirtualIpOnNodes | undefined;
 
@@ -39,12 +39,15 @@ export class KeepalivedPods {
     this.#kube = kube;
   }
 
-  /** As of the last look; undefined: there is no virtual IP. */
+  /** The result of the last poll, or undefined if there is no virtual IP. */
   get status(): VirtualIpOnNodes | undefined {
     return this.#status;
   }
 
-  /** Never rejects: a user may lack the RBAC permissions for the namespace of keepalived. */
+  /**
+   * Polls the virtual IP. Never rejects, because the user may lack RBAC permissions in keepalived's
+   * namespace.
+   */
   async look(pods: readonly Pod[]): Promise<void> {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     this.#status = await observeVirtualIp(this.#kube, pods, { signal })
@@ -59,7 +62,7 @@ export class KeepalivedPods {
     await signalKeepalived(this.#kube, pod, 'STOP');
   }
 
-  /** Does nothing unless it was paused here. */
+  /** Resumes a keepalived that {@link pause} has frozen. Otherwise does nothing. */
   async resume(part: string): Promise<void> {
     const pod = this.#paused.get(part);
     this.#paused.delete(part);

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { readFrom } from '../../platform/local/commands/logs.ts';
 
-/** So many lines are shown of a log. */
+/** The number of log lines to show. */
 export const LINES = 12;
-/** Enough for so many lines. */
+/** How much to read from the end of a log file to get {@link LINES} lines. */
 const TAIL_BYTES = 8000;
 
 /** The last lines of a file. */
@@ -16,7 +16,7 @@ export function linesOf(path: string): readonly string[] {
 export const lastLines = (text: string): readonly string[] =>
   text.trimEnd().split('\n').slice(-LINES).map(readable);
 
-/** Programs of this project write JSON: its time and its message are what a person reads. */
+/** Formats a JSON log line as its time and message. Other lines are returned unchanged. */
 function readable(line: string): string {
   try {
     const { time, msg, err } = JSON.parse(line) as {

@@ -19,32 +19,34 @@ import { containerOf, PodSlots, startOf, type Slot } from './slots.ts';
 
 const TIMEOUT_MS = 3000;
 const STRIKE_MS = 20_000;
-/** How long a killed server counts as dead, unless it is seen to be started again. */
+/** How long a killed server is shown as dead, unless its restart is observed earlier. */
 const DEAD_MS = 20_000;
-/** A server that was frozen so long ago, and is ready, goes on: somebody else has woken it. */
+/**
+ * A server that is ready this long after it was frozen is assumed to have been resumed externally.
+ */
 const THAWED_MS = 15_000;
 
-/** What the dashboard did last to a part. */
+/** The last fault that the dashboard injected into a component. */
 interface Struck {
   readonly fault: Fault;
-  /** Which start of the server that was. */
+  /** Identifies the affected container instance (see `startOf`). */
   readonly start: string;
   readonly atMs: number;
-  /** Of an nginx. */
+  /** The outage reported to the test clients, if the component is an nginx. */
   readonly broken: EdgeFault | undefined;
 }
 
-/** What {@link OnKubernetes} is given. */
+/** The options of {@link OnKubernetes}. */
 export interface ClusterOptions {
   readonly stack: InstalledStack;
   readonly cuts: Cuts;
   readonly faults: readonly Fault[];
   readonly hint: string;
-  /** The address that leads to one nginx alone. */
+  /** Returns the address that reaches one specific nginx. */
   readonly addressOf: (part: string, pod: Pod) => string;
   /** The clients' only URL, if they use the virtual IP. */
   readonly virtualUrl?: string | undefined;
-  /** Called just before an nginx is broken, and when it is back. */
+  /** Called just before a fault is injected into an nginx, and again when it has recovered. */
   readonly edgeBroken: (fault: EdgeFault) => void;
 }
 
@@ -75,12 +77,12 @@ export class OnKubernetes implements Platform {
     await this.#keepalived.resumeAll();
   }
 
-  /** The pod of the operator that acts; undefined while none does. */
+  /** The active operator's pod, or undefined while no operator is active. */
   get leader(): Pod | undefined {
     return this.#leader;
   }
 
-  /** The pod that has a part now. */
+  /** The pod that currently runs a component. */
   podOf(name: string): Pod | undefined {
     return this.#slots.find((slot) => slot.name === name)?.pod;
   }
@@ -147,7 +149,7 @@ export class OnKubernetes implements Platform {
       const found = await stack.leader(signal).catch(() => null);
       [this.#leader, this.#view] = [found?.pod, found?.status ?? null];
     }
-    // mysqld is started again within its container: the operator tells how it goes on.
+    // mysqld restarts inside its container, so from here on its state comes from the operator.
     for (const { name, role } of this.#view?.members ?? []) {
       if (role === 'unreachable' && this.#struck.get(name)?.fault === 'kill') this.#mended(name);
     }
@@ -200,7 +202,7 @@ export class OnKubernetes implements Platform {
     try {
       const at = await this.#inject(name, pod, fault);
       if (broken !== undefined && virtualUrl !== undefined) {
-        // The virtual IP moves on, however long this nginx stays broken.
+        // The outage ends when the virtual IP moves, however long this nginx stays down.
         this.#struck.set(name, { fault, start, atMs: performance.now(), broken: undefined });
         this.#options.edgeBroken(behindVirtualIp(virtualUrl, fromMs, sharedNow()));
       }
@@ -262,7 +264,7 @@ export class OnKubernetes implements Platform {
     return Date.now();
   }
 
-  /** @returns when it was sent, by the clock of the pod: that of the operator's events */
+  /** @returns when the signal was sent, by the pod's clock, which operator events also use */
   async #signal(name: string, signal: 'KILL' | 'STOP' | 'CONT'): Promise<number> {
     const { pod, server } = this.#found(name);
     const { container, process } = SERVERS[server];
@@ -270,21 +272,21 @@ export class OnKubernetes implements Platform {
     const limit = { signal: AbortSignal.timeout(STRIKE_MS) };
     const { kube } = this.#options.stack;
     try {
-      const said = await kube.exec(where, signalScript(process, signal), limit);
-      return Number(said) || Date.now();
+      const output = await kube.exec(where, signalScript(process, signal), limit);
+      return Number(output) || Date.now();
     } catch (error) {
-      // The shell may end with its container before it has said so.
+      // The shell can be killed with its container (exit code 137) before it prints the time.
       if (signal === 'KILL' && /\b137\b/.test((error as Error).message)) return Date.now();
       throw error;
     }
   }
 
-  /** Nothing is wrong any more with what the dashboard did to a part. */
+  /** Clears the record of an injected fault once it has ended. */
   #mended(name: string): void {
     const broken = this.#struck.get(name)?.broken;
     if (broken !== undefined) this.#options.edgeBroken({ ...broken, untilMs: sharedNow() });
     this.#struck.delete(name);
-    // Kubernetes restarts a paused nginx, and its keepalived must not stay behind.
+    // Kubernetes restarts a paused nginx, and its keepalived must not stay paused.
     void this.#keepalived.resume(name).catch(() => undefined);
   }
 

@@ -1,3 +1,13 @@
+/*
+ * The dashboard shows a running stack in the browser, and lets the user inject faults into it.
+ *
+ * - `server/` polls the stack (`stack.ts`) through a platform adapter (`this-machine.ts`,
+ *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `proof.ts` runs
+ *   the test clients of `proof/live/`. This file connects these modules.
+ * - `protocol.ts` defines the events and commands.
+ * - `world/` builds the view model from the events, and `browser/` draws it.
+ */
+
 import type { News, Order } from '../protocol.ts';
 import { Audience } from './audience.ts';
 import type { Platform } from './platform.ts';
@@ -6,23 +16,24 @@ import { serveDashboard } from './server.ts';
 import { WatchedShards, type ShardSource } from './shards.ts';
 import type { WatchedStack } from './stack.ts';
 
-/** A dashboard that is served. */
+/** A running dashboard server. */
 export interface OpenDashboard {
-  /** On loopback. */
+  /** The port on the loopback interface. */
   readonly port: number;
   /**
-   * Ends its clients, and serves nobody any more.
-   * @param signal gives up waiting until the last of their rows is deleted
+   * Stops the server and the test clients.
+   * @param signal aborts the wait for the test clients' rows to be deleted
    */
   readonly close: (signal: AbortSignal) => Promise<void>;
 }
 
 /**
  * Serves the dashboard of a stack.
- * @param port 0: any that is free
- * @param load what the dashboard's clients are told
- * @param platformFor where the stack runs; it calls the given function just before an nginx is broken
- * @param source finds the other shards
+ * @param port 0 selects a free port
+ * @param load the configuration of the test clients
+ * @param platformFor creates the platform adapter, which calls `edgeBroken` just before it injects
+ * a fault into an nginx
+ * @param source discovers the other shards
  */
 export async function openDashboard(
   port: number,
@@ -38,7 +49,9 @@ export async function openDashboard(
   };
   let isWatched = false;
   let isLoaded = false;
-  /** The test clients use the HTTP API, which a database-only stack does not have. */
+  /**
+   * Starts or stops the test clients. They need the HTTP API, which a database-only stack lacks.
+   */
   const followEdge = (): void => {
     const isWanted = isWatched && stack.hasEdge && load.urls.length > 0;
     if (isWanted === isLoaded) return;
@@ -46,13 +59,13 @@ export async function openDashboard(
     if (isWanted) proof.begin();
     else proof.end();
   };
-  const proof: Proof = new Proof(load, (said) => report(said, { tell, stack, proof }));
+  const proof: Proof = new Proof(load, (message) => report(message, { tell, stack, proof }));
   const shards: WatchedShards = new WatchedShards(
     platformFor((fault) => proof.edgeBroken(fault)),
     { source, tell, opened: (shard, access) => proof.addShard(shard, access) },
   );
   const stack = shards.first;
-  // While somebody looks, the stack is watched, and clients use it.
+  // Polling and the test load run only while the dashboard has viewers.
   const audience = new Audience(
     () => {
       shards.watch();
@@ -103,19 +116,19 @@ interface Receivers {
   readonly proof: Proof;
 }
 
-/** Passes on a report of the test clients. */
-function report(said: LoadReport, { tell, stack, proof }: Receivers): void {
-  switch (said.kind) {
+/** Forwards a report from the test clients to the event stream or the event log. */
+function report(message: LoadReport, { tell, stack, proof }: Receivers): void {
+  switch (message.kind) {
     case 'traffic':
-      return tell(said);
+      return tell(message);
     case 'verdict':
-      return tell({ kind: 'verdict', at: Date.now(), verdict: said.verdict });
+      return tell({ kind: 'verdict', at: Date.now(), verdict: message.verdict });
     case 'refused':
       stack.say({ at: Date.now(), sign: 'cut', text: 'The test load was turned off', more: '' });
       return tell(proof.news());
     case 'wrong':
-      return stack.say({ at: Date.now(), sign: 'dead', text: said.text, more: said.more });
+      return stack.say({ at: Date.now(), sign: 'dead', text: message.text, more: message.more });
     default:
-      return said satisfies never;
+      return message satisfies never;
   }
 }

@@ -22,14 +22,14 @@ const seenAs = (seen: Partial<Seen>, operator: OperatorView | null, before = PRI
   return `${state} ${role}`.trim();
 };
 
-test('a member that is silent for a moment is as it was before', () => {
+test('a briefly unreachable member keeps its previous state', () => {
   assert.equal(seenAs({}, view('unreachable', 300)), 'up primary');
   assert.equal(seenAs({}, view('unreachable', 1500)), 'starting');
   assert.equal(seenAs({}, view('unreachable', 300), { ...PRIMARY, state: 'dead' }), 'starting');
   assert.equal(seenAs({}, null), 'up primary');
 });
 
-test('what happened to its process comes before what the operator says', () => {
+test('the process state takes precedence over the role that the operator reports', () => {
   assert.equal(seenAs({ process: 'gone' }, view('primary')), 'dead');
   assert.equal(seenAs({ process: 'stopped' }, view('primary')), 'frozen');
   assert.equal(seenAs({ process: 'ending' }, view('primary')), 'ending');
@@ -38,7 +38,7 @@ test('what happened to its process comes before what the operator says', () => {
   assert.equal(seenAs({}, view('replica')), 'up replica');
 });
 
-test('a card says that writes are blocked, or that its member is errant', () => {
+test("a member's card shows an alert for blocked writes or errant transactions", () => {
   const alertOf = (member: Omit<MemberView, 'name'>): string | undefined =>
     partOf(SEEN, {
       operator: { ...view(''), members: [{ name: 'mysql-0', ...member }] },

@@ -2,21 +2,21 @@ import type { MemberView, OperatorView } from '../../operator/view.ts';
 import type { Part, State } from '../protocol.ts';
 import type { Seen } from './platform.ts';
 
-/** What is known of one part besides what the place sees. */
+/** Information about a component from sources other than the platform. */
 export interface Known {
   readonly operator: OperatorView | null;
-  /** How it was told last. */
+  /** The component's last published state. */
   readonly before: Part | undefined;
-  /** It was added by scaling up, and has not run yet. */
+  /** Whether the component was added by a scale-up and has not run yet. */
   readonly isNew?: boolean;
 }
 
-/** A replica that lacks more transactions, or is longer behind, has still to catch up. */
+/** A replica that lags by more transactions or seconds than this is shown as catching up. */
 const CLOSE = 500;
 const CLOSE_SECONDS = 3;
 
-/** On a busy machine a member may be silent for so long, in milliseconds, and nothing is wrong. */
-const PATIENCE_MS = 1000;
+/** On a busy machine, a healthy member can be unresponsive for this long. */
+const GRACE_MS = 1000;
 
 const AWAY = {
   gone: 'dead',
@@ -26,7 +26,7 @@ const AWAY = {
   ending: 'ending',
 } as const;
 
-/** A part as the place where it runs and the operator describe it together. */
+/** Derives a component's state from the platform's observation and the operator's status. */
 export function partOf(seen: Seen, { operator, before, isNew }: Known): Part {
   const { name, kind, isCut, clients } = seen;
   if (seen.process === 'exited' && before !== undefined) return before;
@@ -46,8 +46,8 @@ export function partOf(seen: Seen, { operator, before, isNew }: Known): Part {
   }
   if (isCut) return { ...part, state: 'cut' };
   if (process !== 'runs') return { ...part, state: AWAY[process], role: '' };
-  // Without the operator, or while it waits for an answer, nobody knows better than before.
-  const isSilent = member?.role === 'unreachable' && (member.lastContactMs ?? 0) < PATIENCE_MS;
+  // Keep the previous state if the operator is unavailable or has only briefly lost contact.
+  const isSilent = member?.role === 'unreachable' && (member.lastContactMs ?? 0) < GRACE_MS;
   if (isMember && (member === undefined || (isSilent && before?.state === 'up'))) {
     return { ...part, role: before?.role ?? '', state: before?.state ?? 'starting' };
   }

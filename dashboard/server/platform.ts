@@ -5,69 +5,77 @@ import type { ProcessView } from '../../platform/status/process.ts';
 import type { Details, Fault, GatewayView, Hello, VirtualIp } from '../protocol.ts';
 import type { Entry } from './event-log.ts';
 
-/** A part as the platform where it runs sees it. */
+/** A component as observed by its platform. */
 export interface Seen {
   readonly name: string;
   readonly kind: ProcessView['kind'];
   /**
-   * `starting` until it serves, `ending` while it finishes what it has begun. `exited`: the next
-   * look tells whether it has failed or was scaled down.
+   * The process is `starting` until it serves requests, and `ending` during a graceful shutdown.
+   * After `exited`, the next poll shows whether it failed or was scaled down.
    */
   readonly process: 'runs' | 'starting' | 'stopped' | 'ending' | 'exited' | 'gone';
   readonly isCut: boolean;
-  /** Of a Redis server; null: it is none, or nobody knows. */
+  /** The role of a Redis server or operator. Null if unknown, and for other components. */
   readonly role: string | null;
-  /** Clients that are connected to an edge; null: it is none, or nobody knows. */
+  /** The number of clients connected to an nginx. Null if unknown, and for other components. */
   readonly clients: number | null;
 }
 
-/** The gateway's addresses, and what its processes report. */
+/** The gateway's addresses and the metrics of its processes. */
 export interface SeenGateway extends Pick<GatewayView, 'address' | 'readAddress'> {
   readonly processes: readonly {
     readonly name: string;
     /** Changes when the process is restarted, which resets its counters. */
     readonly start: string;
-    /** Its `/metrics`; null: it does not respond. */
+    /** The body of `/metrics`, or null if the process does not respond. */
     readonly metrics: string | null;
   }[];
 }
 
-/** What has happened since an earlier look. Times are milliseconds since 1970. */
+/** The events since an earlier poll. Times are Unix milliseconds. */
 export interface Happened {
-  /** Servers that were killed, by the dashboard or by somebody else. */
+  /** The servers that were killed, from the dashboard or externally. */
   readonly ended: readonly { readonly name: string; readonly at: number }[];
-  /** What else is worth a line in the log. */
+  /** Other events for the event log. */
   readonly said: readonly Entry[];
 }
 
-/** Where a stack runs: how its parts are seen there, and how they are broken. */
+/** The adapter that observes a stack's components and injects faults, locally or on Kubernetes. */
 export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
   /**
-   * Looks at all parts.
-   * @param since tells what has happened after it, milliseconds since 1970
-   * @throws Error when the platform does not answer
+   * Polls all components.
+   * @param since only events after this time (Unix ms) are returned
+   * @throws Error when the platform does not respond
    */
   readonly look: (since: number) => Promise<Happened>;
-  /** Every part, as far as the last look tells. */
+  /** All components as of the last poll. */
   readonly parts: () => readonly Seen[];
-  /** As far as the last look tells; null: it is disabled. */
+  /** The virtual IP as of the last poll, or null if it is disabled. */
   readonly virtualIp: () => VirtualIp | null;
-  /** What the acting operator says; null while none answers. */
+  /** Fetches the active operator's status. Resolves to null if no operator responds. */
   readonly operator: () => Promise<OperatorView | null>;
-  /** Polls the gateway processes of the last look; null: the gateway is off. */
+  /**
+   * Fetches the metrics of the gateways found by the last poll. Null if the gateway is disabled.
+   */
   readonly gateway: () => Promise<SeenGateway | null>;
-  /** What the process that makes backups says; null: there is none, or it does not answer. */
+  /** Fetches the status of the backup process. Null if it does not exist or does not respond. */
   readonly backup: () => Promise<BackupView | null>;
-  /** @throws Error when the follower's parent does not respond */
+  /**
+   * Fetches the migration's status.
+   * @throws Error when the process that supervises the migration's follower does not respond
+   */
   readonly migration: () => Promise<Report>;
   /**
-   * Does to a part what a person would do in a terminal.
-   * @returns when that was, milliseconds since 1970
-   * @throws Error with a sentence when it cannot be done
+   * Injects a fault into a component, as an administrator would from a terminal.
+   * @returns the time of the fault in Unix milliseconds
+   * @throws Error with a message for the user if the fault cannot be injected
    */
   readonly strike: (part: string, fault: Fault) => Promise<number>;
-  /** Lets a frozen part go on, and joins one that is cut off. @throws Error as `strike` does */
+  /**
+   * Resumes a frozen component, or reconnects a partitioned one.
+   * @throws Error as `strike` does
+   */
   readonly bringBack: (part: string) => Promise<void>;
-  /** What is known of a part, and the end of its log; undefined: there is no such part. */
+  /** Fetches a component's details and last log lines. Undefined for an unknown component. */
   readonly details: (part: string) => Promise<Details | undefined>;
 }

@@ -6,59 +6,59 @@ import type { Load, Moment, News, Verdict } from '../protocol.ts';
 /** How the checker reaches the primary of a shard. */
 export interface ShardAccess {
   readonly operatorPort: number;
-  /** Port of each member for sessions with the rights of the operator, by name. */
+  /** Each member's port for sessions with the operator's privileges, by member name. */
   readonly sqlPorts: Readonly<Record<string, number>>;
   readonly sqlPassword: string;
   readonly sqlTls?: TlsPeer | undefined;
 }
 
-/** What the threads of the dashboard's load are told once. It has the access to shard 0. */
+/** The startup data of the test load's worker threads. The inherited fields refer to shard 0. */
 export interface LoadData extends ShardAccess {
   /** Path of the worker that generates the load. */
   readonly program: string;
   /** Scheme, host and port of each edge. */
   readonly urls: readonly string[];
-  /** The bearer token of the clients. It is in no news and no history. */
+  /** The test clients' bearer token. It never appears in events or history files. */
   readonly token: string;
-  /** Clients pause so many times longer: on a cluster, the same cores carry more. */
+  /** The multiplier for the clients' pauses. On a cluster, the same CPU cores have more work. */
   readonly patience: number;
-  /** A history that shows something wrong is kept there. */
+  /** The directory in which histories with violations are saved. */
   readonly directory: string;
 }
 
-/** Tells the checker of a shard from 1. */
+/** Registers an additional shard (1 or higher) with the checker. */
 export interface ShardOrder {
   readonly kind: 'shard';
   readonly shard: number;
   readonly access: ShardAccess;
 }
 
-/** To the load. */
+/** A command for the load thread. */
 export type LoadOrder =
   | ShardOrder
-  /** `isFresh`: new clients begin at once, even if the load is the same. */
+  /** Sets the load. With `isFresh`, new clients start immediately even if the load is unchanged. */
   | { readonly kind: 'load'; readonly load: Load; readonly isFresh?: boolean }
   | { readonly kind: 'edge broken'; readonly fault: EdgeFault };
 
-/** From the load. `at` is in milliseconds since 1970. */
+/** A message from the load thread. `at` is in Unix milliseconds. */
 export type LoadReport =
   | { readonly kind: 'traffic'; readonly at: number; readonly moments: readonly Moment[] }
-  /** `isIdle`: nothing is asked any more, and no row of it is left. */
+  /** `isIdle` means that the clients have stopped and all their rows are deleted. */
   | { readonly kind: 'verdict'; readonly verdict: Verdict; readonly isIdle: boolean }
   /** The API's access control has refused a request, with this HTTP status. */
   | { readonly kind: 'refused'; readonly status: number }
-  /** Something that must not be. */
+  /** A violation or error to show in the event log. */
   | { readonly kind: 'wrong'; readonly text: string; readonly more: string };
 
 /** An nginx that was killed or frozen. */
 export interface EdgeFault {
-  /** When, by the clock of all threads ({@link sharedNow}). */
+  /** When the fault started, by {@link sharedNow}. */
   readonly fromMs: number;
-  /** When it was gone, or went on. Infinity: not yet; the same fault is told again then. */
+  /** When the nginx exited or resumed. Infinity until then, when the fault is reported again. */
   readonly untilMs: number;
-  /** Client ports of its connections when it was broken; null: the system does not tell. */
+  /** The client ports connected to the nginx at the time of the fault, or null if unavailable. */
   readonly ports: ReadonlySet<number> | null;
-  /** Where ports do not tell: the address that leads to this nginx alone. */
+  /** The addresses that reach only this nginx. Used when `ports` is unavailable. */
   readonly addresses?: ReadonlySet<string>;
 }
 
@@ -66,10 +66,11 @@ export interface EdgeFault {
 const TAKEOVER_MS = 2000;
 
 /**
- * Behind a virtual IP, clients cannot tell which nginx has their connection. Requests count as lost
- * with the broken one only if they began before the address had to move.
- * @param url of the virtual IP
- * @param struckMs when the fault took effect, at the latest
+ * Describes an nginx fault behind a virtual IP, where clients cannot tell which nginx they use. A
+ * failed request is attributed to the fault only if it started before the address should have
+ * moved.
+ * @param url the URL of the virtual IP
+ * @param struckMs the latest time at which the fault took effect
  */
 export const behindVirtualIp = (url: string, fromMs: number, struckMs = fromMs): EdgeFault => ({
   fromMs,
@@ -83,14 +84,14 @@ const refusalOf = (status: number): string =>
     ? "The test clients exceed the API's rate limit (429). Raise api.rateLimit.perSecond, then choose a load."
     : `The API rejects the built-in token of the test clients (${status}). Restart the web processes and the dashboard.`;
 
-/** The dashboard's clients with their checker, in threads that exist only while somebody looks. */
+/** Runs the test clients and their checker in worker threads while the dashboard has viewers. */
 export class Proof {
   readonly #data: LoadData;
   readonly #onReport: (report: LoadReport) => void;
   readonly #shards: ShardOrder[] = [];
   #thread: Worker | undefined;
   #load: Load = 'gentle';
-  /** Why the clients were turned off; undefined: they were not, or a load was chosen since. */
+  /** Why the test clients were turned off automatically. Cleared when the user selects a load. */
   #refusal: string | undefined;
   /** The last nginx that held the virtual IP. */
   #holder: string | null = null;
@@ -123,13 +124,16 @@ export class Proof {
     this.#order({ kind: 'load', load: this.#load });
   }
 
-  /** Its clients stop at once. Its threads end when the last of its rows is deleted. */
+  /** Stops the clients immediately. The threads exit once all test rows are deleted. */
   end(): void {
     this.#isWanted = false;
     this.#order({ kind: 'load', load: 'off' });
   }
 
-  /** Ends them, and waits for that. @param signal ends them at once, whatever they leave behind */
+  /**
+   * Stops the clients, and waits for the threads to exit.
+   * @param signal terminates the threads immediately, even if test rows remain
+   */
   async close(signal: AbortSignal): Promise<void> {
     const thread = this.#thread;
     if (thread === undefined) return;
@@ -151,7 +155,9 @@ export class Proof {
     if (hasMoved && this.#isWanted) this.#order({ kind: 'load', load: this.#load, isFresh: true });
   }
 
-  /** A round with rows on a shard is not verified before the shard was added here. */
+  /**
+   * Registers a shard with the checker. Rounds with rows on that shard are not verified until then.
+   */
   addShard(shard: number, access: ShardAccess): void {
     const order = { kind: 'shard', shard, access } as const;
     this.#shards.push(order);

@@ -3,10 +3,10 @@ import { Problem } from '../../common/errors/problem.ts';
 import type { News } from '../protocol.ts';
 import type { World } from './server.ts';
 
-/** News are shown again with so much delay at most. */
+/** The timer interval of a replay, and so the maximum delay of a replayed event. */
 const STEP_MS = 40;
 
-/** A line of a drill's history that the dashboard is told. Checks pass over it. */
+/** A dashboard event in a drill's history file. The history checker skips these lines. */
 interface RecordingLine {
   readonly type: 'news';
   readonly news: News;
@@ -14,18 +14,18 @@ interface RecordingLine {
 
 type Listener = (news: News) => void;
 
-/** A recording can only be watched. */
+/** Handlers that refuse every command, because a recording is read-only. */
 const untouched = (why: string): Pick<World, 'obey' | 'details'> => ({
   obey: () => Promise.resolve(why),
   details: () => Promise.resolve({ facts: [], log: [] }),
 });
 
-/** Everything that a dashboard is told of a drill, for those who look now and those who look later. */
+/** Records the dashboard events of a drill, for live viewers and for later replay. */
 export class Recording {
   #news: News[] = [];
   readonly #listeners = new Set<Listener>();
 
-  /** So far, in the order in which it was told; a `hello` begins anew. */
+  /** The events since the last `hello`, in order. */
   get news(): readonly News[] {
     return this.#news;
   }
@@ -36,7 +36,7 @@ export class Recording {
     for (const listen of this.#listeners) listen(news);
   }
 
-  /** For a dashboard that shows it while it is made. */
+  /** A dashboard backend that streams the events live as they are recorded. */
   get world(): World {
     const join = (listen: Listener) => {
       this.#listeners.add(listen);
@@ -49,7 +49,7 @@ export class Recording {
   }
 }
 
-/** Shows a recording from its beginning to everybody who opens the dashboard, as fast as it happened. */
+/** Replays a recording from the start, at its original speed, for each viewer who connects. */
 export function replayed(recording: readonly News[]): World {
   const first = recording.find(({ kind }) => kind === 'hello');
   if (first === undefined) throw new Error('Invalid recording: it has no "hello" message.');
@@ -66,7 +66,10 @@ export function replayed(recording: readonly News[]): World {
   return { join, ...untouched('This is a recording. Reload the page to replay it.') };
 }
 
-/** The recording in a drill's history. @throws Problem when there is none */
+/**
+ * Reads the dashboard events from a drill's history file.
+ * @throws Problem if the file has none
+ */
 export function readRecording(path: string): readonly News[] {
   const lines = textOf(path)
     .split('\n')

@@ -1,11 +1,11 @@
 import type { Seen } from './platform.ts';
 
-/** Follows which parts exist while a stack is scaled. */
+/** Tracks which components exist as a stack is scaled. */
 export class Roster {
   #names: ReadonlySet<string> = new Set();
   readonly #new = new Set<string>();
 
-  /** @returns the differences from the last call. The parts of the first call are not `added`. */
+  /** @returns the changes since the last call. The first call reports nothing as `added`. */
   update(parts: readonly Seen[]): { readonly added: string[]; readonly gone: string[] } {
     const before = this.#names;
     const names = new Set(parts.map(({ name }) => name));
@@ -17,7 +17,9 @@ export class Roster {
     return { added, gone };
   }
 
-  /** Whether a part was added and has not run yet. It is no fault that it has no process. */
+  /**
+   * Whether a component was added and has not run yet, so that its missing process is not a fault.
+   */
   isNew(name: string): boolean {
     return this.#new.has(name);
   }

@@ -14,39 +14,42 @@ const PARTS = [
   part('mysql-0', 'replica'),
   part('mysql-2', 'primary'),
 ];
-const told = (scenario: Scenario, parts: readonly Part[] = PARTS, random = 0): unknown =>
+const faultsOf = (scenario: Scenario, parts: readonly Part[] = PARTS, random = 0): unknown =>
   actionsOf(scenario, parts, { faults: ['kill', 'freeze'], random: () => random });
 
-test('a scenario finds its victims by their roles', () => {
-  assert.deepEqual(told('primary-kill'), [{ part: 'mysql-2', fault: 'kill' }]);
-  assert.deepEqual(told('primary-freeze'), [{ part: 'mysql-2', fault: 'freeze' }]);
-  assert.deepEqual(told('master-kill'), [{ part: 'redis-1', fault: 'kill' }]);
+test('a scenario selects its targets by role', () => {
+  assert.deepEqual(faultsOf('primary-kill'), [{ part: 'mysql-2', fault: 'kill' }]);
+  assert.deepEqual(faultsOf('primary-freeze'), [{ part: 'mysql-2', fault: 'freeze' }]);
+  assert.deepEqual(faultsOf('master-kill'), [{ part: 'redis-1', fault: 'kill' }]);
   const all = ['nginx-1', 'web-1', 'redis-1', 'mysql-2'];
   assert.deepEqual(
-    told('one-of-everything'),
+    faultsOf('one-of-everything'),
     all.map((name) => ({ part: name, fault: 'kill' })),
   );
 });
 
-test('a surprise breaks only what is up, in a way that is possible', () => {
+test('the surprise scenario picks a running component and a fault that it supports', () => {
   const frozen = [{ part: 'redis-0', fault: 'freeze' }];
-  assert.deepEqual(told('surprise', [part('web-0', '', 'dead'), part('redis-0')], 0.99), frozen);
+  assert.deepEqual(
+    faultsOf('surprise', [part('web-0', '', 'dead'), part('redis-0')], 0.99),
+    frozen,
+  );
   const last = { faults: ['kill', 'freeze', 'cut'], random: () => 0.99 } as const;
   assert.deepEqual(actionsOf('surprise', [part('redis-0')], last), frozen);
   assert.deepEqual(actionsOf('surprise', [part('web-0')], last), [{ part: 'web-0', fault: 'cut' }]);
 });
 
-test('without a victim there is a sentence instead', () => {
+test('a scenario without a target returns an explanation', () => {
   const without = PARTS.filter(({ role }) => role !== 'primary');
   assert.equal(
-    told('primary-kill', without),
+    faultsOf('primary-kill', without),
     'There is no primary now. Wait until one has taken over.',
   );
   assert.equal(
-    told('one-of-everything', without),
+    faultsOf('one-of-everything', without),
     'A component is still down. Wait until all have recovered.',
   );
-  assert.equal(told('surprise', []), 'No component is running, so no fault can be injected.');
+  assert.equal(faultsOf('surprise', []), 'No component is running, so no fault can be injected.');
 });
 
 test('the master nginx is paused only if another one can take the virtual IP', () => {
@@ -60,5 +63,5 @@ test('the master nginx is paused only if another one can take the virtual IP', (
   assert.match(String(pause(null)), /^No nginx holds/);
   const alone = [part('nginx-0', '', 'frozen'), part('nginx-1')];
   assert.match(String(pause('nginx-1', alone)), /Resume the paused one first/);
-  assert.match(String(told('edge-pause')), /^There is no virtual IP/);
+  assert.match(String(faultsOf('edge-pause')), /^There is no virtual IP/);
 });

@@ -1,23 +1,23 @@
 import { canBeCut, type Fault, type Part, type Scenario, type VirtualIp } from '../protocol.ts';
 
-/** Something to be done to a part. */
+/** A fault to inject into a component. */
 export interface Action {
   readonly part: string;
   readonly fault: Fault;
 }
 
 interface Circumstances {
-  /** What can be done there. */
+  /** The faults that the platform supports. */
   readonly faults: readonly Fault[];
-  /** From 0 to below 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly virtualIp?: VirtualIp | null;
 }
 
 /**
- * What a scenario breaks.
- * @param parts as they are now
- * @returns a sentence when there is nothing to break
+ * Selects the faults that a scenario injects.
+ * @param parts the components in their current state
+ * @returns the faults, or a message for the user if there is no suitable target
  */
 export function actionsOf(
   scenario: Scenario,

@@ -7,32 +7,35 @@ import type { Details, News, Order } from '../protocol.ts';
 import { servedFiles, type ServedFile } from './files.ts';
 import { refusal } from './guard.ts';
 
-/** What stands behind the dashboard. */
+/** The dashboard's backend: a live stack or a recording. */
 export interface World {
   /**
-   * Somebody looks.
-   * @returns what to begin with, what to call when that one has left, and the time in the world;
-   *   without it, it is now
+   * Subscribes a viewer to events.
+   * @returns the initial events, a function that unsubscribes, and optionally the backend's clock,
+   * which defaults to `Date.now`
    */
   readonly join: (tell: (news: News) => void) => {
     readonly news: readonly News[];
     readonly leave: () => void;
     readonly now?: () => number;
   };
-  /** @returns why it cannot be done; undefined: it was done */
+  /**
+   * Executes a command.
+   * @returns the error message, or undefined on success
+   */
   readonly obey: (order: Order) => Promise<string | undefined>;
-  /** @returns undefined for a part that there is not */
+  /** @returns undefined for an unknown component */
   readonly details: (part: string, shard: number) => Promise<Details | undefined>;
 }
 
-/** Of an order, and of news that a dashboard has not yet read. */
+/** The size limits for a command's body, and for events buffered for a slow browser. */
 const MOST_BYTES = 1000;
 const MOST_UNREAD_BYTES = 1_000_000;
 
 const BEAT_MS = 500;
 
 const HEADERS = {
-  // Styles of single elements carry the widths and the speed of the flows.
+  // Inline styles are allowed because they set the width and speed of the traffic lines.
   'content-security-policy': [
     "default-src 'self'",
     "style-src 'self' 'unsafe-inline'",
@@ -49,13 +52,13 @@ const HEADERS = {
 /** A dashboard that is served on loopback. */
 export interface ServedDashboard {
   readonly port: number;
-  /** Ends the connections of those who look, too. */
+  /** Stops the server, and closes the viewers' connections. */
   readonly close: () => void;
 }
 
 /**
- * Serves the dashboard, its stream of news, and its buttons.
- * @param port 0: any that is free
+ * Serves the dashboard's static files, event stream and commands.
+ * @param port 0 selects a free port
  * @throws Problem when the port cannot be used
  */
 export async function serveDashboard(port: number, world: World): Promise<ServedDashboard> {
@@ -114,12 +117,12 @@ async function respond({ request, response, files, token, world }: Exchange): Pr
     .end(JSON.stringify(details));
 }
 
-/** One line of JSON for each piece of news. */
+/** Streams events as newline-delimited JSON. */
 function stream(response: ServerResponse, world: World): void {
   response.writeHead(200, { ...HEADERS, 'content-type': 'application/x-ndjson' });
   const send = (news: News): void => {
     response.write(`${JSON.stringify(news)}\n`);
-    // Who does not read begins anew later.
+    // Disconnect a browser that has stopped reading. It gets the full state when it reconnects.
     if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
   };
   const { news, leave, now = Date.now } = world.join(send);

@@ -7,35 +7,35 @@ import { WatchedStack } from './stack.ts';
 
 const POLL_MS = 3000;
 
-/** How a platform finds the shards from 1. */
+/** Discovers and connects to the shards other than shard 0. */
 export interface ShardSource {
-  /** Includes shard 0. */
+  /** Returns the number of shards, including shard 0. */
   readonly count: () => Promise<number>;
-  /** @throws Error when the shard cannot be reached yet. The call is repeated. */
+  /** @throws Error when the shard cannot be reached yet. The caller retries. */
   readonly open: (shard: number) => Promise<{ platform: Platform; access: ShardAccess }>;
 }
 
-/** What {@link WatchedShards} is given besides the platform of shard 0. */
+/** The options of {@link WatchedShards}. */
 export interface ShardsOptions {
   readonly source: ShardSource;
-  /** Called with everything that happens. */
+  /** Called for every event. */
   readonly tell: (news: News) => void;
-  /** Called once for each shard from 1. */
+  /** Called once for each shard other than shard 0, after connecting to it. */
   readonly opened: (shard: number, access: ShardAccess) => void;
 }
 
 /**
- * All shards of an installation. Each is polled by itself, so one that is down delays no other.
- * Shard 0's stack also has the parts that belong to no shard, and keeps the log of all.
+ * Watches all shards of an installation. Each is polled independently, so a failed shard does not
+ * delay the others. Shard 0's stack also holds the shared components and the combined event log.
  */
 export class WatchedShards {
   readonly first: WatchedStack;
   readonly #options: ShardsOptions;
   readonly #further = new Map<number, WatchedStack>();
   readonly #opening = new Set<number>();
-  /** Shards whose failure to open is in the log. */
+  /** The shards whose connection failure has already been logged. */
   readonly #reported = new Set<number>();
-  /** Undefined before the first poll. */
+  /** The number of shards, or undefined before the first poll. */
   #count: number | undefined;
   #watching: AbortController | undefined;
 
@@ -44,7 +44,7 @@ export class WatchedShards {
     this.first = new WatchedStack(platform, (news) => options.tell(this.#ofFirst(news)));
   }
 
-  /** Everything that a dashboard must know to begin with. */
+  /** Returns the events that give a new viewer the current state. */
   news(): readonly News[] {
     const further = [...this.#further].flatMap(([shard, stack]) =>
       stack.news().flatMap((news) => ofShard(shard, news)),
@@ -57,7 +57,7 @@ export class WatchedShards {
     ];
   }
 
-  /** Watches until {@link rest}. */
+  /** Polls until {@link rest} is called. */
   watch(): void {
     if (this.#watching !== undefined) return;
     this.#watching = new AbortController();
@@ -71,7 +71,10 @@ export class WatchedShards {
     for (const stack of [this.first, ...this.#further.values()]) stack.rest();
   }
 
-  /** @returns why it cannot be done; undefined: it was done */
+  /**
+   * Executes a command.
+   * @returns the error message, or undefined on success
+   */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
     const { shard = 0 } = order;
     if (shard === 0) return await this.first.obey(order);
@@ -92,7 +95,7 @@ export class WatchedShards {
     return refusals.find((why) => why !== undefined);
   }
 
-  /** @returns undefined when there is no such part or shard */
+  /** @returns undefined for an unknown component or shard */
   async details(part: string, shard = 0): Promise<Details | undefined> {
     const stack = shard === 0 || !isOfShard(part) ? this.first : this.#further.get(shard);
     return await stack?.details(part);
@@ -144,7 +147,10 @@ export class WatchedShards {
     }
   }
 
-  /** With several shards, the log names shard 0, too. An entry about a part begins with its name. */
+  /**
+   * Prefixes shard 0's log entries with the shard number if there are several shards. The entries
+   * are recognized by the component name at their start.
+   */
   #ofFirst(news: News): News {
     if ((this.#count ?? 1) === 1) return news;
     const own = <T extends Said>(said: T): T => (isOfShard(said.text) ? named(0, said) : said);
@@ -158,7 +164,9 @@ const named = <T extends Said>(shard: number, said: T): T => ({
   text: `Shard ${shard}: ${said.text}`,
 });
 
-/** What a dashboard is told of the news of a shard from 1. */
+/**
+ * Tags an additional shard's event with its number, and drops events that are not shard-specific.
+ */
 function ofShard(shard: number, news: News): readonly News[] {
   if (news.kind === 'hello') {
     const { at, faults, hint } = news;

@@ -13,7 +13,7 @@ const pod = (name: string, nodeName: string, isEnding = false) =>
 const namesIn = (pods: readonly (Pod | undefined)[]): string =>
   pods.map((one) => one?.metadata.name ?? '-').join(' ');
 
-test('a new pod takes the place of the one that goes, and the others stay where they are', () => {
+test('a new pod takes the slot of a terminating pod, and other pods keep their slots', () => {
   const slots = new Slots();
   assert.equal(namesIn(slots.update([pod('b', 'node2'), pod('a', 'node1')], 2)), 'a b');
   assert.equal(namesIn(slots.update([pod('a', 'node1', true), pod('b', 'node2')], 2)), 'a b');
@@ -22,7 +22,7 @@ test('a new pod takes the place of the one that goes, and the others stay where 
   assert.equal(namesIn(slots.update([pod('b', 'node2')], 2)), '- b');
 });
 
-test('there are as many places as pods are wanted', () => {
+test('the number of slots equals the desired replica count', () => {
   const slots = new Slots();
   assert.equal(namesIn(slots.update([pod('a', 'node1')], 3)), 'a - -');
   assert.equal(namesIn(slots.update([pod('a', 'node1')], 1)), 'a');
@@ -52,7 +52,7 @@ const cacheOf = (pods: Pod[], counts: Record<string, number>): string[] =>
     .filter(({ server }) => server !== 'mysql')
     .map((slot) => `${slot.name}: ${slot.pod?.metadata.name ?? '-'}`);
 
-test('Redis and Sentinel follow their StatefulSets, and a draining pod is still shown', () => {
+test('Redis and Sentinel slots match their StatefulSets, and include draining pods', () => {
   const pods = ['redis-0', 'redis-1', 'redis-2', 'sentinel-0'].map((name) => podOf(name));
   assert.deepEqual(cacheOf(pods, { redis: 2, sentinel: 2 }), [
     'redis-0: redis-0',
@@ -63,7 +63,7 @@ test('Redis and Sentinel follow their StatefulSets, and a draining pod is still 
   ]);
 });
 
-test('gateways follow their StatefulSet, which has no replicas when they are off', () => {
+test('gateway slots match their StatefulSet, which has no replicas when disabled', () => {
   assert.deepEqual(cacheOf([podOf('gateway-1')], { gateway: 2 }), [
     'gateway-0: -',
     'gateway-1: gateway-1',
@@ -71,7 +71,7 @@ test('gateways follow their StatefulSet, which has no replicas when they are off
   assert.deepEqual(cacheOf([], { gateway: 0 }), []);
 });
 
-test('the Sentinel sidecars of 0.2.0 are shown, and no Sentinels where there are none', () => {
+test('shows Sentinel sidecars (0.2.0) only if the Redis pods have them', () => {
   assert.deepEqual(cacheOf([podOf('redis-0', 'redis', 'sentinel')], { redis: 1 }), [
     'redis-0: redis-0',
     'sentinel-0: redis-0',
@@ -79,7 +79,7 @@ test('the Sentinel sidecars of 0.2.0 are shown, and no Sentinels where there are
   assert.deepEqual(cacheOf([podOf('redis-0', 'redis')], { redis: 1 }), ['redis-0: redis-0']);
 });
 
-test('the virtual IP names parts instead of edge pods', () => {
+test('the virtual IP status uses component names instead of edge pod names', () => {
   const slots = new PodSlots().update([podOf('edge-a'), podOf('edge-b')], workloads({ edge: 2 }));
   const nodes = [
     { name: 'edge-b', node: 'node1', priority: 200, state: 'master' },

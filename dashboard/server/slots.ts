@@ -9,27 +9,27 @@ import {
 } from '../../platform/kubernetes/objects.ts';
 import { SERVERS } from '../../platform/kubernetes/processes.ts';
 
-/** A part of the dashboard on Kubernetes: one server in a pod. */
+/** A dashboard component on Kubernetes: one server in a pod. */
 export interface Slot {
   readonly name: string;
   readonly server: keyof typeof SERVERS;
-  /** undefined: there is none now. */
+  /** Undefined while the slot has no pod. */
   readonly pod: Pod | undefined;
 }
 
 const placeOf = ({ metadata, spec }: Pod): string => `${spec.nodeName ?? ''} ${metadata.name}`;
 
 /**
- * Pods of a Deployment have random names, and a new one takes the place of an old one. Here each
- * place has a number that stays, so that nothing moves on the dashboard.
+ * Assigns a Deployment's randomly named pods to stable, numbered slots. A replacement pod takes its
+ * predecessor's slot, so that the dashboard's cards do not move.
  */
 export class Slots {
   #pods: readonly (Pod | undefined)[] = [];
 
   /**
-   * @param pods all of the Deployment, also those that are ending
-   * @param count how many there should be
-   * @returns the pod in each place; undefined: there is none now
+   * @param pods all pods of the Deployment, including terminating ones
+   * @param count the desired number of replicas
+   * @returns the pod in each slot, or undefined for an empty slot
    */
   update(pods: readonly Pod[], count: number): readonly (Pod | undefined)[] {
     const kept = Array.from({ length: count }, (_, index) =>
@@ -47,7 +47,7 @@ export class Slots {
 
 const ordinalOf = ({ metadata }: Pod): number => Number(metadata.name.split('-').at(-1));
 
-/** Finds the pods of all parts. */
+/** Maps each dashboard component to its pod. */
 export class PodSlots {
   readonly #slots = { edge: new Slots(), web: new Slots(), operator: new Slots() };
 
@@ -67,7 +67,7 @@ export class PodSlots {
       const own = new Map(
         pods.filter((pod) => componentOf(pod) === set).map((pod) => [ordinalOf(pod), pod]),
       );
-      // A pod beyond the count is shown until it has drained.
+      // A pod that is being scaled down is shown until it has drained.
       const ordinals = new Set([...Array.from({ length: count }).keys(), ...own.keys()]);
       return [...ordinals].map((index) => ({
         name: `${server}-${index}`,
@@ -97,6 +97,6 @@ export class PodSlots {
 export const containerOf = ({ server, pod }: Slot): V1ContainerStatus | undefined =>
   pod?.status.containerStatuses?.find(({ name }) => name === SERVERS[server].container);
 
-/** Names one start of a server: it changes when the container is started again. */
+/** Identifies a container instance. The value changes when the container restarts. */
 export const startOf = (slot: Slot): string =>
   `${slot.pod?.metadata.uid ?? ''} ${containerOf(slot)?.containerID ?? ''}`;

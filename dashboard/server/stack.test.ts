@@ -10,16 +10,16 @@ import type { News, Part } from '../protocol.ts';
 import { WatchedStack } from './stack.ts';
 import { ThisMachine } from './this-machine.ts';
 
-/** Real processes, whose supervisor is only a document here. */
+/** These processes are real, but their supervisor is a stub that only serves a status document. */
 const NAMES = ['redis-0', 'sentinel-0', 'web-0'];
 /** The supervisor's state of each process that is not `running`. */
 const states = new Map<string, string>();
 const children = new Map<string, ChildProcess>();
 const events: { at: string; code: string; text: string }[] = [];
 const news: News[] = [];
-let looks = 0;
+let polls = 0;
 const server = createServer((request, response) => {
-  looks += 1;
+  polls += 1;
   const processes = NAMES.map((name) => ({
     name,
     kind: name.slice(0, -2),
@@ -55,7 +55,7 @@ before(async () => {
   });
   stack = new WatchedStack(platform, (one) => news.push(one));
   stack.watch();
-  await told('web-0', 'up');
+  await waitForState('web-0', 'up');
 });
 
 after(() => {
@@ -70,30 +70,30 @@ const lastOf = (name: string): Part | undefined =>
   news
     .flatMap((one) => (one.kind === 'parts' ? one.parts : []))
     .findLast((part) => part.name === name);
-const told = (name: string, state: Part['state']): Promise<void> =>
+const waitForState = (name: string, state: Part['state']): Promise<void> =>
   waitFor(`${name} to be told as ${state}`, async () => lastOf(name)?.state === state);
 const faults = (): readonly string[] =>
   news.flatMap((one) => (one.kind === 'fault' ? [`${one.part} ${one.fault}`] : []));
 
-test('a part is frozen and brought back by signals, and that is told at once', async () => {
+test('freezes and resumes a component with signals, and reports the fault immediately', async () => {
   assert.equal(await stack.obey({ do: 'freeze', part: 'redis-0' }), undefined);
   assert.equal(faults().at(-1), 'redis-0 freeze');
   await waitFor('the stop', async () => stateOf(pidOf('redis-0')) === 'stopped');
   assert.equal(await stack.obey({ do: 'back', part: 'redis-0' }), undefined);
-  await told('redis-0', 'up');
+  await waitForState('redis-0', 'up');
   assert.equal(stateOf(pidOf('redis-0')), 'runs');
 });
 
-test('what somebody does in a terminal is told as well', async () => {
+test('reports faults caused by signals from outside the dashboard', async () => {
   signalGroup(pidOf('sentinel-0'), 'SIGSTOP');
-  await told('sentinel-0', 'frozen');
+  await waitForState('sentinel-0', 'frozen');
   assert.equal(faults().at(-1), 'sentinel-0 freeze');
   signalGroup(pidOf('redis-0'), 'SIGKILL');
-  await told('redis-0', 'dead');
+  await waitForState('redis-0', 'dead');
   assert.equal(faults().at(-1), 'redis-0 kill');
 });
 
-test('a killed part is told once, though its supervisor says it too', async () => {
+test('reports a kill once, although the supervisor reports it too', async () => {
   assert.equal(await stack.obey({ do: 'kill', part: 'web-0' }), undefined);
   await waitFor('the end', async () => stateOf(pidOf('web-0')) === 'gone');
   events.push({
@@ -102,8 +102,8 @@ test('a killed part is told once, though its supervisor says it too', async () =
     text: 'web-0 ended by SIGKILL',
   });
   children.delete('web-0');
-  const seen = looks;
-  await waitFor('two other looks', async () => looks > seen + 1);
+  const seen = polls;
+  await waitFor('two other looks', async () => polls > seen + 1);
   assert.deepEqual(
     faults().filter((fault) => fault === 'web-0 kill'),
     ['web-0 kill'],
@@ -112,15 +112,15 @@ test('a killed part is told once, though its supervisor says it too', async () =
   assert.equal(again, 'web-0 is not running. It is being restarted.');
 });
 
-test('a killed part that takes its time to end is told once, and not as back', async () => {
-  // It leads no group, so that the signal does not reach it.
+test('a killed component that exits slowly is reported once, and not as recovered', async () => {
+  // This process is not a process group leader, so the group signal does not reach it.
   const slow = spawn('sleep', ['60'], { stdio: 'ignore' });
   children.set('redis-0', slow);
-  await told('redis-0', 'up');
+  await waitForState('redis-0', 'up');
   const before = news.length;
   assert.equal(await stack.obey({ do: 'kill', part: 'redis-0' }), undefined);
-  const seen = looks;
-  await waitFor('two other looks', async () => looks > seen + 1);
+  const seen = polls;
+  await waitFor('two other looks', async () => polls > seen + 1);
   slow.kill();
   const since = news.slice(before).flatMap((one) => {
     if (one.kind === 'fault') return [`${one.part} ${one.fault}`];
@@ -132,7 +132,7 @@ test('a killed part that takes its time to end is told once, and not as back', a
   );
 });
 
-test('what cannot be done is a sentence', async () => {
+test('returns an error message for a command that cannot be executed', async () => {
   assert.equal(await stack.obey({ do: 'kill', part: 'mysql-9' }), 'Unknown component mysql-9.');
   assert.match(
     (await stack.obey({ do: 'cut', part: 'redis-0' })) ?? '',
@@ -142,15 +142,15 @@ test('what cannot be done is a sentence', async () => {
   assert.match(scenario ?? '', /^There is no primary now/);
 });
 
-test('a process that is scaled up and down is never a fault', async () => {
+test('scaling a process up and down is not reported as a fault', async () => {
   const before = news.length;
   states.set('web-1', 'starting');
   NAMES.push('web-1');
-  await told('web-1', 'starting');
+  await waitForState('web-1', 'starting');
   children.set('web-1', spawn('sleep', ['60'], { detached: true, stdio: 'ignore' }));
   states.delete('web-1');
-  await told('web-1', 'up');
-  // It exits before the dashboard has heard of its removal.
+  await waitForState('web-1', 'up');
+  // The process exits before the dashboard learns of its removal.
   NAMES.pop();
   signalGroup(pidOf('web-1'), 'SIGKILL');
   const isGone = (one: News) => one.kind === 'parts' && one.gone?.includes('web-1') === true;

@@ -14,19 +14,22 @@ import { actionsOf, type Action } from './scenarios.ts';
 import { stepOf, type FailoverStep } from './steps.ts';
 
 /**
- * Pauses between two polls of the platform, the operator and the gateway, in milliseconds: while
- * nothing happens, and for a while after something has.
+ * The pauses between polls in milliseconds: `CALM` when idle, and `LIVELY` for a while after a
+ * change.
  */
 const CALM = { platform: 2000, operator: 1000, gateway: 1000, migration: 1000 } as const;
 const LIVELY = { platform: 250, operator: 40, gateway: 250, migration: 1000 } as const;
 const LIVELY_MS = 5000;
-/** The least pause, as a multiple of the last poll's duration. */
+/** The minimum pause, as a multiple of the last poll's duration. */
 const LIVELY_BACKOFF = 3;
 
-/** In a failover the operator's steps say how members are; its look at them is a moment older. */
+/**
+ * For this long after a failover step, the operator's member states are ignored, because they are
+ * slightly older than its step events.
+ */
 const STEPS_KNOW_BETTER_MS = 500;
 
-/** A stack as it is seen and broken, wherever it runs. */
+/** Polls a stack, publishes its changes as events, and injects faults, on any platform. */
 export class WatchedStack {
   readonly #platform: Platform;
   readonly #tell: (news: News) => void;
@@ -40,18 +43,20 @@ export class WatchedStack {
   #backup: BackupView | null = null;
   #migration: Migration | null = null;
   #watching = new AbortController();
-  /** What happened until then is known, or happened while nobody looked. */
+  /**
+   * Platform events up to this time are already handled, or occurred while there were no viewers.
+   */
   #heardUntil = 0;
   #livelyUntil = 0;
   #stepsUntil = 0;
   /** Cuts the current pauses short, so that the effects of a fault are seen at once. */
   #pauses = new AbortController();
-  /** When the last fault began. Answers to what was asked before may be out of date. */
+  /** When the last fault was injected. Results of polls that started earlier may be stale. */
   #struckAt = 0;
-  /** Settles when all that is being broken is broken. */
+  /** Settles when the fault injections in flight have finished. */
   #striking: Promise<unknown> = Promise.resolve();
 
-  /** @param tell called with everything that happens */
+  /** @param tell called for every event */
   constructor(platform: Platform, tell: (news: News) => void) {
     this.#platform = platform;
     this.#tell = tell;
@@ -61,12 +66,12 @@ export class WatchedStack {
     this.#watching.abort();
   }
 
-  /** Puts a sentence into the log. */
+  /** Adds an entry to the event log. */
   say(said: Said & { readonly at: number }): void {
     this.#eventLog.say(said);
   }
 
-  /** Everything that a dashboard must know to begin with. */
+  /** Returns the events that give a new viewer the current state. */
   news(): readonly News[] {
     const { where, faults, hint } = this.#platform;
     const at = Date.now();
@@ -99,7 +104,7 @@ export class WatchedStack {
     return [...this.#parts.keys()].some((name) => name.startsWith('nginx'));
   }
 
-  /** Watches until {@link rest}. */
+  /** Polls until {@link rest} is called. */
   watch(): void {
     if (!this.#watching.signal.aborted) return;
     this.#watching = new AbortController();
@@ -116,7 +121,10 @@ export class WatchedStack {
     this.#watching.abort();
   }
 
-  /** @returns why it cannot be done; undefined: it was done */
+  /**
+   * Executes a command.
+   * @returns the error message, or undefined on success
+   */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
     this.#livelyUntil = performance.now() + LIVELY_MS;
     if (order.do === 'back') return await whyNot(this.#platform.bringBack(order.part));
@@ -128,7 +136,10 @@ export class WatchedStack {
     return typeof actions === 'string' ? actions : await this.strikeAll(actions);
   }
 
-  /** @returns why one of them cannot be done; undefined: all were done */
+  /**
+   * Injects faults concurrently.
+   * @returns the first error message, or undefined if all succeeded
+   */
   async strikeAll(actions: readonly Action[]): Promise<string | undefined> {
     this.#livelyUntil = performance.now() + LIVELY_MS;
     const struck = Promise.all(actions.map(({ part, fault }) => whyNot(this.#strike(part, fault))));
@@ -136,7 +147,7 @@ export class WatchedStack {
     return (await struck).find((why) => why !== undefined);
   }
 
-  /** What an engineer asks next of a part; undefined when there is none of this name. */
+  /** Fetches a component's diagnostic details. Undefined for an unknown component. */
   async details(name: string): Promise<Details | undefined> {
     const details = await this.#platform.details(name);
     const operator = this.#operator;
@@ -168,11 +179,11 @@ export class WatchedStack {
     this.#pauses = new AbortController();
   }
 
-  async #repeat(whom: keyof typeof CALM, ask: () => Promise<void>): Promise<void> {
+  async #repeat(whom: keyof typeof CALM, poll: () => Promise<void>): Promise<void> {
     const { signal } = this.#watching;
     while (!signal.aborted) {
       const began = performance.now();
-      await ask().catch(() => undefined);
+      await poll().catch(() => undefined);
       const ended = performance.now();
       // On a busy machine, rapid polls would slow down the failover that they show.
       const livelyMs = Math.max(LIVELY[whom], (ended - began) * LIVELY_BACKOFF);
@@ -182,17 +193,17 @@ export class WatchedStack {
   }
 
   async #look(): Promise<void> {
-    const askedAt = performance.now();
+    const polledAt = performance.now();
     const { ended, said } = await this.#platform.look(this.#heardUntil);
     await this.#striking;
     this.#heardUntil = Math.max(this.#heardUntil, ...[...ended, ...said].map(({ at }) => at));
     for (const one of said) this.#eventLog.say(one);
     for (const { name, at } of ended) {
       const part = this.#parts.get(name);
-      // Else it was the dashboard, which has told it.
+      // If the component is not up, the dashboard injected the fault and has already reported it.
       if (part?.state === 'up') this.#struck(part, 'kill', at);
     }
-    if (askedAt >= this.#struckAt) this.#compare();
+    if (polledAt >= this.#struckAt) this.#compare();
     this.#compareVirtualIp();
     await this.#askBackups();
   }
@@ -231,9 +242,9 @@ export class WatchedStack {
   }
 
   async #askOperator(): Promise<void> {
-    const askedAt = performance.now();
+    const polledAt = performance.now();
     const operator = await this.#platform.operator();
-    // The fault comes before what the operator does about it.
+    // Report an injected fault before the operator's reaction to it.
     await this.#striking;
     this.#operator = operator;
     for (const step of (operator?.events ?? []).map(stepOf)) {
@@ -243,7 +254,7 @@ export class WatchedStack {
     const text = JSON.stringify({ ...news, at: 0 });
     if (text !== this.#operatorTold) this.#tell(news);
     this.#operatorTold = text;
-    if (askedAt > this.#struckAt) this.#compare();
+    if (polledAt > this.#struckAt) this.#compare();
   }
 
   #tellStep(step: FailoverStep): void {
@@ -251,7 +262,7 @@ export class WatchedStack {
     this.#stepsUntil = performance.now() + STEPS_KNOW_BETTER_MS;
     this.#tell({ kind: 'step', ...step });
     this.#eventLog.step(step);
-    // The dashboard has changed them by itself: they are told again.
+    // The browser changes these members' states on a step, so force them to be published again.
     for (const name of step.members) this.#parts.delete(name);
   }
 
@@ -280,7 +291,7 @@ export class WatchedStack {
     return { kind: 'operator', at: Date.now(), epoch, primary, reason, expectedFailoverSeconds };
   }
 
-  /** Tells the parts that are otherwise than before. */
+  /** Publishes the components that have changed. */
   #compare(): void {
     const isFailingOver = performance.now() < this.#stepsUntil;
     const all = this.#platform.parts();
@@ -297,7 +308,7 @@ export class WatchedStack {
       const isKnownBySteps = isFailingOver && seen.kind === 'mysql' && seen.process === 'runs';
       if (isKnownBySteps && !seen.isCut) return [];
       if (JSON.stringify(part) === JSON.stringify(before)) return [];
-      // Somebody did it in a terminal.
+      // Detect a fault that was injected from outside the dashboard.
       const fault = part.state === 'frozen' ? 'freeze' : part.state === 'dead' ? 'kill' : undefined;
       if (fault !== undefined && before?.state === 'up') this.#struck(before, fault, Date.now());
       if (part.state !== before?.state) this.#livelyUntil = performance.now() + LIVELY_MS;
@@ -311,7 +322,7 @@ export class WatchedStack {
   }
 }
 
-/** Why something was not done; undefined: it was. */
+/** Resolves to the promise's error message, or to undefined if it succeeds. */
 const whyNot = (done: Promise<void>): Promise<string | undefined> =>
   done.then(
     () => undefined,

@@ -6,7 +6,7 @@ import type { Step } from '../protocol.ts';
 export interface FailoverStep {
   readonly at: number;
   readonly step: Step;
-  /** The members that it is about. */
+  /** The members involved in the step. */
   readonly members: readonly string[];
   readonly text: string;
 }

@@ -16,29 +16,29 @@ import type { Happened, Platform, Seen, SeenGateway } from './platform.ts';
 import { behindVirtualIp, type EdgeFault } from './proof.ts';
 
 const TIMEOUT_MS = 1500;
-/** Who is connected to an edge stands among all sockets. Without clients, few looks read them. */
+/** Finding an nginx's clients scans all sockets, so without clients only every nth poll does it. */
 const PORTS_EVERY = 5;
 
 /** Kinds of processes that `holdfast scale` removes. */
 const SCALABLE: ReadonlySet<string> = new Set(['nginx', 'web', 'redis', 'sentinel']);
 
-/** What {@link ThisMachine} is given. */
+/** The options of {@link ThisMachine}. */
 export interface MachineOptions {
   readonly statusPort: number;
   readonly operatorPort: number;
-  /** Absent: shard 0. */
+  /** Omitted for shard 0. */
   readonly shard?: number;
-  /** Whether the stack has links. */
+  /** Whether the stack runs with `--links`, whose proxies make network partitions possible. */
   readonly canCut: boolean;
-  /** Path of the log of a part. */
+  /** Returns the path of a component's log file. */
   readonly logOf: (part: string) => string;
-  /** Cuts a part off, or joins it again. */
+  /** Partitions a component from the network, or reconnects it. */
   readonly cut: (part: string, isCut: boolean) => void;
-  /** Called just before an nginx is broken. */
+  /** Called just before a fault is injected into an nginx. */
   readonly edgeBroken: (fault: EdgeFault) => void;
 }
 
-/** A stack of processes on this machine: its supervisor tells of them, and signals break them. */
+/** The adapter for a local stack. It polls the supervisor, and injects faults with signals. */
 export class ThisMachine implements Platform {
   readonly where = 'machine';
   readonly faults: readonly Fault[];
@@ -46,9 +46,11 @@ export class ThisMachine implements Platform {
   readonly #options: MachineOptions;
   readonly #cut = new Set<string>();
   #processes: readonly ProcessView[] = [];
-  /** Processes that were killed here. On a busy machine they take a moment to end. */
+  /** The PIDs that the dashboard has killed. On a busy machine, they take a moment to exit. */
   readonly #killed = new Set<number>();
-  /** Processes that had exited before the last look. If it still lists them, they have failed. */
+  /**
+   * The PIDs that exited before the last poll. Those that the supervisor still lists have failed.
+   */
   #exited: ReadonlySet<number | null> = new Set();
   #backup: BackupView | null = null;
   #virtualIp: VirtualIp | null = null;
@@ -56,10 +58,12 @@ export class ThisMachine implements Platform {
   #migration: Report;
   /** The service's address. */
   #url = '';
-  /** Of the clients that each nginx holds; null where the system does not say it. */
+  /**
+   * The client ports connected to each nginx, or null if the operating system does not report them.
+   */
   readonly #ports = new Map<string, ReadonlySet<number> | null>();
   #looks = 0;
-  /** Every nginx that is frozen now. */
+  /** The currently frozen nginx processes, by name. */
   readonly #frozen = new Map<string, EdgeFault>();
 
   constructor(options: MachineOptions) {
@@ -103,7 +107,10 @@ export class ThisMachine implements Platform {
     return { ended, said: [...said, ...unresponsive] };
   };
 
-  /** A keepalived is shown on the card of its nginx, and the follower as a banner. The relay represents the network. */
+  /**
+   * Lists the processes that have a card. A keepalived is shown on its nginx's card, the migration
+   * follower as a banner, and the relay only represents the network.
+   */
   readonly parts = (): readonly Seen[] =>
     this.#processes
       .filter(({ kind }) => !['keepalived', 'relay', 'follower'].includes(kind))
@@ -161,7 +168,7 @@ export class ThisMachine implements Platform {
 
   readonly bringBack = async (name: string): Promise<void> => {
     if (this.#cut.has(name)) this.#setCut(name, false);
-    // nginx first: it must be serving when its keepalived takes the address back.
+    // Resume nginx first, so that it is serving when its keepalived takes the address back.
     for (const one of [name, keepalivedOf(name)]) {
       const pid = this.#processes.find((process) => process.name === one)?.pid ?? null;
       if (pid !== null) signalGroup(pid, 'SIGCONT');
@@ -191,7 +198,7 @@ export class ThisMachine implements Platform {
     return process === 'runs' && state !== 'running' ? 'starting' : process;
   }
 
-  /** @throws Error when it does not run */
+  /** @throws Error if the process is unknown or not running */
   #running(name: string): ProcessView & { readonly pid: number } {
     const process = this.#processes.find((one) => one.name === name);
     if (process === undefined) throw new Error(`Unknown component ${name}.`);
@@ -230,7 +237,7 @@ export class ThisMachine implements Platform {
     this.#options.edgeBroken(this.#frozen.get(name) ?? broken);
   }
 
-  /** Which connections an nginx held is known from the last look. */
+  /** Reports that an nginx has exited, with the connections that it had at the last poll. */
   #edgeEnded(name: string, at: number): void {
     const ports = this.#ports.get(name);
     const endedMs = sharedNow() - (Date.now() - at);
@@ -242,8 +249,8 @@ export class ThisMachine implements Platform {
   }
 
   /**
-   * A frozen nginx goes on, or was ended: only now its connections break.
-   * @returns false: it was not frozen
+   * Reports that a frozen nginx was resumed or killed. Its connections do not fail until then.
+   * @returns false if the nginx was not frozen
    */
   #thawed(name: string, untilMs: number): boolean {
     const broken = this.#frozen.get(name);
@@ -254,7 +261,7 @@ export class ThisMachine implements Platform {
 
 const keepalivedOf = (nginx: string): string => nginx.replace(/^nginx/, 'keepalived');
 
-/** The first thing that the log has. */
+/** Returns the event log's first entry, "holdfast is up", once the stack is ready. */
 function isUp({ startedAt, readySeconds, processes }: StackStatus): readonly Entry[] {
   if (readySeconds === null) return [];
   const more = `${processes.length} processes, ready after ${readySeconds.toFixed(1)} s.`;

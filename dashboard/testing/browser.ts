@@ -6,12 +6,12 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome'];
 
-/** Why tests in a browser are left out. */
+/** The skip reason for browser tests. */
 export const NO_BROWSER =
   `There is no Chromium: install it (${NAMES.join(', ')} on PATH), or name ` +
   'it with HOLDFAST_CHROMIUM.';
 
-/** Path of a Chromium; undefined where there is none. */
+/** Returns the path of the Chromium executable, or undefined if none is installed. */
 export function findChromium(): string | undefined {
   const named = process.env['HOLDFAST_CHROMIUM'];
   if (named !== undefined && named !== '') return named;
@@ -22,18 +22,18 @@ export function findChromium(): string | undefined {
 }
 
 /**
- * Starts a Chromium without a window.
- * @throws Error where there is none
+ * Launches headless Chromium.
+ * @throws Error if Chromium is not installed
  */
 export async function openBrowser(): Promise<Browser> {
   const executablePath = findChromium();
   if (executablePath === undefined) throw new Error(NO_BROWSER);
-  // It refuses to run as root with its sandbox, and all that it opens here is ours.
+  // Chromium's sandbox does not run as root. The tests open only this project's pages.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
   return await chromium.launch({ executablePath, args });
 }
 
-/** Without motion, the browser leaves more CPU time to the stack. */
+/** Opens a tab with animations disabled, which leaves more CPU time for the stack. */
 export async function openPage(browser: Browser, timeoutMs = 60_000): Promise<Page> {
   const viewport = { width: 1440, height: 900 };
   const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
@@ -45,7 +45,7 @@ const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 const VIOLATIONS = `axe.run().then(({ violations }) =>
   violations.map(({ id, nodes }) => id + ': ' + nodes[0].target + nodes[0].failureSummary))`;
 
-/** A phone by day and a desktop by night. */
+/** A phone in light mode and a desktop in dark mode. */
 export const SCREENS = [
   { viewport: { width: 390, height: 844 }, colorScheme: 'light' },
   { viewport: { width: 1440, height: 844 }, colorScheme: 'dark' },
@@ -57,7 +57,7 @@ export async function assertAccessible(page: Page, card: string): Promise<void> 
   await page.keyboard.press('Enter');
   await page.waitForSelector('#actions-facts dd');
   assert.equal(await page.evaluate('document.activeElement.dataset.do'), 'kill');
-  // axe measures over many frames, so the layout must not change. A hidden page draws none.
+  // axe needs a stable layout over many frames. The dashboard stops redrawing when it is hidden.
   await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })");
   await page.addScriptTag({ content: readFileSync(AXE, 'utf8') });
   assert.deepEqual(await page.evaluate(VIOLATIONS), []);

@@ -1,6 +1,8 @@
 import type { Page } from 'playwright-core';
 
-/** Runs in the browser. It is text because this directory is compiled without the DOM's types. */
+/**
+ * The browser script that finds overlaps. It is a string because this directory has no DOM types.
+ */
 const SCRIPT = `(() => {
   const BOXES = '.part, .clients, .operator, .store, .pool, .stories button, .load label, ' +
     '.shard, .shard i, .vrrp b, .sessions, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';

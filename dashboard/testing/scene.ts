@@ -4,15 +4,15 @@ import { serveDashboard } from '../server/server.ts';
 
 export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
 
-/** The real dashboard on constructed news, without a stack. */
+/** The real dashboard, driven by synthetic events instead of a running stack. */
 export interface Scene {
   readonly url: string;
-  /** The buttons that were pressed. */
+  /** The commands that the browser has sent. */
   readonly orders: readonly Order[];
   readonly tell: (news: News) => void;
   /** Changes the numbers of processes. All of them are up afterward. */
   readonly scale: (counts: Counts) => void;
-  /** Raises the number of shards. Those from 1 are healthy afterward. */
+  /** Increases the number of shards. All shards other than shard 0 are reported as healthy. */
   readonly addShards: (count: number) => void;
   readonly close: () => void;
 }
@@ -34,7 +34,7 @@ const partsOf = (counts: Counts): readonly Part[] =>
     })),
   );
 
-/** A virtual IP of the greatest length, on so many nginx processes. */
+/** Builds a virtual IP status for `count` nginx processes, with a maximum-length address. */
 export const virtualIpAt = (holder: number, count: number): VirtualIp => ({
   address: '198.151.100.200',
   holder: `nginx-${holder}`,
@@ -45,7 +45,7 @@ export const virtualIpAt = (holder: number, count: number): VirtualIp => ({
   })),
 });
 
-/** A gateway with a long Kubernetes address and large figures, on so many processes. */
+/** Builds a gateway status for `count` processes, with a long address and large counters. */
 const busyGateway = (count: number): GatewayView => ({
   address: 'gateway.holdfast-production.svc:3306',
   readAddress: 'gateway.holdfast-production.svc:3307',
@@ -114,7 +114,7 @@ export async function openScene(): Promise<Scene> {
     const gateway = counts.gateway === 0 ? null : busyGateway(counts.gateway);
     tell({ kind: 'gateway', at: Date.now(), gateway });
   };
-  const addShards = (count: number): void => newsOfShards(count).forEach(tell);
+  const addShards = (count: number): void => shardEvents(count).forEach(tell);
   const close = (): void => {
     clearInterval(traffic);
     served.close();
@@ -122,7 +122,7 @@ export async function openScene(): Promise<Scene> {
   return { url: `http://127.0.0.1:${served.port}/`, orders, tell, scale, addShards, close };
 }
 
-function* newsOfShards(count: number): Generator<News> {
+function* shardEvents(count: number): Generator<News> {
   const at = Date.now();
   const none = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 0 };
   yield { kind: 'shards', at, count };

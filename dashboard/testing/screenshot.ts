@@ -4,9 +4,9 @@ import { TestStack } from '../../testing/stack.ts';
 import { connectApplication } from './application.ts';
 import { openBrowser } from './browser.ts';
 
-/** `npm run screenshot` makes the README's picture of the dashboard, during a failover. */
+/** `npm run screenshot` captures the dashboard during a failover for the README. */
 const FILE = join(import.meta.dirname, '../../docs/dashboard.png');
-/** The timeline is full after so many milliseconds of traffic. */
+/** How long traffic must run to fill the timeline. */
 const BEFORE_MS = 22_000;
 
 /** An application that reads through the gateway, so that there are statements to hold. */

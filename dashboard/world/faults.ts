@@ -1,16 +1,16 @@
 import type { Fault, Said, State } from '../protocol.ts';
 
-interface Told {
-  /** As in "mysql-0 was killed" and "mysql-0 is dead". */
+interface FaultDisplay {
+  /** `done` and `is` complete sentences such as "mysql-0 was killed" and "mysql-0 is dead". */
   readonly done: string;
   readonly is: string;
   readonly sign: Said['sign'];
-  /** What becomes of the part. */
+  /** The component's state after the fault. */
   readonly after: State;
 }
 
-/** Each fault in words. */
-export const FAULTS: Readonly<Record<Fault, Told>> = {
+/** The display text, icon and resulting state of each fault. */
+export const FAULTS: Readonly<Record<Fault, FaultDisplay>> = {
   kill: { done: 'was killed', is: 'dead', sign: 'dead', after: 'dead' },
   freeze: { done: 'was frozen', is: 'frozen', sign: 'frozen', after: 'frozen' },
   pause: { done: 'was paused', is: 'paused', sign: 'frozen', after: 'frozen' },

@@ -5,11 +5,11 @@ import { number } from './words.ts';
 export const counted = (count: number, noun: string): string =>
   `${number(count)} ${noun}${count === 1 ? '' : 's'}`;
 
-/** Of all gateway processes together. */
+/** The total number of client connections over all gateway processes. */
 export const connectionsOf = (gateway: GatewayView | null): number =>
   Object.values(gateway?.connections ?? {}).reduce((sum, one) => sum + one, 0);
 
-/** Such as "3 throttled; failover 1.3 s". */
+/** Describes waiting or throttled sessions, such as "3 throttled; failover 1.3 s". */
 export function waitingText(gateway: GatewayView | null, failoverSeconds: number | null): string {
   const { waiting = 0, throttled } = gateway ?? {};
   if (waiting > 0) return `${counted(waiting, 'session')} waiting`;

@@ -5,7 +5,7 @@ import { Playhead } from './playhead.ts';
 
 const FRAME = 75;
 
-/** A playhead that was live for a second, at 10,000 ms. */
+/** Creates a playhead that has played live for one second, up to time 10,000 ms. */
 function live(): {
   readonly playhead: Playhead;
   readonly seen: string[];
@@ -30,7 +30,7 @@ const step = (at: number, name: 'notice' | 'release'): News => ({
   text: '',
 });
 
-test('live it shows what was a quarter of a second ago, when all about it has arrived', () => {
+test('live playback lags by 250 ms so that late events can arrive', () => {
   const { playhead, seen, run } = live();
   playhead.add({ kind: 'parts', at: 10_000, parts: [] });
   assert.deepEqual(seen, []);
@@ -39,7 +39,7 @@ test('live it shows what was a quarter of a second ago, when all about it has ar
   assert.ok(playhead.at >= 10_000 && playhead.at <= 10_050);
 });
 
-test('a fault is shown at once, and the verdict whatever moment the picture is at', () => {
+test('applies fault and load events immediately, regardless of the playback position', () => {
   const { playhead, seen } = live();
   playhead.add({ kind: 'fault', at: 10_000, part: 'mysql-0', fault: 'kill' });
   playhead.add({ kind: 'load', at: 99_000, load: 'off' });
@@ -47,7 +47,7 @@ test('a fault is shown at once, and the verdict whatever moment the picture is a
   assert.equal(playhead.at, 10_000);
 });
 
-test('a failover is shown 30 times slower, and then the present comes back soon', () => {
+test('plays a failover 30 times slower, and then catches up with live time', () => {
   const { playhead, seen, run } = live();
   playhead.add({ kind: 'fault', at: 10_000, part: 'mysql-0', fault: 'kill' });
   playhead.add(step(10_024, 'notice'));
@@ -62,14 +62,14 @@ test('a failover is shown 30 times slower, and then the present comes back soon'
   assert.ok(18_700 - playhead.at < 400, 'it has caught up');
 });
 
-test('a failover without a known fault is shown from just before it was noticed', () => {
+test('without a known fault, slow motion starts just before the failure was detected', () => {
   const { playhead, run } = live();
   run(10_000, 600);
   playhead.add(step(10_100, 'notice'));
   assert.deepEqual([playhead.isSlow, playhead.at], [true, 10_075]);
 });
 
-test('nobody has to watch for longer than twelve seconds, or at all', () => {
+test('slow motion ends after 12 seconds, or on request', () => {
   const { playhead, run } = live();
   playhead.add(step(10_100, 'notice'));
   run(10_100, 12_100);

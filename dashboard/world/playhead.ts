@@ -1,28 +1,28 @@
 import type { News } from '../protocol.ts';
 
-/** A failover takes 0.2 s, which nobody can watch: it is shown so many times slower. */
+/** The slow-motion factor. A failover takes about 0.2 s, which is too fast to follow. */
 export const SLOWED = 30;
 
-/** The dashboard shows what was so many milliseconds ago: by then everything about it has arrived. */
+/** Live playback lags by this much, so that all events for the displayed time have arrived. */
 const BEHIND_MS = 250;
-/** After slow motion the dashboard hurries back to the present, so many times faster. */
+/** The fast-forward factor for catching up with live time after slow motion. */
 const HURRY = 10;
 /**
- * Slow motion begins with the fault, if the operator noticed it within the first time; else it
- * begins the second time before that. Milliseconds.
+ * Slow motion starts at the fault if the operator detected it within `NOTICED_MS`. Otherwise it
+ * starts `BEFORE_NOTICE_MS` before the detection.
  */
 const NOTICED_MS = 150;
 const BEFORE_NOTICE_MS = 25;
-/** How long the last step is shown, and the longest time that somebody wants to watch; ms. */
+/** How far slow motion continues past the last step, and its maximum duration for the viewer. */
 const AFTERMATH_MS = 40;
-const PATIENCE_MS = 12_000;
+const MAX_SLOW_MOTION_MS = 12_000;
 
-/** Shown at once, whatever moment the picture is at. */
+/** The event kinds that are applied immediately, regardless of the playback position. */
 const LIVE: ReadonlySet<News['kind']> = new Set(['hello', 'beat', 'load', 'verdict']);
 
 /**
- * The moment that the picture shows. News wait until it gets there; in slow motion it moves slower
- * than the clock. Times are milliseconds since 1970, by the clock of the news' sender.
+ * The dashboard's playback position. Events are buffered until playback reaches their time, which
+ * takes longer in slow motion. Times are Unix milliseconds by the sender's clock.
  */
 export class Playhead {
   readonly #apply: (news: News) => void;
@@ -31,7 +31,7 @@ export class Playhead {
   #lastFaultAt = -Infinity;
   #slow: { watchedMs: number; endsAt: number } | undefined;
 
-  /** @param apply called with each piece of news when its moment has come */
+  /** @param apply called with each event when playback reaches its time */
   constructor(apply: (news: News) => void) {
     this.#apply = apply;
   }
@@ -44,14 +44,14 @@ export class Playhead {
     return this.#slow !== undefined;
   }
 
-  /** @param shard the one that the picture shows. Only its failovers are slowed. */
+  /** @param shard the selected shard. Only its failovers are played in slow motion. */
   add(news: News, shard = 0): void {
     if (news.kind === 'hello') {
       this.#waiting = [];
       this.#slow = undefined;
     }
     if (LIVE.has(news.kind)) return this.#apply(news);
-    // Who presses a button sees at once what it does.
+    // Apply faults immediately, so that a button click has a visible effect.
     if (news.kind === 'fault') {
       this.#slow = undefined;
       this.#lastFaultAt = news.at;
@@ -66,16 +66,16 @@ export class Playhead {
     this.#slow.endsAt = news.at + AFTERMATH_MS;
   }
 
-  /** Gives up slow motion. */
+  /** Exits slow motion. */
   toLive(): void {
     this.#slow = undefined;
   }
 
   /**
-   * Time passes for the viewer.
-   * @param viewerMs how much
-   * @param now what the time is
-   * @param onStep called after each step of that length: several while it hurries
+   * Advances playback by one frame.
+   * @param viewerMs the real time that has elapsed
+   * @param now the current time
+   * @param onStep called after each step of `viewerMs`, so several times while catching up
    */
   advance(viewerMs: number, now: number, onStep: () => void): void {
     const live = now - BEHIND_MS;
@@ -87,15 +87,16 @@ export class Playhead {
       onStep();
       if (this.#slow !== undefined) return;
     }
-    // After a long sleep, as of a dashboard in the background, nobody wants to see it all.
-    if (this.#slow === undefined && live - this.#at > PATIENCE_MS + BEHIND_MS) this.#goTo(live);
+    // After a long pause, as in a background tab, skip ahead instead of replaying everything.
+    if (this.#slow === undefined && live - this.#at > MAX_SLOW_MOTION_MS + BEHIND_MS)
+      this.#goTo(live);
   }
 
   #slowDown(noticedAt: number): void {
     const isKnown = noticedAt - this.#lastFaultAt < NOTICED_MS;
     const from = isKnown ? this.#lastFaultAt : noticedAt - BEFORE_NOTICE_MS;
     this.#slow = { watchedMs: 0, endsAt: Infinity };
-    // Maybe back: the operator's word came a moment later than what it tells of.
+    // This may rewind, because the operator's event arrives slightly after it occurred.
     if (from > this.#at) this.#goTo(from);
     else this.#at = from;
   }
@@ -103,7 +104,7 @@ export class Playhead {
   #creep(slow: { watchedMs: number; endsAt: number }, viewerMs: number): void {
     slow.watchedMs += viewerMs;
     this.#goTo(this.#at + viewerMs / SLOWED);
-    if (this.#at > slow.endsAt || slow.watchedMs > PATIENCE_MS) this.#slow = undefined;
+    if (this.#at > slow.endsAt || slow.watchedMs > MAX_SLOW_MOTION_MS) this.#slow = undefined;
   }
 
   #goTo(at: number): void {

@@ -48,32 +48,32 @@ test('a fault changes the health of its own shard only', () => {
   assert.equal(healths(kill('mysql-0', 1)), 'healthy, failing over');
 });
 
-test('a new shard has no primary only once its operator has an epoch', () => {
+test("a new shard is reported as 'no primary' only after its operator has an epoch", () => {
   const parts: News = { kind: 'parts', at: 1, shard: 2, parts: [part('mysql-0', '', 'starting')] };
   assert.equal(healths({ kind: 'shards', at: 1, count: 3 }), 'healthy, healthy, unknown');
   assert.equal(healths(parts), 'healthy, healthy, starting');
   assert.equal(healths(parts, { ...OPERATOR, shard: 2 }), 'healthy, healthy, no primary');
 });
 
-test('the headline reports a shard that is down, whichever is selected', () => {
+test('the headline reports a failed shard regardless of which shard is selected', () => {
   const shards = after(kill('mysql-0', 1));
   assert.equal(titleOn(shards, 0), 'Shard 1: failing over.');
   assert.equal(titleOn(shards, 1), 'Shard 1: mysql-0 is dead. Its writes wait.');
 });
 
-test("a shard's view has the faults of shared parts, but not those of another shard", () => {
+test("a shard's view includes faults of shared components, but not of other shards", () => {
   assert.match(titleOn(after(kill('mysql-1')), 1), /Go on, break it/);
   assert.match(titleOn(after(kill('mysql-1', 1), kill('web-0', 0, 2)), 1), /^web-0 was killed/);
 });
 
-test('each shard offers its own faults, also after a reconnect', () => {
+test('each shard keeps its own list of supported faults after a reconnect', () => {
   const shards = after(HELLO);
   shards.selected = 1;
   const offered = ['mysql-0', 'web-0'].map((name) => shards.view.homeOf(name).faults);
   assert.deepEqual(offered, [['kill'], ['cut']]);
 });
 
-test('only a failover of the selected shard is slowed', () => {
+test('only failovers of the selected shard are played in slow motion', () => {
   const playhead = new Playhead(() => undefined);
   const notice: News = { kind: 'step', at: 1, shard: 1, step: 'notice', members: [], text: '' };
   playhead.add(notice, 0);

@@ -1,9 +1,9 @@
 import { isOfShard, type News } from '../protocol.ts';
 import { isAway, World } from './world.ts';
 
-/** The worlds of all shards. That of shard 0 also has everything that belongs to no shard. */
+/** Holds one `World` view model per shard. Shard 0's also contains the shared components. */
 export class Shards {
-  /** The shard that the picture shows. */
+  /** The shard that the diagram shows. */
   selected = 0;
   readonly #first = new World();
   readonly #all = [this.#first];
@@ -18,7 +18,7 @@ export class Shards {
     }
   }
 
-  /** The installation with the database of the selected shard. It is only for reading. */
+  /** A read-only view that combines the shared components with the selected shard's database. */
   get view(): World {
     const first = this.#first;
     const own = this.#all[this.selected];
@@ -61,6 +61,6 @@ export function healthOf(shard: World): Health {
   return isWhole && isGuarded ? 'healthy' : 'degraded';
 }
 
-/** Whether a shard is known to take no writes. */
+/** Whether a shard is known to be unavailable for writes. */
 export const isDown = (shard: World): boolean =>
   ['failing over', 'no primary', 'writes blocked'].includes(healthOf(shard));

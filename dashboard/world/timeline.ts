@@ -4,45 +4,50 @@ import type { TrafficMemory, Sample } from './traffic.ts';
 import { clock, lasting, number } from './words.ts';
 import type { World } from './world.ts';
 
-/* The timeline, as SVG: of the dashboard, and of the reports of drills. */
+/* Renders the timeline as SVG, for the dashboard and for drill reports. */
 
 /** The width of a column and of a letter, in pixels. */
 const COLUMN = 3;
 const LETTER = 7.5;
 /** The height of a member's row, in pixels. */
 const ROW = 16;
-/** The height of everything below those rows, in pixels. */
+/** The height of the charts below the members' rows, in pixels. */
 const LANES_HEIGHT = { clients: 138, gateway: 106, none: 0 } as const;
 
-/** Something that happened in a column. */
+/** An event marker on the timeline. */
 export interface Mark {
   /** `move`: the virtual IP has a new holder, or the gateway has moved its sessions. */
   readonly kind: 'fault' | 'step' | 'move';
   readonly text: string;
 }
 
-/** What is drawn of one moment. */
+/** The data of one timeline column, which represents one point in time. */
 export interface Column extends Sample {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly isSlow: boolean;
-  /** When the failover began that slow motion shows. */
+  /** The start time of the failover that is playing in slow motion. */
   readonly beganAt: number;
   readonly marks: readonly Mark[];
-  /** Each part's state, or its role while it is up: `holder` for the nginx with the virtual IP. */
+  /**
+   * Each component's state, or its role while it is up. The nginx with the virtual IP is `holder`.
+   */
   readonly rails: Readonly<Record<string, string>>;
-  /** Nothing is known of that moment. */
+  /** Whether traffic data is missing for this time. */
   readonly isBlank: boolean;
-  /** Requests that have failed until then. */
+  /** The cumulative number of failed requests. */
   readonly failed: number;
-  /** Of the gateway: its client connections, and the sessions that wait for a member. */
+  /** The gateway's client connections. `waiting` counts its sessions that wait for a member. */
   readonly connections: number;
   readonly waiting: number;
 }
 
 const NONE: Sample = { reads: 0, writes: 0, held: 0, slowestRead: 0, slowestWrite: 0 };
 
-/** What is known of a moment. @param forMs rates are those of so many milliseconds before it */
+/**
+ * Builds the timeline column for a point in time.
+ * @param forMs the preceding window over which rates are averaged
+ */
 export function columnOf(
   world: World,
   traffic: TrafficMemory,
@@ -72,23 +77,25 @@ export function columnOf(
 const railOf = (name: string, shard = 0): string =>
   shard > 0 && isOfShard(name) ? `${shard}/${name}` : name;
 
-/** How a timeline is drawn. */
+/** The layout options of a timeline. */
 export interface Frame {
-  /** The parts that have a line of their own. */
+  /** The components that get a row in the timeline. */
   readonly names: readonly string[];
-  /** The shard of the members among them; absent: there is only one. */
+  /** The shard of the members in `names`. Omitted if there is only one shard. */
   readonly shard?: number | undefined;
-  /** Whose figures are drawn: the test clients', or without those the gateway's, if there is one. */
+  /** The metrics to chart: the test clients' if they exist, otherwise the gateway's, if any. */
   readonly lanes: 'clients' | 'gateway' | 'none';
-  /** Pixels. */
+  /** The width in pixels. */
   readonly width: number;
-  /** Milliseconds between two marks on the axis. */
+  /** The interval between ticks on the time axis. */
   readonly tickMs: number;
-  /** Is 0 on the axis, milliseconds since 1970; absent: the axis shows the time of day. */
+  /**
+   * The time (Unix ms) that is labeled 0 on the axis. If omitted, the axis shows the time of day.
+   */
   readonly zeroAt?: number;
 }
 
-/** Where the timeline begins and ends, in pixels: beside it are names and figures. */
+/** The left and right edges of the plot in pixels. The margins hold labels and current values. */
 const edgesOf = (width: number): readonly [left: number, right: number] =>
   width < 500 ? [0, width - 54] : [104, width - 62];
 
@@ -98,7 +105,7 @@ export function roomIn(width: number): number {
   return Math.floor((right - left) / COLUMN);
 }
 
-/** The height of a timeline with a line for each of these parts, in pixels. */
+/** The height in pixels of a timeline with one row for each of `names`. */
 export const heightFor = ({ names, lanes }: Pick<Frame, 'names' | 'lanes'>): number =>
   46 + LANES_HEIGHT[lanes] + names.length * ROW;
 
@@ -137,13 +144,13 @@ interface Label {
 
 const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 
-/** As much of a text as there is room for. */
+/** Truncates text with an ellipsis to fit into `room` pixels. */
 function shortened(text: string, room: number): string {
   const most = Math.floor(room / LETTER);
   return text.length <= most ? text : `${text.slice(0, Math.max(0, most - 1))}…`;
 }
 
-/** Collects what is drawn, and leaves names out that would cover newer ones. */
+/** Collects SVG elements, and omits labels that would overlap those of newer events. */
 class Drawing {
   readonly #out: string[] = [];
   readonly #taken: { readonly y: number; readonly from: number; readonly to: number }[] = [];
@@ -173,21 +180,23 @@ class Drawing {
   }
 }
 
-/** What all parts of the timeline need. */
+/** The context that all drawing functions share. */
 interface Sheet {
   readonly drawing: Drawing;
   readonly frame: Frame;
   readonly shown: readonly Column[];
   readonly left: number;
   readonly right: number;
-  /** Where the members' lines end, and everything. */
+  /**
+   * The y position where the component rows end and the charts begin. The charts end at `bottom`.
+   */
   readonly top: number;
   readonly bottom: number;
-  /** Where a column stands. */
+  /** Returns the x position of a column. */
   readonly x: (index: number) => number;
 }
 
-/** Stretches in which something stays the same. */
+/** Groups consecutive columns for which `of` returns the same value. */
 function stretches<T>(
   shown: readonly Column[],
   of: (column: Column) => T,
@@ -209,7 +218,7 @@ function drawGround({ drawing, shown, top, bottom, x }: Sheet): void {
     if (value) drawing.path('slowed', box(from, to, 0));
   }
   for (const { value, from, to } of stretches(shown, ({ isBlank }) => isBlank)) {
-    // What came before the first news is no gap.
+    // The time before the first event is not drawn as a gap.
     if (!value || from === 0 || to - from < 4) continue;
     drawing.path('blank', box(from, to, top - 12));
     const middle = (x(from) + x(to)) / 2;
@@ -227,7 +236,7 @@ function drawAxis({ drawing, frame, shown, left, right, bottom, x }: Sheet): voi
   }
 }
 
-/** The round time that has passed since the column before; undefined: none has. */
+/** Returns the axis label if a tick falls between the previous column and this one. */
 function tickOf(
   { at, isSlow, beganAt }: Column,
   before: Column | undefined,
@@ -306,7 +315,7 @@ function lane(
   drawing.label(right + 8, middle, { text, name: kind });
 }
 
-/** The time without an answer to any write, where slow motion makes it visible. */
+/** Draws the duration of each write outage that is played in slow motion. */
 function drawPauses({ drawing, shown, top, x }: Sheet): void {
   for (const { value, from, to } of stretches(shown, ({ held, isSlow }) => isSlow && held > 0)) {
     const first = shown[from];
@@ -321,7 +330,7 @@ function drawPauses({ drawing, shown, top, x }: Sheet): void {
   }
 }
 
-/** On a logarithmic scale, with a bar where requests have failed. */
+/** Draws the maximum latency on a logarithmic scale, with a bar wherever requests failed. */
 function drawSlowest({ drawing, shown, right, bottom, x }: Sheet): void {
   const height = (ms: number): string =>
     (bottom - 2 - Math.min(3.2, Math.log10(Math.max(1, ms))) * 11).toFixed(1);
@@ -357,7 +366,7 @@ function drawMarks({ drawing, frame, shown, bottom, x }: Sheet): void {
     }
     const move = marks.findLast(({ kind }) => kind === 'move');
     if (move !== undefined) {
-      // To the right of its line, because the fault that caused it is labeled on the left.
+      // Put the label right of the marker, because the causing fault's label is on the left.
       const text = shortened(move.text, frame.width - x(index) - 5);
       drawing.path('move', `M${x(index)} 2V${bottom}`);
       drawing.labelIfFree(x(index) + 5, 13, { text, name: 'reads' });

@@ -1,6 +1,6 @@
 import { MOMENT_MS, type Moment } from '../protocol.ts';
 
-/** What happened around one moment; rates are per second. */
+/** The traffic in a short time window. Rates are per second. */
 export interface Sample {
   readonly reads: number;
   readonly writes: number;
@@ -11,15 +11,15 @@ export interface Sample {
 
 const KEPT_MS = 90_000;
 
-/** Remembers what the clients saw in the last minute and a half. */
+/** Stores the last 90 seconds of the test clients' traffic. */
 export class TrafficMemory {
   readonly #moments = new Map<number, Moment>();
 
-  /** @param from when the first of them began, milliseconds since 1970 */
+  /** @param from the start of the first interval, in Unix milliseconds */
   add(from: number, moments: readonly Moment[]): void {
     const first = Math.round(from / MOMENT_MS);
     moments.forEach((moment, index) => this.#moments.set(first + index, moment));
-    // A map keeps its order: the oldest come first.
+    // A Map iterates in insertion order, so the oldest entries come first.
     for (const key of this.#moments.keys()) {
       if (key * MOMENT_MS >= from - KEPT_MS) break;
       this.#moments.delete(key);
@@ -27,9 +27,10 @@ export class TrafficMemory {
   }
 
   /**
-   * @param at end of the time that is looked at
-   * @param forMs its length
-   * @returns null when nothing is known of most of it
+   * Aggregates the traffic in a time window.
+   * @param at the end of the window
+   * @param forMs the length of the window
+   * @returns null if more than half of the window has no data
    */
   sample(at: number, forMs: number): Sample | null {
     const last = Math.floor(at / MOMENT_MS);

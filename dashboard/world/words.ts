@@ -4,7 +4,7 @@ import { SLOWED } from './playhead.ts';
 import { healthOf, isDown } from './shards.ts';
 import type { World } from './world.ts';
 
-/** Each state in a word or two; `up` is told by the role. */
+/** The label of each state. A component that is `up` shows its role instead. */
 export const SAYS: Readonly<Record<State, string>> = {
   up: '',
   dead: 'killed',
@@ -19,35 +19,35 @@ export const SAYS: Readonly<Record<State, string>> = {
 
 export const number = (value: number): string => Math.round(value).toLocaleString('en');
 
-/** Milliseconds below a second, else seconds. */
+/** Formats a duration in milliseconds if it is below one second, otherwise in seconds. */
 export const span = (ms: number): readonly [value: string, unit: string] =>
   ms < 999.5 ? [number(ms), 'ms'] : [(ms / 1000).toFixed(2), 's'];
 export const lasting = (ms: number): string => span(ms).join('\u00a0');
 
-/** What a button beside the headline does: `on` and `leave` are for scenarios of a simulation. */
+/** The action of the headline's button. `on` and `leave` are used only by simulated scenarios. */
 type Action = 'live' | 'back' | 'on' | 'leave';
 
-/** What the title says, what stands below it, and a button that belongs there. */
+/** The dashboard's headline, with its explanation and an optional button. */
 export interface Headline {
   readonly title: string;
   readonly text: string;
-  /** Shown before the text. */
+  /** A highlighted label before the text. */
   readonly mark?: string;
   readonly button?: { readonly text: string; readonly do: Action; readonly part?: string };
 }
 
-/** What {@link headlineOf} needs besides the world. */
+/** The playback and connection state that {@link headlineOf} needs. */
 export interface Moment {
   readonly at: number;
   readonly isSlow: boolean;
-  /** Since when nothing was heard, milliseconds since 1970; null: all is well. */
+  /** When the event stream went silent (Unix ms), or null while it is connected. */
   readonly deafSince: number | null;
 }
 
-/** Hours, minutes and seconds of a moment, as a clock on the wall shows them. */
+/** Formats a timestamp as local HH:MM:SS. */
 export const clock = (at: number): string => new Date(at).toTimeString().slice(0, 8);
 
-/** The one sentence that says what there is to see, and a second one. */
+/** Returns the headline that summarizes the current state, with its explanation. */
 export function headlineOf(world: World, moment: Moment): Headline {
   const headline = headlineOfShard(world, moment);
   return { ...headline, title: world.withShard(headline.title) };
@@ -103,7 +103,7 @@ const INVITES = {
 
 function invitation(world: World): Headline {
   const { where, faults, hint, isDatabaseOnly, gateway } = world;
-  // A drill is shown, and breaks things by itself.
+  // A drill injects its own faults, so do not invite the viewer to.
   if (faults.length === 0) return { title: hint, text: '' };
   if (where === 'simulation') {
     const text =
@@ -165,7 +165,7 @@ function aftermath(world: World): Headline {
   return { title: `${title} The service is still available.`, ...(help ?? { text }) };
 }
 
-/** The first part that does not come back by itself, and a button for it. */
+/** Offers a recovery button for the first component that will not recover automatically. */
 function helpFor(world: World): Pick<Headline, 'text' | 'button'> | undefined {
   const { parts, isSimulated, faults } = world;
   const stays = ({ state }: Part): boolean =>
@@ -196,7 +196,7 @@ const NOBODY_WAITS: Readonly<Record<string, string>> = {
   clients: 'They retry with the same idempotency key, so each write is applied once.',
 };
 
-/** What to expect, said before it is done. */
+/** Describes what the user can expect from injecting a fault into a component, or recovering it. */
 export function promiseOf({ where, virtualIp }: World, { name, role, state }: Part): string {
   if (state === 'dead' && where === 'simulation') {
     return 'It stays down until you start it. Then it catches up.';
@@ -231,7 +231,7 @@ export function promiseOf({ where, virtualIp }: World, { name, role, state }: Pa
   return NOBODY_WAITS[name.replace(/-\d+$/, '')] ?? '';
 }
 
-/** How much of the data would survive the loss of everything here. */
+/** Describes the latest restorable time and the last verified backup, or the backup problem. */
 export function backupText({ backup }: World, at: number): string {
   if (backup === null || (backup.provenAt === null && backup.problem === '')) return '';
   if (backup.problem !== '') return `Backups: ${backup.problem}`;
@@ -245,7 +245,7 @@ export function backupText({ backup }: World, at: number): string {
   );
 }
 
-/** Why the operator does what it does, in a sentence. */
+/** Formats the reason for the operator's current decision as a sentence. */
 export function reasonOf({ epoch, reason, failover: run }: World): string {
   if (run !== null && run.to === null) {
     return run.reason === '' ? `${run.from} has stopped responding.` : run.reason;

@@ -50,7 +50,7 @@ const titleOf = (world: World, at = 2000): string =>
   headlineOf(world, { at, isSlow: false, deafSince: null }).title;
 const broken = (part: string, fault: Fault): World => after({ kind: 'fault', at: 1, part, fault });
 
-test('each step of a failover is seen on the members that it is about', () => {
+test('each failover step updates the state of the members involved', () => {
   const steps = [
     KILL,
     step(1020, 'notice', 'mysql-0'),
@@ -69,7 +69,7 @@ test('each step of a failover is seen on the members that it is about', () => {
   assert.equal(titleOf(world), 'mysql-2 took over after 178\u00a0ms.');
 });
 
-test('a primary that was lost by no action of the page is a failover, too', () => {
+test('shows a failover that the dashboard did not trigger', () => {
   const world = after(step(5000, 'notice', 'mysql-0'));
   assert.equal(titleOf(world, 5100), 'mysql-0 is gone. Writes wait, reads continue.');
 });
@@ -81,7 +81,7 @@ const serves = (name: string): News => ({
   parts: [part(name, 'primary')],
 });
 
-test('writes no longer wait when the primary thaws before the operator acts', () => {
+test('clears the pending failover if a frozen primary resumes before the operator acts', () => {
   assert.equal(
     titleOf(after(FREEZE, serves('mysql-0'))),
     'mysql-0 was frozen. The service is still available.',
@@ -90,14 +90,14 @@ test('writes no longer wait when the primary thaws before the operator acts', ()
   assert.equal(titleOf(tooLate), 'mysql-0 is frozen. Writes wait, reads continue.');
 });
 
-test('a page that missed the end of a failover learns it from the new primary', () => {
+test('ends a failover when a new primary appears, if the last step was missed', () => {
   const world = after(FREEZE, step(1800, 'notice', 'mysql-0'), HELLO);
   assert.equal(titleOf(world), 'mysql-0 is frozen. Writes wait, reads continue.');
   world.apply(serves('mysql-2'));
   assert.equal(titleOf(world), 'mysql-0 was frozen. The service is still available.');
 });
 
-test('other parts cause no failover, and the title says what was done to them', () => {
+test('a fault in another component appears in the headline without starting a failover', () => {
   assert.equal(
     titleOf(broken('web-0', 'freeze')),
     'web-0 was frozen. The service is still available.',
@@ -111,19 +111,19 @@ test('other parts cause no failover, and the title says what was done to them', 
   assert.equal(text, 'Reads go to MySQL until a new Redis master is elected.');
 });
 
-test('what is frozen can be brought back from the title', () => {
+test('the headline offers a button to recover a frozen component', () => {
   const moment = { at: 2, isSlow: false, deafSince: null };
   const { button } = headlineOf(broken('web-0', 'freeze'), moment);
   assert.deepEqual(button, { text: 'Recover it', do: 'back', part: 'web-0' });
 });
 
-test('a page that hears nothing says so, and of when its picture is', () => {
+test('the headline shows since when the connection has been lost', () => {
   const at = new Date(2026, 0, 1, 14, 2, 5).getTime();
   const { title } = headlineOf(after(KILL), { at, isSlow: false, deafSince: at });
   assert.equal(title, 'No connection since 14:02:05.');
 });
 
-test('the page says how much would survive a fire', () => {
+test('shows the latest restorable time and the last verified backup', () => {
   const backup = (until: number | null, problem = ''): string =>
     backupText(
       after({ kind: 'backup', at: 0, until, provenAt: until === null ? null : 0, problem }),
@@ -135,7 +135,7 @@ test('the page says how much would survive a fire', () => {
   assert.equal(backup(196_000, 'The disk is full.'), 'Backups: The disk is full.');
 });
 
-test('forgets parts that were removed while the stream was disconnected', () => {
+test('drops components that were removed while the stream was disconnected', () => {
   const world = new World();
   const webs = (...names: string[]): News => ({
     kind: 'parts',

@@ -15,68 +15,68 @@ import type {
 import { isOfShard } from '../protocol.ts';
 import { FAULTS } from './faults.ts';
 
-/** A failover as far as it is known. Times are milliseconds since it began. */
+/** The known progress of a failover. `times` are milliseconds since it began. */
 export interface Failover {
   /** The primary that was lost. */
   readonly from: string;
-  /** What was done to it; null: nothing that the dashboard knows of. */
+  /** The fault that was injected into the old primary, or null if the dashboard knows of none. */
   readonly how: Fault | null;
   /** Milliseconds since 1970. */
   readonly beganAt: number;
   times: Partial<Record<Step, number>>;
-  /** What the operator said last. */
+  /** The text of the operator's latest step event. */
   reason: string;
   /** The new primary, once it takes writes. */
   to: string | null;
   tookMs: number | null;
-  /** The most writes that waited at once. */
+  /** The peak number of waiting writes. */
   waited: number;
 }
 
-/** Parts that answer nobody. */
+/** Whether a component is unreachable: killed, frozen or partitioned. */
 export const isAway = ({ state }: Part): boolean => ['dead', 'frozen', 'cut'].includes(state);
 
 /** Sorts `web-2` before `web-10`. */
 export const byName: (a: string, b: string) => number = new Intl.Collator('en', { numeric: true })
   .compare;
 
-/** Everything that the dashboard shows, as it was at one moment. It changes by news only. */
+/** The dashboard's view model: all displayed state at one point in time. Only events change it. */
 export class World {
   readonly parts = new Map<string, Part>();
   load: Load = 'gentle';
-  /** Why the dashboard's clients are off; empty: the API accepts them. */
+  /** Why the test clients were turned off. Empty while the API accepts their requests. */
   loadRefusal = '';
   virtualIp: VirtualIp | null = null;
   gateway: GatewayView | null = null;
   migration: Migration | null = null;
   epoch: number | null = null;
   primary: string | null = null;
-  /** Why the operator does what it does. */
+  /** The reason for the operator's current decision. */
   reason = '';
   expectedFailoverSeconds: number | null = null;
   backup: Extract<News, { kind: 'backup' }> | null = null;
   where: Hello['where'] = 'machine';
-  /** The ways in which a click can break a part here. */
+  /** The faults that the user can inject on this platform. */
   faults: readonly Fault[] = [];
-  /** Why the other ways are not offered; empty: all are. */
+  /** Explains why other faults are unavailable. Empty if all are available. */
   hint = '';
   verdict: Verdict | null = null;
-  /** The last thing that was broken. */
+  /** The most recent fault. */
   fault: { readonly part: string; readonly fault: Fault; readonly at: number } | null = null;
   failover: Failover | null = null;
   readonly log: (Said & { readonly at: number })[] = [];
-  /** In a view of several shards: the world of each, and the number of the one that is shown. */
+  /** Each shard's view model, if there are several shards. `shard` is the selected one. */
   readonly shards: readonly World[] = [];
   readonly shard: number = 0;
-  /** The operator has begun a failover, and the dashboard has heard all of it so far. */
+  /** Whether a failover is in progress and all its step events so far have been received. */
   #followsSteps = false;
-  /** The parts date from before the last `hello`. Some may have been removed since. */
+  /** Whether `parts` predates the last `hello`, and so may include removed components. */
   #isStale = false;
 
   apply(news: News): void {
     switch (news.kind) {
       case 'hello':
-        // The next drill has nothing to do with the last one.
+        // A different hint means that a new drill has started, so clear the previous drill's state.
         if (news.hint !== this.hint) Object.assign(this, { fault: null, failover: null });
         Object.assign(this, { where: news.where, faults: news.faults, hint: news.hint });
         this.log.splice(0, this.log.length, ...news.log);
@@ -130,7 +130,7 @@ export class World {
     }
   }
 
-  /** Names of the parts of a kind, such as `mysql`. */
+  /** Returns the names of all components of a kind, such as `mysql`. */
   names(kind: string): readonly string[] {
     return [...this.parts.keys()].filter((name) => name.startsWith(kind)).sort(byName);
   }
@@ -140,7 +140,7 @@ export class World {
     return state !== undefined && states.includes(state);
   }
 
-  /** Who has a role now, such as `master`. */
+  /** Returns the reachable component that has a role, such as `master`. */
   whoIs(role: string): string | null {
     const found = [...this.parts.values()].find((part) => part.role === role && !isAway(part));
     return found?.name ?? null;
@@ -152,12 +152,12 @@ export class World {
     return name !== null && this.is(name, 'up', 'ending') ? name : null;
   }
 
-  /** The world whose `faults` and `hint` apply to a part. */
+  /** Returns the view model whose `faults` and `hint` apply to a component. */
   homeOf(name: string): World {
     return (isOfShard(name) ? this.shards[this.shard] : undefined) ?? this;
   }
 
-  /** With several shards, puts the shard before a text that begins with the name of its part. */
+  /** With several shards, adds "Shard N:" to text that starts with a per-shard component's name. */
   withShard(text: string, shard: number = this.shard): string {
     return this.shards.length > 0 && isOfShard(text) ? `Shard ${shard}: ${text}` : text;
   }
@@ -184,8 +184,9 @@ export class World {
     }
     for (const name of gone) this.parts.delete(name);
     for (const part of parts) this.parts.set(part.name, part);
-    // No `release` step will come if the primary was back in time, or the dashboard was not listening.
-    // A simulation loses no step, and may show a deposed primary that has thawed.
+    // No `release` step arrives if the primary recovered in time or the stream was disconnected, so
+    // seeing a primary also ends the failover. A simulation never misses a step, and can show a
+    // deposed primary that has resumed, so there only the failed primary counts.
     const hasPrimary = parts.some(
       ({ name, state, role }) =>
         state === 'up' && role === 'primary' && (name === this.failover?.from || !this.isSimulated),
@@ -197,7 +198,7 @@ export class World {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
     this.fault = { part: name, fault, at };
-    // One that is stopped in order takes writes until the operator acts.
+    // A primary that terminates gracefully accepts writes until the operator acts.
     if (role === 'primary' && fault !== 'delete') this.failover = begun(name, fault, at);
   }
 

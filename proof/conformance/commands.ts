@@ -7,7 +7,7 @@ import { DeadlineError, SessionError } from '../../operator/mysql/session.ts';
 import { N } from '../simulation/environment/network.ts';
 import type { Stage } from './stage.ts';
 
-/** What is done to the members, one after the other. */
+/** One operation on a member. A test sequence runs its commands one at a time. */
 export type Command =
   | { readonly kind: 'write'; readonly member: number; readonly key: string }
   | { readonly kind: 'stop-receiver' | 'start-receiver'; readonly member: number }
@@ -19,18 +19,19 @@ export type Command =
   | { readonly kind: 'change-source' | 'clone'; readonly member: number; readonly of: number }
   | { readonly kind: 'promote' | 'promise'; readonly member: number; readonly epoch: number };
 
-/** How long a client waits for its write, ms. */
+/** The client's timeout for a write. */
 const WRITE_MS = 1500;
 const CONNECT_MS = 1000;
 const SLOW_MS = 5000;
-/** So many times the members' locks are asked for, with a pause of so many ms after each. */
-const TAKES = 50;
-const TAKE_AGAIN_MS = 100;
+/** The number of attempts to acquire the members' locks, and the pause between attempts. */
+const LOCK_ATTEMPTS = 50;
+const LOCK_RETRY_MS = 100;
 
 export const keyOf = (number: number, member: number): string => `k${number}-${member}`;
 
 /**
- * Keys that others may write later: with them there already, a member cannot apply those writes.
+ * The keys that other members may write later. Inserting them on this member first makes its
+ * applier fail with a duplicate key.
  */
 const keysOfOthers = (member: number): readonly string[] =>
   [0, 1, 2]
@@ -38,7 +39,7 @@ const keysOfOthers = (member: number): readonly string[] =>
     .flatMap((other) => Array.from({ length: LAST_KEY }, (_, number) => keyOf(number, other)));
 const LAST_KEY = 50;
 
-/** In words. */
+/** Formats a command for the log. */
 export const describeCommand = ({ kind, member, ...rest }: Command): string =>
   [
     `${kind} mysql-${member}`,
@@ -48,16 +49,16 @@ export const describeCommand = ({ kind, member, ...rest }: Command): string =>
   ].join(' ');
 
 /**
- * Does it, and says what came of it: `ok`, MySQL's error number, or that there was no answer.
+ * Runs a command and returns its outcome, such as `ok`, MySQL's error number or `no response`.
  * Never rejects.
  */
 export async function perform(stage: Stage, command: Command): Promise<string> {
-  // A session that was ended a moment ago may still have a lock.
+  // Retry, because a session that has just ended may still hold a lock.
   const isEnough = (held: readonly number[]): boolean =>
     held.length >= quorum(N) && held.includes(command.member);
   let held = await takeLocks(stage);
-  for (let tries = 1; tries < TAKES && !isEnough(held); tries += 1) {
-    await stage.context.clock.sleep(TAKE_AGAIN_MS);
+  for (let tries = 1; tries < LOCK_ATTEMPTS && !isEnough(held); tries += 1) {
+    await stage.context.clock.sleep(LOCK_RETRY_MS);
     held = await takeLocks(stage);
   }
   if (held.length < quorum(N)) return 'no quorum';
@@ -187,11 +188,15 @@ async function freezeDuring(
   return written;
 }
 
-/** The first start, as the operator does it, and a table for the writes. */
+/** Acquires all members' locks, and bootstraps the cluster as the operator does. */
 export async function begin({ context }: Stage): Promise<void> {
-  for (let tries = 0; tries < TAKES && !context.locks.all.every(({ held }) => held); tries += 1) {
+  for (
+    let tries = 0;
+    tries < LOCK_ATTEMPTS && !context.locks.all.every(({ held }) => held);
+    tries += 1
+  ) {
     await Promise.all(context.locks.all.map((lock) => lock.take()));
-    await context.clock.sleep(TAKE_AGAIN_MS);
+    await context.clock.sleep(LOCK_RETRY_MS);
   }
   await firstStart(context, 'mysql-0');
 }

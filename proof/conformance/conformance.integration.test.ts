@@ -2,22 +2,22 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { compareSequence, type Sequence } from './sequence.ts';
 
-/** The same in each run; `npx holdfast conformance` is for seeds that nobody has tried. */
+/** Fixed seeds keep this test reproducible. Use `npx holdfast conformance` to try new seeds. */
 const SEQUENCES: readonly (readonly [Sequence, what: string])[] = [
   [
     { states: 'bad', seed: 3, count: 10 },
-    'a fence keeps what a member has received and cannot apply, however often it is tried',
+    'repeated fencing keeps the relay log of a member whose applier has failed',
   ],
   [
     { states: 'bad', seed: 4, count: 10 },
-    'an old primary that lost its data gets back the writes that it took itself',
+    'a wiped old primary replicates its own earlier writes from another member',
   ],
   ...[1, 2, 3, 4].map((seed) => [{ states: 'good', seed, count: 20 }, 'random commands'] as const),
 ];
 
-// Most of it is waiting.
+// The sequences run concurrently because they spend most of their time waiting.
 suite(
-  'three real members and the model show the same after each command',
+  'three real members and the model have the same state after each command',
   { concurrency: 3 },
   () => {
     for (const [sequence, what] of SEQUENCES) {

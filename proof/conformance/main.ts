@@ -1,25 +1,31 @@
+/*
+ * `holdfast conformance` checks that the simulation's model behaves like real MySQL. `sequence.ts`
+ * runs the same random commands (`random-commands.ts`, `commands.ts`) on real members
+ * (`real-stage.ts`) and on the model (`model-stage.ts`), and compares their state (`view.ts`).
+ */
+
 import { KINDS } from './random-commands.ts';
 import { compareSequence, type Agreement } from './sequence.ts';
 
 interface ConformanceOptions {
   /**
-   * How many random sequences of commands, each on three real members of its own and on the model.
+   * The number of random command sequences. Each runs on three new real members and on the model.
    */
   readonly seeds: number;
   /** The first seed. */
   readonly seed: number;
-  /** Commands of each sequence. */
+  /** The number of commands per sequence. */
   readonly commands: number;
-  /** Sequences at the same time: most of it is waiting. */
+  /** The number of sequences to run concurrently. They spend most of their time waiting. */
   readonly atOnce: number;
-  /** Members lose data, binlogs and copies as well. */
+  /** Also wipe members, purge binary logs and break appliers. */
   readonly bad?: boolean;
 }
 
-/** Lines of a sequence that are shown where the model differs. */
+/** The number of most recent commands to print when the model differs from MySQL. */
 const SHOWN = 12;
 
-/** `holdfast conformance`. */
+/** Runs `holdfast conformance`, and returns its exit code. */
 export async function conformance({
   seeds,
   seed: first,

@@ -12,12 +12,12 @@ import { simulatedSessions } from '../simulation/mysql/session.ts';
 import { statusOf } from '../simulation/mysql/status-row.ts';
 import { platformOf, type Stage } from './stage.ts';
 
-/** Random commands break every rule of the operator's. */
+/** Disables the safety checks, because random commands violate the operator's invariants. */
 class NoChecks extends SafetyChecks {
   protected override broken(): void {}
 }
 
-/** The model with nobody in it but who commands. */
+/** Three simulated members without operators or clients. Only the test's commands change them. */
 export class ModelStage implements Stage {
   readonly context: Stage['context'];
   readonly open: Stage['open'];
@@ -75,7 +75,7 @@ export class ModelStage implements Stage {
     );
   };
 
-  /** Lets simulated time pass. */
+  /** Advances simulated time. */
   pass(ms: number): void {
     const { timeline } = this.#world;
     const until = timeline.now + ms;
@@ -83,13 +83,14 @@ export class ModelStage implements Stage {
   }
 
   /**
-   * Runs a task to its end in simulated time, in this one call; must not run in a promise's
-   * callback.
+   * Runs an async task to completion synchronously, in simulated time. Must not be called from a
+   * promise callback.
    */
   finish<T>(task: () => Promise<T>): T {
     const { timeline } = this.#world;
     const state: { result?: { readonly value: T } | { readonly error: unknown } } = {};
-    // A first step settles what the task finds settled already.
+    // Start the task inside a timeline step, which also runs its already settled promises'
+    // callbacks.
     timeline.after(
       0,
       () =>

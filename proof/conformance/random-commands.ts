@@ -24,7 +24,7 @@ const GOOD: readonly Kind[] = weighted([
   ['close', 1],
 ]);
 
-/** What is done to members, each as often as it is likely. `bad`: they lose data as well. */
+/** The command kinds, each repeated according to its weight. `bad` adds those that destroy data. */
 export const KINDS: Readonly<Record<'good' | 'bad', readonly Kind[]>> = {
   good: GOOD,
   bad: [
@@ -38,7 +38,7 @@ export const KINDS: Readonly<Record<'good' | 'bad', readonly Kind[]>> = {
   ],
 };
 
-/** How sequences in bad states begin, one after the other by their seeds. */
+/** Scripted opening commands for `bad` sequences. The seed selects one, round-robin. */
 const BEGINNINGS: readonly (readonly Command[])[] = [
   [
     { kind: 'stop-receiver', member: 1 },
@@ -69,16 +69,16 @@ const BEGINNINGS: readonly (readonly Command[])[] = [
   ],
 ];
 
-/** What is known when a command is chosen. */
+/** The inputs for choosing the next command. */
 interface Moment {
   readonly states: keyof typeof KINDS;
   readonly seed: number;
-  /** Of the command, from 1. */
+  /** The command's position in the sequence, starting at 1. */
   readonly number: number;
   readonly views: readonly View[];
 }
 
-/** The next command: one that makes sense there. */
+/** Chooses a random command that is valid in the members' current state. */
 export function nextCommand(random: Random, { states, seed, number, views }: Moment): Command {
   const first = states === 'bad' ? BEGINNINGS[seed % BEGINNINGS.length]?.[number - 1] : undefined;
   if (first !== undefined) return first;
@@ -129,7 +129,9 @@ function anyCommand(
   return kind satisfies never;
 }
 
-/** Whether the operator might do it, or the fault come there: the model knows nothing more. */
+/**
+ * Whether the operator or a fault could cause this command now. The model covers only such cases.
+ */
 function makesSense(command: Command, views: readonly View[]): boolean {
   const { kind, member } = command;
   const view = views[member];
@@ -139,11 +141,11 @@ function makesSense(command: Command, views: readonly View[]): boolean {
   if (kind === 'start-receiver' || kind === 'start-replica')
     return view.closed && view.source.startsWith('mysql-') && view.source !== name;
   if (kind === 'change-source') return !view.isSource;
-  // Who has lost its data lacks the table that is written to.
+  // A wiped member has no epoch row, and also lacks the table that the test writes to.
   if (kind === 'promote') return view.hasRow && !view.isReceiving && !view.hasBacklog;
-  // mysqld refuses, or waits for commits that hang, in ways that the operator never meets.
+  // In other states, which the operator avoids, CLONE fails or waits for hung commits.
   if (kind === 'clone') return view.closed && !isFollowed && views[command.of]?.waiting === 0;
-  // A binlog does not end while a commit hangs in it.
+  // A binary log cannot be rotated while it contains a hung commit.
   if (kind === 'purge') return view.waiting === 0 && view.text !== 'down';
   return kind !== 'break-applier' || (view.closed && view.hasRow);
 }

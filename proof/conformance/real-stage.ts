@@ -19,11 +19,11 @@ export interface RealStage extends Stage {
   readonly stop: () => Promise<void>;
 }
 
-/** Starts them, empty and closed. */
+/** Starts three real members, which are empty and closed to clients. */
 export async function startRealStage(): Promise<RealStage> {
   const cluster = await startCluster();
   const { members, passwords } = cluster;
-  // No control loop runs here, so a killed primary would wait for its order in vain.
+  // No operator runs here, so a killed primary must not wait for a rewind command.
   for (const member of members) member.peers = undefined;
   const login = { user: USERS.operator, password: passwords.operator };
   const serviceLogin = { user: USERS.service, password: passwords.service };
@@ -66,7 +66,7 @@ export async function startRealStage(): Promise<RealStage> {
   };
 }
 
-/** Asks members for their status, each on a connection that is kept. */
+/** Queries the members' status, using one persistent connection per member. */
 function probesOf(
   cluster: TestCluster,
   login: Login,

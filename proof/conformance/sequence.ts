@@ -8,36 +8,36 @@ import { nextCommand } from './random-commands.ts';
 import { startRealStage, type RealStage } from './real-stage.ts';
 import { Viewer, type View } from './view.ts';
 
-/** Until the model's members have done all that they will, simulated ms. */
+/** The simulated time that the model gets to reach a steady state. */
 const SETTLED_MS = 6000;
-/** Real members get so long to show the same, ms. */
+/** The timeout for the real members to reach the same state as the model. */
 const SAME_MS = 40_000;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
-/** Random commands, always the same for the same seed. */
+/** A sequence of random commands, determined by its seed. */
 export interface Sequence {
   readonly seed: number;
-  /** How many commands. */
+  /** The number of commands. */
   readonly count: number;
-  /** `bad`: members lose data, binlogs and copies as well. */
+  /** `bad` also wipes members, purges binary logs and breaks appliers. */
   readonly states: 'good' | 'bad';
 }
 
-/** What came of a sequence of commands. */
+/** The result of running a sequence on both MySQL and the model. */
 export interface Agreement {
   readonly commands: readonly Command[];
-  /** What happened, for a person. */
+  /** A readable log of the commands and their outcomes. */
   readonly lines: readonly string[];
-  /** undefined where both showed the same throughout. */
+  /** The first difference between MySQL and the model, or undefined if they always agreed. */
   readonly difference: string | undefined;
 }
 
-/** One stage starts after the other: two at once might choose the same ports. */
+/** Serializes cluster starts, because concurrent starts could choose the same ports. */
 const starts = new Mutex();
 
 /**
- * Gives the same random commands to three real members and to the model, and compares what can be
- * seen after each.
+ * Runs the same random commands on three real members and on the model, and compares their
+ * observable state after each command.
  */
 export async function compareSequence(sequence: Sequence): Promise<Agreement> {
   const real = await starts.run(startRealStage);
@@ -76,7 +76,7 @@ async function compare(real: RealStage, { seed, count, states }: Sequence): Prom
     lines.push(`${String(number).padStart(3)}  ${describeCommand(command)}: ${seen}`);
     views = await modelViewer.look();
     difference = await untilSame(views, realViewer);
-    // Where the machine is busy, a member may do in the end what it did not do by the deadline.
+    // On a busy machine, a command can time out and still succeed afterward.
     const isLate = seen === 'no response' && expected === 'ok' && difference === undefined;
     if (expected !== seen && !isLate)
       difference =
@@ -92,7 +92,10 @@ function simulate(model: ModelStage, command: Command): string {
   return outcome;
 }
 
-/** @returns what still differs after a while; undefined when nothing does */
+/**
+ * Polls the real members until they match the model.
+ * @returns the differences that remain at the timeout, or undefined if they match
+ */
 async function untilSame(views: readonly View[], viewer: Viewer): Promise<string | undefined> {
   const until = performance.now() + SAME_MS;
   for (;;) {
@@ -104,6 +107,6 @@ async function untilSame(views: readonly View[], viewer: Viewer): Promise<string
     );
     if (different.length === 0) return undefined;
     if (performance.now() > until) return different.join('\n');
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
 }

@@ -4,31 +4,31 @@ import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Login, OpenSession, AdminSession } from '../../operator/mysql/session.ts';
 import { NO_NOTICE, type Platform } from '../../operator/ports.ts';
 
-/** Three members, real or simulated, with the operator's own code to command them. */
+/** Three members, real or simulated, that are controlled through the operator's own code. */
 export interface Stage {
   readonly context: Context;
   readonly open: OpenSession;
-  /** With this clients write. */
+  /** The account that clients use for writes. */
   readonly serviceLogin: Login;
-  /** How one write is said there; its values are the key. */
+  /** The statement for one write. Its only parameter is the key. */
   readonly writeStatement: string;
-  /** kill -9; it is started again by whatever supervises it. */
+  /** Kills a member with SIGKILL. Its supervisor restarts it. */
   readonly kill: (member: number) => Promise<void>;
   readonly freeze: (member: number) => Promise<void>;
   readonly thaw: (member: number) => Promise<void>;
-  /** Removes the binlogs of all that it has committed. */
+  /** Purges the binary logs of all transactions that a member has committed. */
   readonly purge: (member: number) => Promise<void>;
-  /** kill -9, and its data directory is lost. */
+  /** Kills a member with SIGKILL, and deletes its data directory. */
   readonly wipe: (member: number) => Promise<void>;
   /** Inserts rows with these keys on this member alone: they are not written to its binlog. */
   readonly occupy: (member: number, keys: readonly string[]) => Promise<void>;
-  /** What the status statement shows; undefined while it does not answer. */
+  /** Runs the status query on a member. Resolves to undefined if the member does not respond. */
   readonly status: (member: number) => Promise<RawStatus | undefined>;
-  /** Sessions whose write was not answered: they stay until the end. */
+  /** The sessions whose write timed out. They stay open until the sequence ends. */
   readonly waiting: AdminSession[];
 }
 
-/** A platform that only knows the members. */
+/** A stub platform that provides only the member addresses. */
 export const platformOf = (members: readonly MemberAddress[]): Platform => ({
   members,
   initialized: () => true,

@@ -9,24 +9,24 @@ import {
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Stage } from './stage.ts';
 
-/** What can be seen of a member, with names instead of uuids and hosts. */
+/** A member's observable state, with UUIDs and hosts replaced by stable names. */
 export interface View {
-  /** As one text: two members that show the same are the same. */
+  /** The whole state as text, which is used to compare the real member with the simulated one. */
   readonly text: string;
-  /** Clients may write. */
+  /** Whether the member accepts client writes. */
   readonly open: boolean;
-  /** Read-only, its commits wait for nobody. */
+  /** Whether the member is read-only and is not a semisynchronous source. */
   readonly closed: boolean;
-  /** It has an epoch row. */
+  /** Whether the member has an epoch row. */
   readonly hasRow: boolean;
-  /** Commits that wait for their acknowledgment. */
+  /** The number of commits that are waiting for an acknowledgment. */
   readonly waiting: number;
-  /** Its commits wait for acknowledgments. */
+  /** Whether the member is a semisynchronous source, whose commits wait for acknowledgments. */
   readonly isSource: boolean;
-  /** The member that it would follow, or the host of a fence. */
+  /** The configured replication source: a member's name, or the placeholder host if fenced. */
   readonly source: string;
   readonly isReceiving: boolean;
-  /** It has received something that it has not applied. */
+  /** Whether the member has received transactions that it has not applied. */
   readonly hasBacklog: boolean;
 }
 
@@ -43,12 +43,12 @@ const DOWN: View = {
 };
 
 /**
- * Gives the members of a stage names, and their transactions numbers from the start of the
- * commands on.
+ * Reads the members' state in a comparable form: server UUIDs become stable names, and GTIDs are
+ * renumbered from the start of the sequence.
  */
 export class Viewer {
   readonly #stage: Stage;
-  /** By server_uuid: member and generation. */
+  /** Maps each server_uuid to `member.generation`. */
   readonly #names = new Map<string, string>();
   readonly #generations: number[] = [0, 0, 0];
   #before: GtidSet = new Map();
@@ -57,7 +57,7 @@ export class Viewer {
     this.#stage = stage;
   }
 
-  /** What there is now counts as nothing. */
+  /** Records the current GTIDs as the baseline, which later views exclude. */
   async begin(): Promise<void> {
     const all = await Promise.all([0, 1, 2].map((index) => this.#stage.status(index)));
     this.#before = union(...all.map((raw) => parseGtidSet(raw?.executed ?? '')));
@@ -131,7 +131,7 @@ export class Viewer {
     );
   }
 
-  /** Without what there was at the start, counted from there on. */
+  /** Formats a GTID set without the baseline, renumbered to start after it. */
   #text(set: GtidSet): string {
     const shifted = [...subtract(set, this.#before)].map(([uuid, intervals]) => {
       const shift = highest(this.#before, uuid);

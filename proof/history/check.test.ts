@@ -16,22 +16,22 @@ import {
 } from './testing.ts';
 import { countsOf } from './wrong.ts';
 
-/** Rows by name and value. */
+/** Test rows as [id, name, value]. `A1` is row `a` with value 1. */
 const A1 = [7, 'a', 1] as const;
 const A2 = [7, 'a', 2] as const;
 const A3 = [7, 'a', 3] as const;
 const B1 = [8, 'b', 1] as const;
-/** Under another ID. */
+/** The same row as `A1`, with a different ID. */
 const A1_AGAIN = [8, 'a', 1] as const;
 
 const CREATED = create([0, 10], A1);
 const REPLACED = replace([20, 30], A2);
-/** A write that got no answer. */
+/** A write that got no response. */
 const NO_RESPONSE = replace([20, null], A2);
-/** A read of a client that does not ask for the newest state. */
+/** The options of an ordinary read, which does not demand the latest state. */
 const usual = { newest: false };
 
-test('a history in which all is as it was answered is fine', () => {
+test('accepts a history whose reads and final rows match the acknowledged writes', () => {
   const operations = [
     CREATED,
     REPLACED,
@@ -65,7 +65,7 @@ test('lost: an acknowledged creation, replacement or deletion is missing at the 
   );
 });
 
-test('a write without an answer may have happened; of two that overlap either may be last', () => {
+test('a write without a response may or may not apply, and overlapping writes apply in either order', () => {
   assert.deepEqual(wrongIn([CREATED, NO_RESPONSE], [A1]), []);
   assert.deepEqual(wrongIn([CREATED, NO_RESPONSE], [A2]), []);
   const overlapping = [CREATED, replace([20, 40], A2), replace([30, 50], A3)];
@@ -75,7 +75,7 @@ test('a write without an answer may have happened; of two that overlap either ma
   assert.deepEqual(wrongIn([create([0, null], A1)], [[9, 'a', 1]]), []);
 });
 
-test('an unanswered deletion explains a missing row, and a refused one does not', () => {
+test('a delete without a response can explain a missing row, but a rejected delete cannot', () => {
   assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], []), []);
   assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], [A1]), []);
   for (const status of [404, 412]) {
@@ -85,7 +85,7 @@ test('an unanswered deletion explains a missing row, and a refused one does not'
   }
 });
 
-test('duplicated: one row under two ids, at the end, on a page, or in the answers', () => {
+test('duplicated: a row or ID appears twice in the final table, on a page, or across responses', () => {
   const twice: readonly Shown[] = [A1, A1_AGAIN];
   const expected = 'duplicated: Row a exists 2 times, as ids 7, 8.';
   assert.ok(wrongIn([CREATED], twice).includes(expected));
@@ -101,7 +101,7 @@ test('duplicated: one row under two ids, at the end, on a page, or in the answer
   );
 });
 
-test('invented: a value that nobody wrote, that was refused, or that was shown too early', () => {
+test('invented: a value was never written, was rejected, or was read before it was sent', () => {
   const found = (operations: Parameters<typeof wrongIn>[0], final: readonly Shown[]) =>
     wrongIn(operations, final).filter((text) => text.startsWith('invented'));
   const stranger = ['invented: Id 9 is in the final table, but no client wrote it.'];
@@ -124,7 +124,7 @@ test('invented: a value that nobody wrote, that was refused, or that was shown t
   ]);
 });
 
-test('vanished: an answer showed a write without an answer, which is not there at the end', () => {
+test('vanished: a read returned an unacknowledged write that is missing from the final table', () => {
   for (const fresh of [undefined, 'no-primary']) {
     const more = fresh === undefined ? usual : { ...usual, fresh };
     const seen = [CREATED, NO_RESPONSE, page([40, 50], [A2], more)];
@@ -140,7 +140,7 @@ test('vanished: an answer showed a write without an answer, which is not there a
   assert.deepEqual(kindsIn(newest, [A1]), ['not linearizable', 'vanished']);
 });
 
-test('stale: an answer without a header is more than two seconds behind', () => {
+test('stale: a response without X-Freshness lags by more than two seconds', () => {
   const written = [CREATED, REPLACED];
   const late = read([2031, 2050], A1, usual);
   assert.deepEqual(wrongIn([...written, late], [A2]), [
@@ -153,15 +153,15 @@ test('stale: an answer without a header is more than two seconds behind', () => 
   ]);
 });
 
-test('stale: an answer to a client that asked for the newest state is behind at all', () => {
-  const asked = (fromMs: number, value: number | null) =>
+test('stale: a no-cache read misses any write acknowledged before it started', () => {
+  const checkRead = (fromMs: number, value: number | null) =>
     kindsIn([CREATED, REPLACED, read([fromMs, 50], [7, 'a', value])], [A2]);
-  assert.deepEqual(asked(40, 1), ['not linearizable', 'stale']);
-  assert.deepEqual(asked(40, null), ['not linearizable', 'stale']);
-  assert.deepEqual(asked(29, 1), []);
+  assert.deepEqual(checkRead(40, 1), ['not linearizable', 'stale']);
+  assert.deepEqual(checkRead(40, null), ['not linearizable', 'stale']);
+  assert.deepEqual(checkRead(29, 1), []);
 });
 
-test('stale: a deleted row is still shown; during the deletion it may be missing', () => {
+test('stale: a deleted row is still returned, whereas it may be missing during the delete', () => {
   const deleted = [CREATED, remove([20, 40], 7)];
   assert.deepEqual(wrongIn([...deleted, read([30, 35], [7, 'a', null])], []), []);
   assert.deepEqual(wrongIn([...deleted, read([2050, 2060], A1, usual)], []), [
@@ -170,7 +170,7 @@ test('stale: a deleted row is still shown; during the deletion it may be missing
   ]);
 });
 
-test('an answer with X-Freshness may be old, and is not counted', () => {
+test('a response with X-Freshness may be stale, and is not counted as a checked read', () => {
   for (const fresh of ['edge-stale', 'no-primary']) {
     const old = [CREATED, REPLACED, read([9000, 9010], A1, { fresh })];
     const { reads, wrong } = verdictOf(old, [A2]);
@@ -180,22 +180,22 @@ test('an answer with X-Freshness may be old, and is not counted', () => {
   }
 });
 
-test('own write: a client with the cookie of a write sees it, and every one before it', () => {
+test("own write: a client with a write's cookie must see that write and all earlier ones", () => {
   const written = [
     create([0, 10], A1, { position: [1, 5] }),
     replace([20, 30], A2, { position: [1, 6] }),
   ];
-  const asked = (more: object) =>
+  const checkRead = (more: object) =>
     wrongIn([...written, read([40, 50], A1, { newest: false, ...more })], [A2]);
   const missed = [
     'own write: Row a: read 3 of p returned value 1, although its client has the cookie of value 2 or ' +
       'of a later write.',
   ];
-  assert.deepEqual(asked({ seen: [1, 6] }), missed);
-  assert.deepEqual(asked({ seen: [2, 1] }), missed);
-  assert.deepEqual(asked({ seen: [1, 5] }), []);
-  assert.deepEqual(asked({}), []);
-  assert.deepEqual(asked({ seen: [1, 6], fresh: 'no-primary' }), []);
+  assert.deepEqual(checkRead({ seen: [1, 6] }), missed);
+  assert.deepEqual(checkRead({ seen: [2, 1] }), missed);
+  assert.deepEqual(checkRead({ seen: [1, 5] }), []);
+  assert.deepEqual(checkRead({}), []);
+  assert.deepEqual(checkRead({ seen: [1, 6], fresh: 'no-primary' }), []);
 });
 
 test('stale: a page lacks a row in its middle, at its beginning or at its end', () => {
@@ -233,7 +233,7 @@ test('order: a page has its rows in the wrong order', () => {
   assert.deepEqual(wrong, ['order: In read 3 of p row a is out of sort order.']);
 });
 
-test('idempotency: the same key gets the same answer, and is done once', () => {
+test('idempotency: requests with the same key must get the same response and apply once', () => {
   const created = create([0, 10], A1, { key: 'k' });
   assert.deepEqual(wrongIn([created, create([20, 30], A1, { key: 'k' })], [A1]), []);
   const twice = wrongIn([created, create([20, 30], A1_AGAIN, { key: 'k' })], [A1, A1_AGAIN]);
@@ -246,7 +246,7 @@ test('idempotency: the same key gets the same answer, and is done once', () => {
   assert.ok(twice.includes('duplicated: Row a has the ids 7 and 8.'));
 });
 
-test('a write that is done again for a repeated key undoes what came between', () => {
+test('detects a retried write that is applied again and overwrites a later write', () => {
   const again = [
     CREATED,
     replace([20, 30], A2, { key: 'k' }),
@@ -261,7 +261,7 @@ test('a write that is done again for a repeated key undoes what came between', (
   ]);
 });
 
-test('an unanswered attempt and its answered repetition are one write', () => {
+test('an attempt without a response and its successful retry count as one write', () => {
   const attempts = [
     CREATED,
     replace([20, null], A2, { key: 'k' }),
@@ -272,7 +272,7 @@ test('an unanswered attempt and its answered repetition are one write', () => {
   assert.deepEqual(kindsIn([...attempts, read([80, 90], A1)], [A2]), ['not linearizable', 'stale']);
 });
 
-test('not linearizable: two reads see an unanswered write in the wrong order', () => {
+test('not linearizable: a read sees an unacknowledged write, and a later read does not', () => {
   const operations = [CREATED, NO_RESPONSE, read([30, 40], A2), read([50, 60], A1)];
   assert.deepEqual(wrongIn(operations, [A2]), [
     'not linearizable: Row a of "drill": no serial order explains read 1 (50–60 ms) after ' +
@@ -289,7 +289,7 @@ test('not linearizable: two conditional writes succeed on the same version', () 
   assert.deepEqual(kindsIn(operations, [A3]), ['not linearizable']);
 });
 
-test('not linearizable: a true condition was refused, or an existing row was not found', () => {
+test('not linearizable: a matching If-Match was rejected, or an existing row was not found', () => {
   const created = create([0, 10], A1, { etag: '"1"' });
   const refused = replace([40, 50], A2, { ifMatch: '"1"', type: 'fail', status: 412 });
   const notFound = remove([40, 50], 7, { type: 'fail', status: 404 });
@@ -299,7 +299,7 @@ test('not linearizable: a true condition was refused, or an existing row was not
   assert.deepEqual(wrongIn([created, remove([20, 30], 7), notFound], []), []);
 });
 
-test('each kind counts in one figure of a report', () => {
+test('each kind of violation counts toward exactly one total in the report', () => {
   assert.deepEqual(
     countsOf([
       'lost',
@@ -314,7 +314,7 @@ test('each kind counts in one figure of a report', () => {
   );
 });
 
-test('a history that is not whole is refused, and the reason is named', () => {
+test('rejects a truncated or malformed history with the reason', () => {
   const text = linesOf([CREATED], [A1]);
   assert.throws(
     () => checkHistory(text.split('\n').slice(1).join('\n')),

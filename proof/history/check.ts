@@ -5,21 +5,21 @@ import { checkReads } from './reads.ts';
 import { checkFinal, rowsWritten } from './rows.ts';
 import type { Wrong } from './wrong.ts';
 
-/** What a history shows. */
+/** The result of checking a history. */
 export interface HistoryVerdict {
   readonly writes: number;
-  /** Answers that had to be up to date: no header allowed them to be old. */
+  /** The number of reads checked for staleness, which excludes responses with `X-Freshness`. */
   readonly reads: number;
   readonly rows: number;
-  /** Rows for which the search for an order took too long. */
+  /** The number of rows for which the linearizability search reached its step limit. */
   readonly undecided: number;
   readonly wrong: readonly Wrong[];
 }
 
 /**
- * Checks a whole history. It knows nothing of the load that made it.
+ * Checks a complete history, independently of the workload that produced it.
  * @param text JSON lines
- * @throws Error when it is not a whole history
+ * @throws Error if the history is truncated or malformed
  */
 export function checkHistory(text: string): HistoryVerdict {
   const operations = operationsIn(parseLines(text));
@@ -39,7 +39,7 @@ export function checkHistory(text: string): HistoryVerdict {
   };
 }
 
-/** What was checked, as a sentence. */
+/** Summarizes how many writes, reads and rows were checked. */
 export const sizeOf = ({ writes, reads, rows, undecided }: HistoryVerdict): string =>
   `${writes} writes and ${reads} reads of ${rows} rows were checked` +
   `${undecided === 0 ? '' : `; the linearizability check reached its search limit for ${undecided} rows`}.`;

@@ -1,34 +1,36 @@
 import type { News } from '../../dashboard/protocol.ts';
 
 /**
- * A history as JSON lines: a head, then a line for each request and a line for its answer, and at
- * the end the rows that the table holds. Times are milliseconds on the drill's clock. A request's
- * start is rounded down and its end up, so that requests which overlapped still overlap here.
+ * The history file format, in JSON lines: a header, one line per request and per response, and
+ * finally the table's rows. Times are milliseconds on the drill's clock. A request's start is
+ * rounded down and its end up, so that rounding preserves overlaps.
  */
 
-/** What a client can ask for. `page`: several rows, in the order of the list. */
+/** The type of a request. `page` lists several rows in sort order. */
 export type Action = 'create' | 'replace' | 'delete' | 'read' | 'page';
 
-/** `ok`: done. `fail`: certainly not done. `unknown`: done, not done, or still to come. */
+/**
+ * `ok`: applied. `fail`: definitely not applied. `unknown`: may have been or may still be applied.
+ */
 export type Outcome = 'ok' | 'fail' | 'unknown';
 
 /**
- * A row in an answer or in the table. Its name is what its address says after the marker; null: it
- * does not belong to this history.
+ * A row in a response or in the table. Its name is the part of its `address` column after the
+ * marker, or null if the row does not belong to this history.
  */
 export type Shown = readonly [id: number, name: string | null, value: number];
 
 /** The first line. */
 interface Head {
   readonly type: 'head';
-  /** Every address of this history's rows begins with it. */
+  /** The prefix of the `address` column in all rows of this history. */
   readonly marker: string;
 }
 
-/** A write's place among all writes, as the service's cookie tells it. */
+/** A write's position in the commit order, taken from the service's cookie. */
 export type HistoryPosition = readonly [epoch: number, number: number];
 
-/** A request is sent. */
+/** Records that a request was sent. */
 export interface Invocation {
   readonly type: 'invoke';
   /** Number of the request, from 1. */
@@ -37,21 +39,21 @@ export interface Invocation {
   readonly process: string;
   readonly time: number;
   readonly action: Action;
-  /** Of a creation or replacement: the row's name, its value, and the time by which it sorts. */
+  /** For `create` and `replace`: the row's name, its value, and its sort key (`sold_time`). */
   readonly row?: string;
   readonly value?: number;
   readonly sold?: string;
-  /** Of a request for one row by its id. */
+  /** The row ID, if the request addresses a single row. */
   readonly id?: number;
   /** The client's idempotency key. */
   readonly key?: string;
   /** The ETag of a conditional write. */
   readonly ifMatch?: string;
-  /** The write whose cookie the request carries. */
+  /** The write position in the request's read-your-writes cookie. */
   readonly seen?: HistoryPosition;
-  /** The request says `Cache-Control: no-cache`. */
+  /** Set if the request has `Cache-Control: no-cache`. */
   readonly newest?: true;
-  /** Of a page: offset or cursor, and the number of rows asked for. */
+  /** For `page`: the offset (`start`) or cursor (`after`), and the page size (`limit`). */
   readonly start?: number;
   readonly after?: string;
   readonly limit?: number;
@@ -63,19 +65,19 @@ export interface End {
   readonly op: number;
   readonly process: string;
   readonly time: number;
-  /** HTTP status; absent when no whole answer came. */
+  /** The HTTP status. Omitted if no complete response arrived. */
   readonly status?: number;
-  /** Why none came. */
+  /** The reason why no usable response arrived. */
   readonly why?: string;
-  /** Of a write's answer. */
+  /** The row ID that a write returned. */
   readonly id?: number;
   readonly position?: HistoryPosition;
   readonly etag?: string;
-  /** Of a read: all rows in the answer, in its order; none for 404. */
+  /** The rows that a read returned, in order. Empty for a 404. */
   readonly rows?: readonly Shown[];
-  /** Of a page: the cursor of the next one. */
+  /** The cursor of the next page, for a `page` request. */
   readonly next?: string;
-  /** The header `X-Freshness`: why the answer may be old. */
+  /** The `X-Freshness` header, which gives the reason why the response may be stale. */
   readonly fresh?: string;
 }
 
@@ -86,19 +88,19 @@ export interface Final {
   readonly rows: readonly Shown[];
 }
 
-/** What the live page was told: it can show the drill again. No check needs it. */
-interface Filmed {
+/** A dashboard event, recorded so that the drill can be replayed. The checks ignore it. */
+interface RecordedEvent {
   readonly type: 'news';
   readonly news: News;
 }
 
-export type Entry = Head | Invocation | End | Final | Filmed;
+export type Entry = Head | Invocation | End | Final | RecordedEvent;
 
-/** A whole history. */
+/** A parsed history file. */
 export interface Lines {
   readonly head: Head;
   readonly invocations: readonly Invocation[];
-  /** By number of the request. */
+  /** The outcomes by request number. */
   readonly ends: ReadonlyMap<number, End>;
   readonly final: Final;
 }
@@ -131,7 +133,7 @@ export function parseLines(text: string): Lines {
   return { head, invocations: entries.filter((entry) => entry.type === 'invoke'), ends, final };
 }
 
-/** The text of a history, whose head and last line are added here. */
+/** Serializes a history, adding its header and final line. */
 export function textOf(
   marker: string,
   entries: readonly Entry[],

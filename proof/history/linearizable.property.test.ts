@@ -16,7 +16,7 @@ import {
 
 const RUNS = { numRuns: 300 };
 
-/** Tries every order. */
+/** The brute-force reference implementation, which tries every order of the operations. */
 function hasOrder(state: State, left: readonly Timed[]): boolean {
   const firstEndMs = Math.min(...left.map((one) => one.endMs));
   return (
@@ -57,7 +57,7 @@ const timed: fc.Arbitrary<Timed> = fc
       : { input: asked, startMs, endMs: startMs + ms },
   );
 
-test('the search finds an order exactly when trying every order finds one', () => {
+test('the linearizability search agrees with brute force', () => {
   const made: Timed = { input: { action: 'create', value: 1 }, startMs: -10, endMs: -5 };
   const counts = { explained: 0, unexplained: 0 };
   fc.assert(
@@ -72,7 +72,7 @@ test('the search finds an order exactly when trying every order finds one', () =
   assert.ok(counts.explained > 100 && counts.unexplained > 100, JSON.stringify(counts));
 });
 
-test('a search that takes too long ends as undecided', () => {
+test('returns undecided when the search reaches its step limit', () => {
   const change: Timed = {
     input: { action: 'change', value: 2, expects: null, answer: null },
     startMs: 0,
@@ -87,10 +87,10 @@ test('a search that takes too long ends as undecided', () => {
   );
 });
 
-/** A request that takes effect at one moment, and what its client notices of it. */
+/** A request that takes effect atomically, with the timing that its client observes. */
 interface Step {
   readonly kind: 'read' | 'replace' | 'delete';
-  /** Sent so long before that moment, and answered so long after it. */
+  /** The request is sent `beforeMs` before it takes effect, and returns `afterMs` afterward. */
   readonly beforeMs: number;
   readonly afterMs: number;
   readonly hasResponse: boolean;
@@ -103,7 +103,7 @@ const step: fc.Arbitrary<Step> = fc.record({
   hasResponse: fc.boolean(),
 });
 
-/** What clients see of a correct row, on which one step takes effect every ten milliseconds. */
+/** Builds the history of a linearizable row on which one step takes effect every 10 ms. */
 function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: readonly Shown[] } {
   let state: State = 1;
   const operations = [create([0, 5], [7, 'a', 1])];
@@ -123,11 +123,11 @@ function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: r
   return { operations, final: typeof state === 'number' ? [[7, 'a', state]] : [] };
 }
 
-/** Without deletions and unanswered requests every contradiction is an error. */
+/** Removes deletes and missing responses, which could otherwise explain an injected anomaly. */
 const certain = (steps: readonly Step[]): readonly Step[] =>
   steps.filter(({ kind }) => kind !== 'delete').map((one) => ({ ...one, hasResponse: true }));
 
-test('whatever clients see of a correct row passes every check', () => {
+test('every history of a linearizable row passes all checks', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const { operations, final } = seenOf(steps);
@@ -137,7 +137,7 @@ test('whatever clients see of a correct row passes every check', () => {
   );
 });
 
-test('a row that loses its last acknowledged write is always found', () => {
+test("always detects the loss of a row's last acknowledged write", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));
@@ -148,7 +148,7 @@ test('a row that loses its last acknowledged write is always found', () => {
   );
 });
 
-test('a read of the value before an acknowledged write is always found', () => {
+test('always detects a read that misses an acknowledged write', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));

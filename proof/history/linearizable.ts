@@ -2,24 +2,24 @@ import { etagOf, type Operations, type Write } from './operations.ts';
 import type { Wrong } from './wrong.ts';
 
 /**
- * Linearizability: can a row's operations, some of which overlap, be put in an order that explains
- * every answer, each between its start and its end? This is Wing and Gong's search; it remembers
- * what it has tried (Lowe's improvement).
+ * Checks linearizability: whether a row's concurrent operations have a serial order that explains
+ * every response, with each operation taking effect between its start and end. Uses Wing and Gong's
+ * search with Lowe's memoization.
  */
 
-/** Of a row: not created yet, a value, or deleted. */
+/** The state of a row: not created yet, its current value, or deleted. */
 export type State = number | 'new' | 'deleted';
 
-/** What was asked of a row, and answered. Null as a value: no row. */
+/** An operation on a row, with its result. A null `value` means that the row is absent. */
 export type Input =
   | { readonly action: 'create'; readonly value: number }
   | { readonly action: 'read'; readonly value: number | null }
   | {
       readonly action: 'change';
       readonly value: number | null;
-      /** The value that a conditional write expects; null: any. */
+      /** The value that a conditional write expects, or null for an unconditional write. */
       readonly expects: number | null;
-      /** Null: unknown. */
+      /** The response, or null if the outcome is unknown. */
       readonly answer: 'done' | 'not found' | 'precondition failed' | null;
     };
 
@@ -27,13 +27,15 @@ export type Input =
 export interface Timed {
   readonly input: Input;
   readonly startMs: number;
-  /** Infinity: it may take effect at any later time, or never. */
+  /**
+   * Infinity if the outcome is unknown: the operation may take effect at any later time, or never.
+   */
   readonly endMs: number;
 }
 
 /**
- * The next state of a row; undefined: in this state the answer would be another one. A row is
- * created once.
+ * Returns a row's state after an operation, or undefined if the operation's result is impossible in
+ * this state. A row can be created only once.
  */
 export function apply(state: State, input: Input): State | undefined {
   if (input.action === 'create') return state === 'new' ? input.value : undefined;
@@ -45,13 +47,13 @@ export function apply(state: State, input: Input): State | undefined {
   return right === 'done' ? (input.value ?? 'deleted') : state;
 }
 
-/** The search ends after so many steps for one row. */
+/** The maximum number of search steps per row. */
 const STEP_LIMIT = 100_000;
 
 /**
- * Looks for an order of one row's operations.
- * @returns the first operation whose answer no serial order explains; undefined: there is an order;
- *   `undecided`: the search took too long
+ * Searches for a serial order of one row's operations.
+ * @returns undefined if there is one, `undecided` at the step limit, and otherwise the first
+ * operation whose response no order explains
  */
 export function unexplainedIn(
   operations: readonly Timed[],
@@ -60,7 +62,7 @@ export function unexplainedIn(
   const all = operations
     .toSorted((a, b) => a.startMs - b.startMs)
     .map((operation, index) => ({ ...operation, bit: 1n << BigInt(index) }));
-  // Beginnings of an order that are still to be tried.
+  // A stack of order prefixes that remain to be explored.
   const beginnings = [{ state: 'new' as State, done: 0n, leftOf: () => all }];
   const tried = new Set<string>();
   let latest: Timed | undefined;
@@ -75,7 +77,7 @@ export function unexplainedIn(
     if (due === undefined) return undefined;
     const longer: typeof beginnings = [];
     for (const [index, operation] of left.entries()) {
-      // Another one had ended before this one began, and must come first.
+      // `due` ended before this operation started, so `due` must come first.
       if (operation.startMs > due.endMs) break;
       if (operation.endMs < due.endMs) due = operation;
       const after = apply(state, operation.input);
@@ -93,9 +95,9 @@ export function unexplainedIn(
 }
 
 /**
- * Looks for an order of each row's operations: all writes, the reads by id that asked for the
- * newest state, and the row in the table at the end.
- * @returns what is wrong, and for how many rows the search took too long
+ * Checks each row for linearizability, using all writes, the no-cache reads by ID, and the final
+ * table.
+ * @returns the violations, and the number of rows for which the search reached its step limit
  */
 export function checkOrder(operations: Operations): {
   readonly undecided: number;
@@ -146,12 +148,12 @@ function operationsByRow({
   return rows;
 }
 
-/** Null: the write says nothing about the row. */
+/** Converts a write for the search. Returns null if it reveals nothing about the row's state. */
 function inputOf(write: Write, etags: Operations['etags']): Input | null {
   const { isCreation, row, value, ifMatch, outcome, status } = write;
   if (isCreation) return outcome === 'fail' || value === null ? null : { action: 'create', value };
   const expects = ifMatch === null ? null : (etags.get(etagOf(row, ifMatch)) ?? null);
-  // No answer tells which value this ETag stands for.
+  // No response shows which value this ETag represents, so the rejection cannot be checked.
   if (ifMatch !== null && expects === null && outcome === 'fail') return null;
   const change = { action: 'change', value, expects } as const;
   if (outcome !== 'fail') return { ...change, answer: outcome === 'ok' ? 'done' : null };

@@ -1,3 +1,9 @@
+/*
+ * Checks a recorded history of HTTP requests for consistency violations. `notes.ts` records it in
+ * the format of `entry.ts`. `check.ts` then verifies the final table (`rows.ts`), every read
+ * (`reads.ts`), and each row's linearizability (`linearizable.ts`).
+ */
+
 import { readFileSync } from 'node:fs';
 import { EXIT } from '../../common/terminal/command.ts';
 import { checkHistory, sizeOf } from './check.ts';

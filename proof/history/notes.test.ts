@@ -14,7 +14,7 @@ const whole = (status: number, text = '', headers: object = {}): LoadResponse =>
   connection: CONNECTION,
 });
 
-test('a request is written down with all that it asks for', () => {
+test('records a request with all its parameters', () => {
   const noted = (request: LoadRequest) => {
     const { type, op, process, time, ...rest } = invocationOf('drill', STAMP, request);
     assert.deepEqual({ type, op, process, time }, { type: 'invoke', ...STAMP });
@@ -54,7 +54,7 @@ test('a request is written down with all that it asks for', () => {
   });
 });
 
-test('the outcome of a write: done, not done, or unknown', () => {
+test("classifies a write's outcome as ok, fail or unknown", () => {
   const type = (response: LoadResponse) => endOf('drill', STAMP, 'replace', response).type;
   const outcomes = {
     200: 'ok',
@@ -78,14 +78,14 @@ test('the outcome of a write: done, not done, or unknown', () => {
   );
 });
 
-test('a read without an answer says nothing, and 404 says that the row is not there', () => {
+test('records a read without a response as failed, and a 404 as a successful empty read', () => {
   const end = (response: LoadResponse) => endOf('drill', STAMP, 'read', response);
   assert.deepEqual(end(whole(404, '{}')), { type: 'ok', ...STAMP, status: 404, rows: [] });
   assert.deepEqual(end(BROKEN), { type: 'fail', ...STAMP, why: 'ECONNRESET' });
   assert.deepEqual(end(whole(503, '{}')), { type: 'fail', ...STAMP, status: 503 });
 });
 
-test('a page is written down with its rows, the next cursor, and the header on its age', () => {
+test('records a page with its rows, next cursor and X-Freshness header', () => {
   const rows = [
     { id: 7, address: 'drill 12', land_size: 3 },
     { id: 8, address: 'drill 2', land_size: 4 },

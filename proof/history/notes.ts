@@ -3,19 +3,19 @@ import { API_PATH, HTTP } from '../../common/names.ts';
 import type { LoadResponse, LoadRequest } from '../load/client.ts';
 import type { Action, End, Entry, Invocation, Outcome, HistoryPosition, Shown } from './entry.ts';
 
-/*
- * Requests and answers as lines of a history. This code knows HTTP, and nothing of the load's
- * plans.
- */
+/* Converts HTTP requests and responses to history entries, independently of the workload. */
 
-/** Writes down a request that is about to be sent. @returns to be called with its answer */
+/**
+ * Records a request that is about to be sent.
+ * @returns a function that records its response
+ */
 export type Notes = (process: string, request: LoadRequest) => (response: LoadResponse) => void;
 
 /**
- * Takes notes of a load.
- * @param marker what every address of the load's rows begins with
+ * Creates the history recorder for a workload.
+ * @param marker the prefix of the `address` column in the workload's rows
  * @param now the drill's clock, in milliseconds
- * @param write called with each line
+ * @param write called with each entry
  */
 export function takeNotes(marker: string, now: () => number, write: (entry: Entry) => void): Notes {
   let ops = 0;
@@ -29,7 +29,7 @@ export function takeNotes(marker: string, now: () => number, write: (entry: Entr
   };
 }
 
-// To a hundredth of a millisecond.
+// Times are rounded to 0.01 ms.
 const roundedDown = (ms: number): number => Math.floor(ms * 100) / 100;
 const roundedUp = (ms: number): number => Math.ceil(ms * 100) / 100;
 
@@ -40,13 +40,13 @@ const idInPath = (path: string): number | undefined => {
   return /^\d+/.test(rest) ? Number.parseInt(rest, 10) : undefined;
 };
 
-/** What a request asks for. */
+/** Classifies a request by its method and path. */
 export function actionOf({ method, path }: LoadRequest): Action {
   if (method === 'GET') return idInPath(path) === undefined ? 'page' : 'read';
   return ({ POST: 'create', PUT: 'replace', DELETE: 'delete' } as const)[method];
 }
 
-/** The line of a request. */
+/** Builds the history entry for a request. */
 export function invocationOf(marker: string, stamp: Stamp, request: LoadRequest): Invocation {
   const { path, body, headers = {} } = request;
   const action = actionOf(request);
@@ -68,7 +68,7 @@ export function invocationOf(marker: string, stamp: Stamp, request: LoadRequest)
   };
 }
 
-/** The write that the service's cookie names. */
+/** Parses the write position from the service's read-your-writes cookie. */
 function positionIn(cookie: string | undefined): HistoryPosition | undefined {
   const pattern = new RegExp(`${HTTP.seenCookie}=(\\d+)\\.(\\d+)\\.`);
   const [, epoch, number] = pattern.exec(cookie ?? '') ?? [];
@@ -91,24 +91,26 @@ function writtenIn(marker: string, body: unknown): Pick<Invocation, 'row' | 'val
   return { row: nameIn(marker, address) ?? address, value, sold };
 }
 
-/** Whether an address belongs to a load. The marker `a 1` is also the beginning of `a 12`. */
+/**
+ * Whether an address starts with a workload's marker. The space keeps `a 1` from matching `a 12`.
+ */
 export const isMarked = (marker: string, address: string): boolean =>
   address.startsWith(`${marker} `);
 
-/** A row's name; null for a row of somebody else. */
+/** Extracts a row's name from its address. Returns null for rows of other workloads. */
 const nameIn = (marker: string, address: unknown): string | null =>
   typeof address === 'string' && isMarked(marker, address)
     ? address.slice(marker.length + 1)
     : null;
 
-/** A row as the table has it. */
+/** A row of the `property` table. */
 export interface StoredProperty {
   readonly id: number;
   readonly address: string;
   readonly land_size: number | string | null;
 }
 
-/** Rows as mysql2 reads them. */
+/** Converts mysql2 result rows to typed rows. */
 export const storedIn = (rows: readonly RowDataPacket[]): readonly StoredProperty[] =>
   rows.map((row) => ({
     id: Number(row['id']),
@@ -116,17 +118,17 @@ export const storedIn = (rows: readonly RowDataPacket[]): readonly StoredPropert
     land_size: Number(row['land_size']),
   }));
 
-/** Rows of an answer or of the table as a history has them. */
+/** Converts rows from a response or from the table to the history format. */
 export const shownIn = (marker: string, items: readonly unknown[]): readonly Shown[] =>
   items.map((item) => {
     const { id, address, land_size: value } = (item ?? {}) as Partial<StoredProperty>;
     return [Number(id), nameIn(marker, address), Number(value)];
   });
 
-/** Statuses that say for certain that nothing was written. */
+/** The HTTP statuses that guarantee that nothing was written. */
 const REFUSALS: ReadonlySet<number> = new Set([400, 404, 412, 413, 415, 422]);
 
-/** The line of an answer, or of its absence. */
+/** Builds the history entry for a response or a failed connection. */
 export function endOf(marker: string, stamp: Stamp, action: Action, response: LoadResponse): End {
   const isRead = action === 'read' || action === 'page';
   if (response.kind === 'broken') {
@@ -138,26 +140,26 @@ export function endOf(marker: string, stamp: Stamp, action: Action, response: Lo
     headers: { etag, link, 'set-cookie': cookies, [HTTP.freshness]: fresh },
   } = response;
   const body = status < 300 && status !== 204 ? jsonIn(response.text) : null;
-  const told = {
+  const common = {
     ...stamp,
     status,
     ...(etag !== undefined && { etag }),
     ...(fresh !== undefined && { fresh: String(fresh) }),
   };
-  if (body === undefined) return { type: isRead ? 'fail' : 'unknown', ...told, why: 'not JSON' };
+  if (body === undefined) return { type: isRead ? 'fail' : 'unknown', ...common, why: 'not JSON' };
   if (isRead) {
     const hasResponse = status === 200 || (action === 'read' && status === 404);
     return hasResponse
-      ? { type: 'ok', ...told, ...readIn(marker, body, link) }
-      : { type: 'fail', ...told };
+      ? { type: 'ok', ...common, ...readIn(marker, body, link) }
+      : { type: 'fail', ...common };
   }
   const type: Outcome = status < 300 ? 'ok' : REFUSALS.has(status) ? 'fail' : 'unknown';
   const id = idIn(body);
   const position = positionIn(cookies?.join());
-  return { type, ...told, ...(id !== undefined && { id }), ...(position && { position }) };
+  return { type, ...common, ...(id !== undefined && { id }), ...(position && { position }) };
 }
 
-/** The id of a property; undefined for anything else. */
+/** Returns the integer `id` in a response body, or undefined if it has none. */
 export function idIn(body: unknown): number | undefined {
   const id = (body as { id?: unknown } | null | undefined)?.id;
   return Number.isInteger(id) ? (id as number) : undefined;
@@ -171,7 +173,7 @@ function readIn(marker: string, body: unknown, link: Link): Pick<End, 'rows' | '
   return { rows: shownIn(marker, items), ...(next !== undefined && { next }) };
 }
 
-/** Undefined for text that is not JSON. */
+/** Parses JSON, and returns undefined if it is invalid. */
 export function jsonIn(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;

@@ -1,55 +1,57 @@
 import type { End, Invocation, Lines, Outcome, HistoryPosition, Shown } from './entry.ts';
 import type { Wrong } from './wrong.ts';
 
-/** A write as the checks see it: all attempts under one idempotency key are one write. */
+/** A logical write, which combines all attempts with the same idempotency key. */
 export interface Write {
   readonly row: string;
-  /** Null: a deletion. */
+  /** The written value, or null for a delete. */
   readonly value: number | null;
   readonly isCreation: boolean;
-  /** The time by which its row sorts; null: a deletion. */
+  /** The row's sort key (`sold_time`), or null for a delete. */
   readonly sold: string | null;
   readonly ifMatch: string | null;
   readonly outcome: Outcome;
-  /** Null: no whole answer came. */
+  /** The HTTP status, or null if no complete response arrived. */
   readonly status: number | null;
   readonly startMs: number;
-  /** Infinity: the outcome is unknown, so it may still happen. */
+  /** Infinity if the outcome is unknown, because the write may still take effect. */
   readonly endMs: number;
-  /** Null: no answer told it. */
+  /** The write's position in the commit order, or null if no response included it. */
   readonly position: HistoryPosition | null;
 }
 
-/** An answer that shows rows. */
+/** A successful read of one row or one page. */
 export interface Read {
-  /** For messages, such as `read 12 of reader-3`. */
+  /** The label used in messages, such as `read 12 of reader-3`. */
   readonly name: string;
   readonly startMs: number;
   readonly endMs: number;
-  /** The row that was asked for by its id; null: a page. */
+  /** The name of the row that was requested by ID, or null for a page. */
   readonly row: string | null;
-  /** In the order of the answer; none: not found. */
+  /** The returned rows, in order. Empty if nothing was found. */
   readonly shown: readonly Shown[];
-  /** Why the answer may be old; null: it must not be. */
+  /**
+   * The `X-Freshness` header, which allows a stale response. Null if the response must be fresh.
+   */
   readonly fresh: string | null;
-  /** The write whose cookie the request carried. */
+  /** The write position in the request's read-your-writes cookie. */
   readonly seen: HistoryPosition | null;
-  /** Whether it asked for the newest state. */
+  /** Whether the request demanded the latest state with `Cache-Control: no-cache`. */
   readonly newest: boolean;
-  readonly page: PageAsked | null;
+  readonly page: PageRequest | null;
 }
 
-interface PageAsked {
-  /** Null: by cursor. */
+interface PageRequest {
+  /** The offset, or null if the request used a cursor. */
   readonly start: number | null;
-  /** The cursor; null: by offset. */
+  /** The cursor, or null if the request used an offset. */
   readonly after: string | null;
   readonly limit: number;
-  /** Cursor of the page behind it; null: this is the last. */
+  /** The cursor of the next page, or null on the last page. */
   readonly next: string | null;
 }
 
-/** Everything that the checks look at. */
+/** A history as logical reads and writes, which is the input of all checks. */
 export interface Operations {
   readonly marker: string;
   readonly writes: readonly Write[];
@@ -57,16 +59,16 @@ export interface Operations {
   /** The rows that the table holds at the end, and when they were read. */
   readonly final: readonly Shown[];
   readonly finalMs: number;
-  /** The value that each ETag stands for, by {@link etagOf}. */
+  /** The row value that each ETag represents, keyed by {@link etagOf}. */
   readonly etags: ReadonlyMap<string, number>;
-  /** Answers that contradict each other, whatever their order. */
+  /** Violations from responses that contradict each other regardless of timing. */
   readonly contradictions: readonly Wrong[];
 }
 
-/** Key of an ETag: two rows may have the same one. */
+/** The map key for an ETag. It includes the row because two rows can have the same ETag. */
 export const etagOf = (row: string, etag: string): string => `${row}\n${etag}`;
 
-/** Puts the lines of a history together. */
+/** Combines a history's request and response entries into logical operations. */
 export function operationsIn(lines: Lines): Operations {
   const names = new Names(lines);
   const attempts = lines.invocations.map((invocation) => ({
@@ -93,7 +95,7 @@ interface Attempt {
   readonly end: End | undefined;
 }
 
-/** Which row each id stands for. */
+/** Maps row IDs to row names, and records conflicting mappings. */
 class Names {
   readonly #rows = new Map<number, string>();
   readonly #ids = new Map<string, number>();
@@ -129,7 +131,7 @@ class Names {
   }
 }
 
-/** Whether an answer says what became of the write. A request that was never sent says nothing. */
+/** Whether an attempt got a response with a definite outcome. False if it was never sent. */
 const hasResponse = ({ end }: Attempt): boolean =>
   end !== undefined && (end.type === 'ok' || (end.type === 'fail' && end.status !== undefined));
 
@@ -152,14 +154,14 @@ function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
       outcome: response?.type ?? (neverSent ? 'fail' : 'unknown'),
       status: response?.status ?? null,
       startMs: Math.min(...attempts.map(({ invocation }) => invocation.time)),
-      // All answers to one key tell of the same write, so it was done before the first of them.
+      // All responses for one key refer to the same write, so it finished before the earliest one.
       endMs: Math.min(...responded.map(({ end }) => end?.time ?? Infinity)),
       position: response?.position ?? null,
     },
   ];
 }
 
-/** The same key must get the same answer each time. */
+/** Reports a violation if attempts with the same idempotency key got different responses. */
 function differentResponses(attempts: readonly Attempt[]): readonly Wrong[] {
   const responses = new Set(
     attempts
@@ -198,7 +200,7 @@ function readOf(names: Names, { invocation, end }: Attempt): readonly Read[] {
   ];
 }
 
-/** Answers to writes and to reads of one row tell which value an ETag stands for. */
+/** Maps ETags to row values, using the responses to writes and single-row reads. */
 function etagsIn(names: Names, attempts: readonly Attempt[]): ReadonlyMap<string, number> {
   const etags = new Map<string, number>();
   for (const { invocation, end } of attempts) {

@@ -3,10 +3,10 @@ import type { Operations, Read, Write } from './operations.ts';
 import { neverWritten, wordsOf, type RowWrites } from './rows.ts';
 import type { Wrong } from './wrong.ts';
 
-/** An answer may be behind the last acknowledged write by so much, in milliseconds. */
+/** The maximum time by which an ordinary read may lag behind an acknowledged write. */
 export const MAY_LAG_MS = 2000;
 
-/** Compares every answer with the writes: invented values, old answers, and pages out of order. */
+/** Checks every read for values that were never written, stale data, and wrong sort order. */
 export function checkReads(
   { reads }: Operations,
   rows: ReadonlyMap<string, RowWrites>,
@@ -21,11 +21,11 @@ export function checkReads(
   });
 }
 
-/** A row that an answer should show, or show with a later value. */
+/** Reports a violation if a read omits a row or returns a staler value than allowed. */
 function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
   const { name, shown, startMs, endMs, fresh } = read;
   const value = shown.find(([, other]) => other === row.row)?.[2] ?? null;
-  // The header says that the answer may be of any age.
+  // A response with `X-Freshness` may be arbitrarily stale.
   if (fresh !== null || (value === null && row.mayBeMissing(endMs))) return [];
   const showed = value === null ? 'did not return the row' : `returned value ${value}`;
   const due = row.doneBefore(startMs - (read.newest ? 0 : MAY_LAG_MS));
@@ -42,7 +42,7 @@ function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
   return [{ kind: 'own write', text }];
 }
 
-/** The cookie of a write promises that write, and all before it. */
+/** Returns the writes that a read must see: the one in its cookie, and all earlier ones. */
 function ownWrites({ seen }: Read, row: RowWrites): readonly Write[] {
   if (seen === null) return [];
   return row
@@ -53,7 +53,7 @@ function ownWrites({ seen }: Read, row: RowWrites): readonly Write[] {
 const isUpTo = ([epoch, number]: HistoryPosition, [lastEpoch, last]: HistoryPosition): boolean =>
   epoch < lastEpoch || (epoch === lastEpoch && number <= last);
 
-/** What is wrong whatever the answer's age. */
+/** Finds the violations that staleness cannot explain: invented values, wrong order, duplicates. */
 function wrongIn(read: Read, rows: ReadonlyMap<string, RowWrites>): readonly Wrong[] {
   const { name: readName, shown, endMs } = read;
   const wrong: Wrong[] = [];
@@ -91,11 +91,11 @@ function wrongIn(read: Read, rows: ReadonlyMap<string, RowWrites>): readonly Wro
 
 type ListedRow = RowWrites & { readonly sold: string };
 
-/** All rows in the order of the list: which ones belong on a page? */
+/** Keeps all rows in sort order, to determine which rows a page should contain. */
 class List {
   readonly #rows: readonly ListedRow[];
   readonly #sold: ReadonlyMap<string, string>;
-  /** Cursor → the last row of the page that gave it. */
+  /** Maps each cursor to the last row of the page that returned it. */
   readonly #cursors: ReadonlyMap<string, Shown | undefined>;
 
   constructor(rows: readonly RowWrites[], reads: readonly Read[]) {
@@ -111,9 +111,9 @@ class List {
   }
 
   /**
-   * The rows between the first and the last one of a page. Outside of these nothing is known,
-   * unless the page begins the list or ends it. Leaves out the rows that did not exist at the time,
-   * which in a long history are nearly all.
+   * Returns the rows that sort between a page's first and last row. The range extends further only
+   * for the first and last page of the list. Omits rows that did not exist at the time, which are
+   * nearly all rows in a long history.
    */
   belongingOn({ page, shown, endMs }: Read): readonly RowWrites[] {
     if (page === null) return [];
@@ -123,7 +123,7 @@ class List {
     const from = page.start === 0 ? '' : (previous ?? ours[0]);
     const to = shown.length < page.limit ? '~' : ours.at(-1);
     if (from === undefined || to === undefined) return [];
-    // Several rows may have the same time: those at the very ends may stand on the next page.
+    // Sort keys are not unique, so rows that tie with a boundary may be on an adjacent page.
     return this.#between(from, to).filter(
       (row) => !row.mayBeMissing(endMs) && row.sold !== previous && row.sold !== to,
     );

@@ -5,12 +5,12 @@ import type { Wrong } from './wrong.ts';
 /** All writes of one row. */
 export class RowWrites {
   readonly row: string;
-  /** The time by which the row sorts; null: unknown. */
+  /** The row's sort key (`sold_time`), or null if unknown. */
   readonly sold: string | null;
   readonly #writes: readonly Write[];
-  /** In answers to requests before this time the row may be missing. */
+  /** When the row's first write was acknowledged. Earlier reads may omit the row. */
   readonly #createdMs: number;
-  /** In answers to requests after this time the row may be missing; Infinity: never deleted. */
+  /** When the row's deletion was acknowledged, or Infinity. Later reads may omit the row. */
   readonly #deletedMs: number;
 
   constructor(row: string, writes: readonly Write[]) {
@@ -24,12 +24,12 @@ export class RowWrites {
     );
   }
 
-  /** A quick look, enough for most rows of a page: whether an answer may lack the row anyway. */
-  mayBeMissing(askedMs: number): boolean {
-    return this.#createdMs >= askedMs || this.#deletedMs < askedMs;
+  /** Whether a read at this time may omit the row. This cheap test settles most rows of a page. */
+  mayBeMissing(readMs: number): boolean {
+    return this.#createdMs >= readMs || this.#deletedMs < readMs;
   }
 
-  /** The write of a value; undefined: nobody wrote it. */
+  /** Returns the write that sent a value, or undefined if no client wrote it. */
   writeOf(value: number): Write | undefined {
     return this.#writes.find((write) => write.value === value);
   }
@@ -40,18 +40,18 @@ export class RowWrites {
   }
 
   /**
-   * Finds a write that must be visible, and is not.
-   * @param done writes that took effect before the answer was asked for
-   * @param shown the value in the answer; null: the row is not in it
-   * @param endMs when the answer came
+   * Finds a write that a read should have seen but did not.
+   * @param done the writes that took effect before the read started
+   * @param shown the value that the read returned, or null if it omitted the row
+   * @param endMs when the response arrived
    */
   missed(done: readonly Write[], shown: number | null, endMs = Infinity): Write | undefined {
     if (shown === null)
       return done.find((write) => write.value !== null && !this.#mayBeDeleted(write, endMs));
     const shownWrite = this.writeOf(shown);
-    // A write with an unknown outcome may happen at any time after it was sent, so also last.
+    // A write with an unknown outcome can take effect at any later time, even after all others.
     const shownMs = shownWrite?.outcome === 'ok' ? shownWrite.endMs : Infinity;
-    // Ids are never used again: after a deletion the row stays away.
+    // IDs are never reused, so a deleted row must not reappear.
     return done.find((write) => write.value === null || write.startMs > shownMs);
   }
 
@@ -73,7 +73,7 @@ export const rowsWritten = ({ writes }: Operations): ReadonlyMap<string, RowWrit
     [...Map.groupBy(writes, ({ row }) => row)].map(([row, all]) => [row, new RowWrites(row, all)]),
   );
 
-/** Compares the rows in the table at the end with everything that was answered before. */
+/** Checks the table's final rows against all earlier responses. */
 export function checkFinal(
   { final, reads }: Operations,
   rows: ReadonlyMap<string, RowWrites>,
@@ -112,8 +112,8 @@ function checkRow(row: RowWrites, standing: readonly Shown[]): readonly Wrong[] 
 }
 
 /**
- * A write that was never acknowledged may be missing, but not once an answer has shown it: then it
- * happened. A primary that was deposed can show such writes.
+ * Finds unacknowledged writes that a read returned but the final table lacks. Such a write may be
+ * lost only if no client has seen it. A deposed primary can expose such writes.
  */
 function vanished(
   reads: readonly Read[],
@@ -138,7 +138,7 @@ function vanished(
 const thereIs = (value: number | null): string =>
   value === null ? 'the row is missing' : `the value is ${value}`;
 
-/** A value that nobody sent, or whose write was refused. */
+/** Reports a violation if no client wrote the value, or if its write was rejected. */
 export function neverWritten(row: RowWrites, value: number, where: string): readonly Wrong[] {
   const write = row.writeOf(value);
   if (write === undefined)
@@ -154,6 +154,6 @@ export function neverWritten(row: RowWrites, value: number, where: string): read
 
 const invented = (text: string): Wrong => ({ kind: 'invented', text });
 
-/** A write in words. */
+/** Describes a write for a violation message. */
 export const wordsOf = ({ value }: Write): string =>
   value === null ? 'its deletion' : `value ${value}`;

@@ -10,19 +10,19 @@ import {
   type Shown,
 } from './entry.ts';
 
-/** Short ways to write histories for tests. Times are in ms; the table is read at 1000. */
+/** Builders for test histories. Times are in milliseconds, and the final table is read at 1000. */
 
-/** One request and its answer; without an end its outcome is unknown. */
+/** One request and its response. Without `end`, its outcome is unknown. */
 export interface Told {
   readonly invoke: Omit<Invocation, 'type' | 'op'>;
   readonly end?: Omit<End, 'op' | 'process'>;
 }
 
-/** When something was asked and answered; null: never answered. */
+/** The times of a request and its response. `toMs` is null if no response arrived. */
 export type Span = readonly [fromMs: number, toMs: number | null];
 
 interface More extends Partial<Omit<Invocation, 'type' | 'op' | 'time' | 'action' | 'newest'>> {
-  /** Reads ask for the newest state if nothing else is said. */
+  /** Whether the request demands the latest state. Defaults to true for reads. */
   readonly newest?: boolean;
   readonly status?: number;
   readonly type?: Outcome;
@@ -30,7 +30,7 @@ interface More extends Partial<Omit<Invocation, 'type' | 'op' | 'time' | 'action
   readonly fresh?: string;
   readonly rows?: readonly Shown[];
   readonly next?: string;
-  /** The id in the answer. */
+  /** The row ID in the response. */
   readonly made?: number;
   readonly position?: HistoryPosition;
 }
@@ -43,7 +43,7 @@ const DONE: Readonly<Record<Action, number>> = {
   page: 200,
 };
 
-/** A request of any kind, answered as done if nothing else is said. */
+/** Builds an operation of any kind, which succeeds unless `more` overrides that. */
 export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
   const isRead = action === 'read' || action === 'page';
   const {
@@ -72,7 +72,7 @@ export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
   return { invoke, end: { type, time: toMs, status, ...response } };
 }
 
-/** Creates a row under an id. Rows sort by their names. */
+/** Builds a request that creates a row with the given ID. Rows sort by name. */
 export const create = (span: Span, [id, row, value]: Shown, more: More = {}): Told =>
   told('create', span, { row: row ?? '', value, sold: row ?? '', made: id, ...more });
 
@@ -84,7 +84,7 @@ export const remove = (span: Span, id: number, more: More = {}): Told =>
 
 type MaybeShown = readonly [id: number, row: string, value: number | null];
 
-/** A read of one row; null as its value: not found. */
+/** Builds a single-row read. A null value produces a 404. */
 export const read = (span: Span, [id, row, value]: MaybeShown, more: More = {}): Told => {
   const response =
     value === null ? { status: 404, rows: [] } : { rows: [[id, row, value]] as const };
@@ -94,7 +94,10 @@ export const read = (span: Span, [id, row, value]: MaybeShown, more: More = {}):
 export const page = (span: Span, rows: readonly Shown[], more: More = {}): Told =>
   told('page', span, { start: 0, limit: 10, rows, ...more });
 
-/** The text of a history. @param final the rows in the table at the end */
+/**
+ * Serializes operations as a history file.
+ * @param final the rows in the table at the end
+ */
 export function linesOf(operations: readonly Told[], final: readonly Shown[]): string {
   const entries = operations.flatMap(({ invoke, end }, index): readonly Entry[] => {
     const op = index + 1;
@@ -107,10 +110,10 @@ export function linesOf(operations: readonly Told[], final: readonly Shown[]): s
 export const verdictOf = (operations: readonly Told[], final: readonly Shown[]): HistoryVerdict =>
   checkHistory(linesOf(operations, final));
 
-/** What is wrong, such as `lost: Row a: …`. */
+/** Returns the violations as text, such as `lost: Row a: …`. */
 export const wrongIn = (operations: readonly Told[], final: readonly Shown[]): readonly string[] =>
   verdictOf(operations, final).wrong.map(({ kind, text }) => `${kind}: ${text}`);
 
-/** The kinds of what is wrong, each once. */
+/** Returns the distinct kinds of violations, sorted. */
 export const kindsIn = (operations: readonly Told[], final: readonly Shown[]): readonly string[] =>
   [...new Set(verdictOf(operations, final).wrong.map(({ kind }) => kind))].sort();

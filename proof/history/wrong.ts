@@ -1,34 +1,34 @@
-/** Everything that a history can show to be wrong, and the figure of a report that counts it. */
+/** Maps each kind of violation to the report total that counts it. */
 const COUNTED_AS = {
-  /** An acknowledged write is not there at the end. */
+  /** An acknowledged write is missing from the final table. */
   lost: 'lost',
-  /** A row stands twice, or under two ids. */
+  /** A row appears twice, or has two IDs. */
   duplicated: 'duplicated',
-  /** A value that nobody wrote, or that was refused, or that was shown before it was sent. */
+  /** A value appears that was never written, was rejected, or had not been sent yet. */
   invented: 'duplicated',
-  /** One idempotency key got two different answers. */
+  /** One idempotency key got two different responses. */
   idempotency: 'duplicated',
-  /** An answer lacks a write that was acknowledged more than two seconds before. */
+  /** A read misses a write that was acknowledged more than two seconds earlier. */
   stale: 'wrongReads',
   /** A client does not see its own write. */
   'own write': 'wrongReads',
   /** A page has its rows in the wrong order. */
   order: 'wrongReads',
-  /** An answer showed a write that was never acknowledged, and that is not there at the end. */
+  /** A read returned an unacknowledged write that is missing from the final table. */
   vanished: 'wrongReads',
-  /** No order of the requests explains all answers for a row. */
+  /** No serial order of a row's requests explains all their responses. */
   'not linearizable': 'wrongReads',
 } as const;
 
 export type Kind = keyof typeof COUNTED_AS;
 
-/** Something that is wrong, with a sentence that says what. */
+/** A consistency violation and its description. */
 export interface Wrong {
   readonly kind: Kind;
   readonly text: string;
 }
 
-/** The figures of a report. */
+/** The violation totals in a report. */
 export type Counts = Readonly<Record<(typeof COUNTED_AS)[Kind], number>>;
 
 export function countsOf(kinds: Iterable<Kind>): Counts {

@@ -14,19 +14,20 @@ import type { CheckOrder, CheckReport } from './messages.ts';
 import { Primaries, TIMEOUT_MS } from './shards.ts';
 
 /*
- * Compares the rows of each round on the primaries with what was acknowledged, checks its whole
- * history, and deletes the rows. It has a thread of its own: no client may wait meanwhile.
+ * Verifies each round of the dashboard's test load: compares the primaries' rows with the
+ * acknowledged writes, checks the history, and deletes the rows. Runs in its own thread so that it
+ * never delays the clients.
  */
 
-/** The operator looks at each member several times in this; a deposed primary is known by then. */
+/** Long enough for several operator polls, after which a replaced primary is known. */
 const KNOWN_MS = 1000;
-/** Rows of an older round that nobody deletes are left of a load that was broken off. */
+/** Test rows older than this are leftovers from an interrupted load, and are deleted. */
 const LEFT_MS = 300_000;
 
 const data = workerData as LoadData;
 const { directory } = data;
-const report = (said: CheckReport): void => parentPort?.postMessage(said, []);
-/** Everything wrong that was found. */
+const report = (message: CheckReport): void => parentPort?.postMessage(message, []);
+/** The kind of each violation found so far. */
 const kinds: Kind[] = [];
 
 const primaries = new Primaries();
@@ -45,7 +46,7 @@ async function compare({ marker, entries }: CheckOrder) {
     const text = textOf(marker, entries, { time: sharedNow(), rows: shownIn(marker, rows) });
     const checked = { shards, rows, text, wrong: checkHistory(text).wrong };
     if (checked.wrong.length === 0) return checked;
-    // A deposed primary lacks the rows of its successor.
+    // Retry if the primary has changed, because an old primary lacks its successor's rows.
     await sleep(KNOWN_MS);
     const still = shards.map(({ shard, known }) => primaries.isStill(shard, known));
     if ((await Promise.all(still)).every(Boolean)) return checked;

@@ -1,3 +1,9 @@
+/*
+ * The worker thread that runs the dashboard's test clients, so that neither the dashboard's server
+ * nor the checker delays them. `load.ts` runs the clients in rounds, `traffic.ts` collects their
+ * statistics, and `checker.ts` verifies each round in another thread.
+ */
+
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { programPath } from '../../common/paths.ts';
 import type { Verdict } from '../../dashboard/protocol.ts';
@@ -7,18 +13,19 @@ import { PageLoad, writersOf } from './load.ts';
 import { NOTHING_FOUND, type CheckReport } from './messages.ts';
 import { Traffic } from './traffic.ts';
 
-/* The dashboard's clients have a thread of their own: neither the dashboard nor the checker delays them. */
-
+/** The interval between reports to the dashboard's server. */
 const EVERY_MS = 100;
-/** Every so many reports one with the verdict. While nothing is asked, there are no others. */
+/**
+ * Every nth report includes the check results. While idle, only every `IDLE_EVERY`th one is sent.
+ */
 const VERDICT_EVERY = 2;
 const IDLE_EVERY = 10;
 
 const data = workerData as LoadData;
 const traffic = new Traffic(sharedNow);
 const checker = new Worker(programPath('proof/live/checker.ts'), { workerData: data });
-const tell = (report: LoadReport): void => parentPort?.postMessage(report, []);
-const onRefused = (status: number): void => tell({ kind: 'refused', status });
+const send = (report: LoadReport): void => parentPort?.postMessage(report, []);
+const onRefused = (status: number): void => send({ kind: 'refused', status });
 const load = new PageLoad({ ...data, onRefused }, traffic, (order) =>
   checker.postMessage(order, []),
 );
@@ -29,7 +36,7 @@ checker.on('message', (report: CheckReport) => {
   if (report.kind === 'removed') return load.removed();
   found = report.found;
   const more = `The history is in ${report.file}. To check it again, run npx holdfast history FILE.`;
-  for (const text of report.wrong) tell({ kind: 'wrong', text, more });
+  for (const text of report.wrong) send({ kind: 'wrong', text, more });
 });
 
 parentPort?.on('message', (order: LoadOrder) => {
@@ -51,9 +58,9 @@ setInterval(() => {
   if (load.isIdle && reports % IDLE_EVERY > 0) return;
   load.tick();
   const news = traffic.news();
-  if (news !== undefined) tell(news);
+  if (news !== undefined) send(news);
   if (reports % VERDICT_EVERY === 0) {
-    tell({ kind: 'verdict', verdict: verdict(), isIdle: load.isIdle });
+    send({ kind: 'verdict', verdict: verdict(), isIdle: load.isIdle });
   }
-  for (const text of traffic.failures()) tell({ kind: 'wrong', text, more: '' });
+  for (const text of traffic.failures()) send({ kind: 'wrong', text, more: '' });
 }, EVERY_MS);

@@ -20,17 +20,17 @@ const LOADS: Readonly<Record<Exclude<Load, 'off'>, LoadOptions>> = {
   heavy: { ...DRILL_LOAD, writers: 48, readers: 48, readPauseMs: 30 },
 };
 
-/** Clients that write in each load, and so the most writes that can wait. */
+/** The number of writing clients at a load level, which is also the maximum of waiting writes. */
 export const writersOf = (load: Load): number =>
   load === 'off' ? 0 : LOADS[load].writers + LOADS[load].contenders;
 
-/** A short history is checked quickly, and its rows are compared soon. */
+/** Rounds are short, so that each history is cheap to check and rows are verified promptly. */
 const ROUND_MS = 8000;
 
-/** Begins the address of every row that the dashboard's load makes, so that a person can tell them. */
+/** The prefix of the `address` column in all test rows, so that users can recognize them. */
 export const MARKER_PREFIX = 'holdfast page';
 
-/** When the round of a row began, milliseconds since 1970. @param address begins with its marker */
+/** Decodes the start time (Unix ms) of a row's round from the marker in its address. */
 export const beganAt = (address: string): number =>
   Number.parseInt(address.slice(MARKER_PREFIX.length + 1), 36);
 
@@ -45,8 +45,8 @@ interface Round extends CheckOrder {
 }
 
 /**
- * The clients of the dashboard. They work in rounds. Each round has rows of its own, which the checker
- * compares and deletes when the round is over.
+ * The dashboard's test clients. They run in rounds. Each round writes its own rows, which the
+ * checker verifies and deletes afterward.
  */
 export class PageLoad {
   readonly #data: Clients;
@@ -54,7 +54,7 @@ export class PageLoad {
   readonly #check: (order: CheckOrder) => void;
   #load: Load = 'off';
   #round: Round | undefined;
-  /** Rounds whose rows are not yet deleted. */
+  /** The number of rounds whose rows have not been deleted yet. */
   #unfinished = 0;
 
   constructor(data: Clients, traffic: Traffic, check: (order: CheckOrder) => void) {
@@ -67,7 +67,7 @@ export class PageLoad {
     return this.#load;
   }
 
-  /** Whether nothing is asked any more, and nothing of it is left in the table. */
+  /** Whether the clients have stopped and all their rows are deleted. */
   get isIdle(): boolean {
     return this.#unfinished === 0;
   }
@@ -79,17 +79,17 @@ export class PageLoad {
     this.#next();
   }
 
-  /** To be called often: begins the next round in time. */
+  /** Starts the next round when it is due. Must be called frequently. */
   tick(): void {
     if (this.#round !== undefined && sharedNow() - this.#round.begunMs > ROUND_MS) this.#next();
   }
 
-  /** The rows of a round are deleted. */
+  /** Records that the checker has deleted a round's rows. */
   removed(): void {
     this.#unfinished -= 1;
   }
 
-  /** The next round begins before the last one ends: nobody pauses. */
+  /** Starts the next round before ending the current one, so that traffic never pauses. */
   #next(): void {
     const last = this.#round;
     this.#round = this.#load === 'off' ? undefined : this.#begin(LOADS[this.#load]);

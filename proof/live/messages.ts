@@ -1,33 +1,33 @@
 import type { Verdict } from '../../dashboard/protocol.ts';
 import type { Entry } from '../history/entry.ts';
 
-/** To the checker: all that the clients of a round did. Every request has ended. */
+/** Asks the checker to verify the history of a round. All its requests have finished. */
 export interface CheckOrder {
-  /** What the addresses of the round's rows begin with. */
+  /** The prefix of the `address` column in the round's rows. */
   readonly marker: string;
   readonly entries: readonly Entry[];
 }
 
-/** From the checker. */
+/** A message from the checker thread. */
 export type CheckReport =
   | {
       readonly kind: 'compared';
       readonly found: Findings;
-      /** What is wrong in this round, in words. */
+      /** Descriptions of this round's violations. */
       readonly wrong: readonly string[];
-      /** Has its history. */
+      /** The file in which the round's history is saved if it has violations. */
       readonly file: string;
     }
-  /** The rows of a round are deleted. */
+  /** The checker has deleted a round's rows. */
   | { readonly kind: 'removed' };
 
-/** What comparing the rows has shown so far. */
+/** The checker's results so far. */
 export type Findings = Pick<
   Verdict,
   'lost' | 'twice' | 'wrongReads' | 'comparedAt' | 'comparedRows'
 >;
 
-/** Before every row was compared for the first time. */
+/** The initial results, before the first round is verified. */
 export const NOTHING_FOUND: Findings = {
   lost: 0,
   twice: 0,

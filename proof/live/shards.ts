@@ -8,11 +8,11 @@ import { shardOfId } from '../../service/shards/map.ts';
 import { isEnd, type Entry } from '../history/entry.ts';
 import { openSession } from '../sql.ts';
 
-const AGAIN_MS = 1000;
+const RETRY_MS = 1000;
 export const TIMEOUT_MS = 3000;
 const ER_NO_SUCH_TABLE = 1146;
 
-/** The primary of a shard and its epoch, as its operator says. */
+/** A shard's primary and epoch, as reported by its operator. */
 export interface Known {
   readonly primary: string | null;
   readonly epoch: number | null;
@@ -26,7 +26,9 @@ export class Primaries {
     this.#shards.set(shard, access);
   }
 
-  /** Does something on a primary. While there is none, or it dies meanwhile, it is tried again. */
+  /**
+   * Runs `act` on a shard's primary. Retries while there is no primary, or if it fails meanwhile.
+   */
   async on<T>(shard: number, act: (sql: Connection, known: Known) => Promise<T>): Promise<T> {
     for (;;) {
       let sql: Connection | undefined;
@@ -37,23 +39,24 @@ export class Primaries {
         sql = await openSession(port, sqlPassword, undefined, sqlTls);
         return await act(sql, known);
       } catch {
-        await sleep(AGAIN_MS);
+        await sleep(RETRY_MS);
       } finally {
         sql?.destroy();
       }
     }
   }
 
-  /** False also when the operator does not respond. */
+  /** Whether a shard still has this primary and epoch. False if its operator does not respond. */
   async isStill(shard: number, { primary, epoch }: Known): Promise<boolean> {
     const now = await this.#ask(shard).catch(() => undefined);
     return now?.primary === primary && now.epoch === epoch;
   }
 
   /**
-   * The shards that may have rows of a round that has ended. A shard gets no row before the routing
-   * row of shard 0 announces it, so this includes one that the dashboard has not noticed yet, and
-   * excludes one that is still being prepared. The ids in responses cover an undone announcement.
+   * Returns the shards that may hold rows of a finished round. A shard receives rows only once
+   * `shard_routing` on shard 0 lists it, so the result includes shards that the dashboard has not
+   * discovered yet, and excludes those still being prepared. The row IDs in responses cover the
+   * case that a routing change was undone.
    */
   async inUse(entries: readonly Entry[] = []): Promise<readonly number[]> {
     const length = entries

@@ -22,7 +22,7 @@ function traffic(): {
   };
 }
 
-test('a write that is held waits from its beginning on, not only once that is known', () => {
+test('counts a slow write as waiting from its start, not from when it became slow', () => {
   const { traffic: counted, at, write } = traffic();
   const responded = counted.sent();
   at(1200);
@@ -35,7 +35,7 @@ test('a write that is held waits from its beginning on, not only once that is kn
   assert.equal(next.join(' '), '10 10 10 10 10 10 01 00 00 00');
 });
 
-test('the longest pause grows while it lasts, and a rest is none', () => {
+test('the longest write pause includes an ongoing pause, but not time with the load off', () => {
   const { traffic: counted, at, write } = traffic();
   assert.equal(counted.counts().longestPauseMs, null);
   write(1000, 1010);
@@ -49,7 +49,7 @@ test('the longest pause grows while it lasts, and a rest is none', () => {
   assert.equal(counted.counts().longestPauseMs, 40);
 });
 
-test('only requests on the connections of a broken nginx do not count as failed', () => {
+test('excuses failed requests only on the connections of a killed nginx', () => {
   const { traffic: counted, write } = traffic();
   const on = (localPort: number): Ended['connection'] => ({
     id: localPort,
@@ -66,7 +66,7 @@ test('only requests on the connections of a broken nginx do not count as failed'
   assert.equal(counted.failures().length, 2);
 });
 
-test('a frozen nginx takes its connections with it when it is ended, however late', () => {
+test('attributes failures to a frozen nginx until it is killed, however late that is', () => {
   const { traffic: counted, write } = traffic();
   const frozen = { fromMs: 1000, untilMs: Infinity, ports: new Set([50_001]) };
   const connection = { id: 1, openedMs: 0, localPort: 50_001, address: '' };
@@ -79,7 +79,7 @@ test('a frozen nginx takes its connections with it when it is ended, however lat
   assert.deepEqual([failed, endedWithEdge], [1, 1]);
 });
 
-test('a failure is told once, also after others turn out to have ended with an edge', () => {
+test('reports each failure once, even if earlier ones are later attributed to an nginx fault', () => {
   const { traffic: counted, write } = traffic();
   const connection = { id: 1, openedMs: 0, localPort: 50_001, address: '' };
   write(990, 1001, { failure: 'ECONNRESET', connection });

@@ -4,30 +4,30 @@ import type { Notes } from '../history/notes.ts';
 import { isOnBroken, isWrite, type TimedRequest } from '../load/requests.ts';
 import type { Findings } from './messages.ts';
 
-/** What this needs to know of a request that has ended. */
+/** The fields of a finished request that the statistics use. */
 export type Ended = Omit<TimedRequest, 'worker'>;
 
-/** A write that takes longer waits for something, such as a new primary; milliseconds. */
+/** A write that takes at least this long counts as waiting, for example for a new primary. */
 const HELD_MS = 50;
 
-/** A moment is told so much later: until then nobody knows which of its writes are held. */
+/** Each interval is reported with this delay, because only then are its waiting writes known. */
 const LATE_MS = HELD_MS + MOMENT_MS;
 
 type Tally = { -readonly [Key in keyof Moment]: Moment[Key] };
 
 const newTally = (): Tally => ({ reads: 0, writes: 0, held: 0, slowestRead: 0, slowestWrite: 0 });
 
-/** Counts what the dashboard's clients do. All times are milliseconds of one clock. */
+/** Collects traffic statistics of the test clients. All times are milliseconds on one clock. */
 export class Traffic {
   readonly #now: () => number;
-  /** Start times of writes under way. */
+  /** The start times of in-flight writes. */
   readonly #open = new Set<{ readonly startedMs: number }>();
-  /** Writes that were held and have ended, as long as a moment may still ask for them. */
+  /** Finished slow writes, kept until all intervals that they overlap have been reported. */
   #held: Ended[] = [];
   readonly #tallies = new Map<number, Tally>();
   readonly #failures: Ended[] = [];
   readonly #toldFailures = new Set<Ended>();
-  /** By the time when they began. */
+  /** The nginx faults, keyed by start time. */
   readonly #edgeFaults = new Map<number, EdgeFault>();
   #next: number;
   #requests = 0;
@@ -35,24 +35,27 @@ export class Traffic {
   #lastAcknowledgedMs: number | null = null;
   #longestPauseMs: number | null = null;
 
-  /** @param now milliseconds */
+  /** @param now returns the current time in milliseconds */
   constructor(now: () => number) {
     this.#now = now;
     this.#next = Math.floor(now() / MOMENT_MS);
   }
 
-  /** A write is sent. @returns to be called when its answer is there, or will never be */
+  /**
+   * Registers an in-flight write.
+   * @returns a function to call when the write completes or fails
+   */
   sent(): () => void {
     const write = { startedMs: this.#now() };
     this.#open.add(write);
     return () => this.#open.delete(write);
   }
 
-  /** Counts the writes of which notes are taken. */
+  /** Wraps a history recorder so that in-flight writes are tracked too. */
   notesFor(notes: Notes): Notes {
-    return (process, question) => {
-      const ended = question.method === 'GET' ? undefined : this.sent();
-      const note = notes(process, question);
+    return (process, loadRequest) => {
+      const ended = loadRequest.method === 'GET' ? undefined : this.sent();
+      const note = notes(process, loadRequest);
       return (response) => {
         ended?.();
         note(response);
@@ -60,14 +63,14 @@ export class Traffic {
     };
   }
 
-  /** What a dashboard is told of the moments since the last call; undefined: none has become final. */
+  /** Returns a traffic event with the intervals finalized since the last call, if there are any. */
   news(): Extract<News, { kind: 'traffic' }> | undefined {
     const { fromMs, moments } = this.take();
     if (moments.length === 0) return undefined;
     return { kind: 'traffic', at: Date.now() - (this.#now() - fromMs), moments };
   }
 
-  /** A request has ended. */
+  /** Records a finished request. */
   ended(request: Ended): void {
     const { startedMs, endedMs, failure } = request;
     this.#requests += 1;
@@ -88,17 +91,19 @@ export class Traffic {
     this.#acknowledge(endedMs);
   }
 
-  /** An nginx was broken, or more is known of that: what was on its connections ends with it. */
+  /**
+   * Adds or updates an nginx fault. Failures on that nginx's connections are counted separately.
+   */
   edgeBroken(fault: EdgeFault): void {
     this.#edgeFaults.set(fault.fromMs, fault);
   }
 
-  /** Nobody writes from now on: that is no pause. */
+  /** Records that the load has stopped, so that the idle time does not count as a write pause. */
   rest(): void {
     this.#lastAcknowledgedMs = null;
   }
 
-  /** The moments that have become final since the last call, and when the first of them began. */
+  /** Returns the intervals finalized since the last call, and the start time of the first. */
   take(): { readonly fromMs: number; readonly moments: readonly Moment[] } {
     const from = this.#next;
     const to = Math.floor((this.#now() - LATE_MS) / MOMENT_MS);
@@ -112,7 +117,7 @@ export class Traffic {
     return { fromMs: from * MOMENT_MS, moments };
   }
 
-  /** Of all requests so far. */
+  /** Returns the totals over all requests so far. */
   counts(): Omit<Verdict, keyof Findings | 'writers'> {
     const endedWithEdge = this.#failures.length - this.#unexcused().length;
     const pauseMs = this.#lastAcknowledgedMs === null ? 0 : this.#now() - this.#lastAcknowledgedMs;
@@ -127,13 +132,13 @@ export class Traffic {
   }
 
   /**
-   * Sentences on the requests that have failed since the last call, but for those that ended with an
-   * edge. That may be known only after they were told.
+   * Describes the requests that failed since the last call, except those lost with an nginx. A
+   * failure can still be reported if the nginx fault becomes known only later.
    */
   failures(): readonly string[] {
-    const news = this.#unexcused().filter((one) => !this.#toldFailures.has(one));
-    for (const one of news) this.#toldFailures.add(one);
-    return news.map(
+    const unreported = this.#unexcused().filter((one) => !this.#toldFailures.has(one));
+    for (const one of unreported) this.#toldFailures.add(one);
+    return unreported.map(
       ({ action, startedMs, endedMs, failure }) =>
         `A request (${action}) failed after ${Math.round(endedMs - startedMs)} ms: ${failure ?? ''}`,
     );
@@ -151,7 +156,7 @@ export class Traffic {
     this.#lastAcknowledgedMs = Math.max(atMs, last ?? 0);
   }
 
-  /** An answer that comes to light too late counts in the first moment that is still to be told. */
+  /** Returns an interval's counters. A late result is counted in the first unreported interval. */
   #tallyAt(ms: number): Tally {
     const moment = Math.max(this.#next, Math.floor(ms / MOMENT_MS));
     const tally = this.#tallies.get(moment) ?? newTally();

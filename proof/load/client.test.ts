@@ -13,7 +13,7 @@ test('an address that failed is tried last for ten seconds, and then first again
   assert.deepEqual(addresses.inOrder(), ['a', 'b']);
 });
 
-test('if both failed, the one that failed first is tried first', () => {
+test('if both addresses have failed, the earlier failure is retried first', () => {
   let nowMs = 0;
   const addresses = new Addresses(['a', 'b'], () => nowMs);
   addresses.avoid('b');

@@ -2,10 +2,10 @@ import { Agent, request, type IncomingHttpHeaders, type IncomingMessage } from '
 import type { Socket } from 'node:net';
 import type { Connection } from './requests.ts';
 
-/** What to ask of the service. */
+/** An HTTP request to the service. */
 export interface LoadRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** With the query. */
+  /** The path, including the query string. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
@@ -20,29 +20,31 @@ export interface CompleteResponse {
   readonly connection: Connection;
 }
 
-/** A whole answer, or why there was none. Without a connection nothing was sent. */
+/**
+ * A complete response, or the reason for its absence. If `connection` is null, nothing was sent.
+ */
 export type LoadResponse =
   | CompleteResponse
   | { readonly kind: 'broken'; readonly reason: string; readonly connection: Connection | null };
 
-/** What all clients of a load share. */
+/** The clock and connection counter that all clients of a load share. */
 export interface Registry {
   /** The drill's clock, in milliseconds. */
   readonly now: () => number;
-  /** Gives a connection its number. */
+  /** Returns the next connection ID. */
   readonly nextConnection: () => number;
 }
 
 /**
- * A client gives up a connect after this time if there is another address left to try, in
- * milliseconds. The kernel repeats a packet that was lost after a second.
+ * The connect timeout while other addresses remain to be tried. The kernel retransmits a lost SYN
+ * after one second.
  */
 export const CONNECT_MS = 1000;
 
 /** A client avoids an address for this time after a failure, in milliseconds. */
 const AVOIDED_MS = 10_000;
 
-/** The addresses of a service as one client sees them. It prefers the first. */
+/** One client's list of service addresses, in order of preference. */
 export class Addresses {
   readonly #urls: readonly string[];
   readonly #now: () => number;
@@ -53,7 +55,7 @@ export class Addresses {
     this.#now = now;
   }
 
-  /** Avoided addresses come last: without them nothing may be left to try. */
+  /** Recently failed addresses are sorted last instead of dropped, because all may have failed. */
   inOrder(): readonly string[] {
     const waitMs = (url: string): number =>
       Math.max(0, (this.#avoidedUntilMs.get(url) ?? 0) - this.#now());
@@ -75,12 +77,12 @@ export class Client {
   readonly #registry: Registry;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
   readonly #connections = new WeakMap<Socket, Connection>();
-  /** The address of its connection. */
+  /** The address of the current connection. */
   #connected: string | null = null;
 
   /**
    * @param urls scheme, host and port of each address, the preferred one first
-   * @param timeoutMs a request without a whole answer after this time is broken
+   * @param timeoutMs the timeout for receiving a complete response
    */
   constructor(urls: readonly string[], timeoutMs: number, registry: Registry) {
     this.#addresses = new Addresses(urls, registry.now);
@@ -89,17 +91,17 @@ export class Client {
   }
 
   /** Sends one request. Never throws. */
-  async ask(question: LoadRequest): Promise<LoadResponse> {
-    let answer: LoadResponse = { kind: 'broken', reason: 'no URL is configured', connection: null };
+  async ask(loadRequest: LoadRequest): Promise<LoadResponse> {
+    let result: LoadResponse = { kind: 'broken', reason: 'no URL is configured', connection: null };
     const others = this.#addresses.inOrder().filter((url) => url !== this.#connected);
     const urls = this.#connected === null ? others : [this.#connected, ...others];
     for (const url of urls) {
-      answer = await this.#askAt(url, question, url === urls.at(-1));
-      this.#connected = answer.kind === 'whole' ? url : null;
-      if (answer.kind === 'broken') this.#addresses.avoid(url);
-      if (answer.connection !== null) break;
+      result = await this.#askAt(url, loadRequest, url === urls.at(-1));
+      this.#connected = result.kind === 'whole' ? url : null;
+      if (result.kind === 'broken') this.#addresses.avoid(url);
+      if (result.connection !== null) break;
     }
-    return answer;
+    return result;
   }
 
   close(): void {
@@ -150,15 +152,15 @@ export class Client {
     return promise;
   }
 
-  /** Nothing is sent before the connection is there. */
+  /** Invokes the callback once the socket is connected. No data has been sent before then. */
   #whenConnected(
     socket: Socket,
     address: string,
     isLast: boolean,
-    tell: (made: Connection) => void,
+    onConnect: (made: Connection) => void,
   ): void {
     const known = this.#connections.get(socket);
-    if (known !== undefined) return tell(known);
+    if (known !== undefined) return onConnect(known);
     const giveUp = (): unknown =>
       socket.destroy(new Error(`connect timed out after ${CONNECT_MS} ms`));
     const limit = isLast ? undefined : setTimeout(giveUp, CONNECT_MS);
@@ -169,7 +171,7 @@ export class Client {
       const { localPort = null } = socket;
       const made = { id: this.#registry.nextConnection(), openedMs, localPort, address };
       this.#connections.set(socket, made);
-      tell(made);
+      onConnect(made);
     });
   }
 }
@@ -179,7 +181,7 @@ const jsonHeaders = (payload: string): Readonly<Record<string, string | number>>
   'content-length': Buffer.byteLength(payload),
 });
 
-/** Rejects when the body breaks off. */
+/** Reads the response body. Rejects if it is truncated. */
 async function readText(response: IncomingMessage): Promise<string> {
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) text += String(chunk);

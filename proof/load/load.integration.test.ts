@@ -25,10 +25,10 @@ const ALL: LoadOptions = {
   timeoutMs: 2000,
 };
 const PLAIN: LoadOptions = { ...ALL, contenders: 0 };
-/** Enough for every kind of request to come up. */
+/** Enough requests for every kind of request to occur. */
 const REQUESTS = 2000;
 const now = (): number => performance.now();
-/** Writers only create rows, and readers ask for pages. */
+/** A fixed random source that makes writers only create rows, and readers only request pages. */
 const creating = (): number => 0.99;
 
 interface Run {
@@ -39,7 +39,7 @@ interface Run {
 
 const CREATING: Run = { options: PLAIN, random: creating };
 
-/** Loads a service that makes mistakes, and checks the history. */
+/** Runs the load against an in-memory service with injected bugs, and checks the history. */
 async function loaded(
   faults: Faults,
   { options, leastMs = 0, random }: Run,
@@ -68,7 +68,7 @@ async function ended(load: Load, count: number): Promise<void> {
   while (load.count() < count) await sleep(10);
 }
 
-test('a service that works passes every check, over one connection a client', LIMIT, async () => {
+test('a correct service passes every check, with one connection per client', LIMIT, async () => {
   const { requests, verdict } = await loaded({}, { options: ALL });
   assert.deepEqual([verdict.wrong, verdict.undecided], [[], 0]);
   assert.equal(figuresOf(requests).failed, 0);
@@ -90,25 +90,25 @@ const isRow =
     address === `drill ${row}`;
 
 const MISTAKES: readonly (readonly [does: string, Faults, Run, found: readonly Kind[]])[] = [
-  ['forgets an acknowledged row', { forget: isRow(5) }, CREATING, ['lost']],
-  ['keeps a row twice', { double: isRow(5) }, CREATING, ['duplicated']],
+  ['loses an acknowledged row', { forget: isRow(5) }, CREATING, ['lost']],
+  ['stores a row twice', { double: isRow(5) }, CREATING, ['duplicated']],
   [
-    'answers with old pages',
+    'returns stale pages',
     { stale: true },
     { options: PLAIN, leastMs: MAY_LAG_MS + 1000 },
     ['stale'],
   ],
   [
-    'carries out a request again whose key it knows',
+    'ignores idempotency keys',
     { forgetKeys: true },
     { options: ALL },
     ['idempotency', 'not linearizable'],
   ],
-  ['says that it changed a row and did not', { idle: 20 }, { options: ALL }, ['not linearizable']],
+  ['acknowledges a change but skips it', { idle: 20 }, { options: ALL }, ['not linearizable']],
 ];
 
 for (const [does, faults, run, found] of MISTAKES) {
-  test(`a service that ${does} is found`, LIMIT, async () => {
+  test(`detects a service that ${does}`, LIMIT, async () => {
     const {
       verdict: { wrong },
     } = await loaded(faults, run);
@@ -119,20 +119,24 @@ for (const [does, faults, run, found] of MISTAKES) {
   });
 }
 
-test('a broken connection is one failed request, and its row may be there', LIMIT, async () => {
-  const { requests, verdict, service } = await loaded({ hangUp: isRow(5) }, CREATING);
-  const failed = requests.all.filter((one) => one.failure !== null);
-  assert.deepEqual(
-    failed.map(({ action, failure }) => [action, failure]),
-    [['create', 'ECONNRESET']],
-  );
-  assert.equal(service.properties.filter(({ address }) => isRow(5)(address)).length, 1);
-  assert.deepEqual(verdict.wrong, []);
-});
+test(
+  'a reset connection counts as one failed request, whose row may still exist',
+  LIMIT,
+  async () => {
+    const { requests, verdict, service } = await loaded({ hangUp: isRow(5) }, CREATING);
+    const failed = requests.all.filter((one) => one.failure !== null);
+    assert.deepEqual(
+      failed.map(({ action, failure }) => [action, failure]),
+      [['create', 'ECONNRESET']],
+    );
+    assert.equal(service.properties.filter(({ address }) => isRow(5)(address)).length, 1);
+    assert.deepEqual(verdict.wrong, []);
+  },
+);
 
 const silent = { marker: 'drill', now, notes: () => () => undefined };
 
-test('a service that is not there fails every request', LIMIT, async () => {
+test('every request fails when the service is down', LIMIT, async () => {
   const service = await MemoryService.start();
   const urls = [service.url];
   await service.stop();
@@ -144,28 +148,32 @@ test('a service that is not there fails every request', LIMIT, async () => {
   assert.ok(requests.all.every((one) => one.failure === 'ECONNREFUSED'));
 });
 
-test('two addresses share the clients; one that ends costs only what it held', LIMIT, async () => {
-  const there = await MemoryService.start();
-  const gone = await MemoryService.start();
-  const thereUrl = there.url;
-  const goneUrl = gone.url;
-  const load = startLoad({ ...silent, urls: [thereUrl, goneUrl], random: creating }, PLAIN);
-  await ended(load, 200);
-  await gone.stop();
-  await ended(load, load.count() + 200);
-  const { all } = await load.stop();
-  await there.stop();
-  const clientsOf = (url: string): number =>
-    new Set(all.filter((one) => one.connection?.address === url).map((one) => one.worker)).size;
-  assert.deepEqual([clientsOf(thereUrl), clientsOf(goneUrl)], [10, 5]);
-  const failed = all.filter((one) => one.failure !== null);
-  assert.deepEqual(
-    failed.filter((one) => one.connection?.address !== goneUrl),
-    [],
-  );
-});
+test(
+  'clients spread over two addresses, and losing one fails only its own connections',
+  LIMIT,
+  async () => {
+    const there = await MemoryService.start();
+    const gone = await MemoryService.start();
+    const thereUrl = there.url;
+    const goneUrl = gone.url;
+    const load = startLoad({ ...silent, urls: [thereUrl, goneUrl], random: creating }, PLAIN);
+    await ended(load, 200);
+    await gone.stop();
+    await ended(load, load.count() + 200);
+    const { all } = await load.stop();
+    await there.stop();
+    const clientsOf = (url: string): number =>
+      new Set(all.filter((one) => one.connection?.address === url).map((one) => one.worker)).size;
+    assert.deepEqual([clientsOf(thereUrl), clientsOf(goneUrl)], [10, 5]);
+    const failed = all.filter((one) => one.failure !== null);
+    assert.deepEqual(
+      failed.filter((one) => one.connection?.address !== goneUrl),
+      [],
+    );
+  },
+);
 
-test('a client does not wait for an address that does not answer', LIMIT, async (t) => {
+test('a client tries the next address when a connection attempt hangs', LIMIT, async (t) => {
   const there = await MemoryService.start();
   const { url } = there;
   // A listener that accepts nothing drops each SYN once two connections fill its backlog.

@@ -1,3 +1,8 @@
+/*
+ * The HTTP load generator for drills and the dashboard. `workload.ts` chooses each request,
+ * `client.ts` sends it, and `requests.ts` computes the failure and latency statistics.
+ */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HTTP } from '../../common/names.ts';
 import { actionOf, idIn, jsonIn, type Notes } from '../history/notes.ts';
@@ -5,20 +10,22 @@ import { Client, type LoadResponse, type Registry } from './client.ts';
 import type { Requests, TimedRequest } from './requests.ts';
 import { Workload, type Move } from './workload.ts';
 
-/** How much clients ask, and how patient they are. */
+/** The number of clients, their request rate and their timeout. */
 export interface LoadOptions {
   readonly writers: number;
   readonly readers: number;
-  /** Clients that write the same few rows. */
+  /** The number of clients that compete to write the same few rows. */
   readonly contenders: number;
-  /** Mean pause of a client after an answer. */
+  /** A client's mean pause between a response and its next request. */
   readonly writePauseMs: number;
   readonly readPauseMs: number;
-  /** Longer than any deadline of the service, so that its own answer is seen. */
+  /**
+   * The request timeout. It exceeds all of the service's timeouts, so that its errors arrive first.
+   */
   readonly timeoutMs: number;
 }
 
-/** About 240 writes and 310 reads a second: two cores have room for the servers beside it. */
+/** About 240 writes and 310 reads per second, which two cores can sustain alongside the servers. */
 export const DRILL_LOAD: LoadOptions = {
   writers: 16,
   readers: 32,
@@ -28,7 +35,10 @@ export const DRILL_LOAD: LoadOptions = {
   timeoutMs: 20_000,
 };
 
-/** On Kubernetes the same cores also carry a control plane, three nodes and two operators. */
+/**
+ * A lighter load for Kubernetes, where the same cores also run a control plane, three nodes and two
+ * operators.
+ */
 export const CLUSTER_LOAD: LoadOptions = {
   ...DRILL_LOAD,
   writers: 8,
@@ -38,40 +48,43 @@ export const CLUSTER_LOAD: LoadOptions = {
   readPauseMs: 300,
 };
 
-/** The same clients with longer pauses. */
+/** Returns the same load with its pauses multiplied by `factor`. */
 export const slowed = (load: LoadOptions, factor: number): LoadOptions => ({
   ...load,
   writePauseMs: load.writePauseMs * factor,
   readPauseMs: load.readPauseMs * factor,
 });
 
-/** What a load works with. */
+/** The dependencies of a load. */
 interface LoadContext {
-  /** Addresses of the service. Each is preferred by as many clients as the others. */
+  /** The service's addresses. Clients are distributed evenly across them. */
   readonly urls: readonly string[];
   /** Sent as a bearer token. It is not passed to {@link notes}. */
   readonly token?: string;
-  /** What every address of the load's rows begins with. */
+  /** The prefix of the `address` column in this load's rows. */
   readonly marker: string;
   /** The drill's clock, in milliseconds. */
   readonly now: () => number;
-  /** Gets every request and its answer. */
+  /** Records every request and response in the history. */
   readonly notes: Notes;
   /** Called when a request has ended. */
   readonly onEnd?: (request: TimedRequest) => void;
-  /** Numbers from 0 to below 1 that decide what is sent; default: `Math.random`. */
+  /** The source of numbers in [0, 1) for choosing requests. Defaults to `Math.random`. */
   readonly random?: () => number;
 }
 
 /** A load that is running. */
 export interface Load {
-  /** Waits for the requests that are under way. @returns all requests */
+  /**
+   * Stops the clients, and waits for in-flight requests.
+   * @returns all requests
+   */
   readonly stop: () => Promise<Requests>;
-  /** Requests that have ended so far. */
+  /** The number of requests that have finished so far. */
   readonly count: () => number;
 }
 
-/** Starts clients. None of them ever sends a request again by itself. */
+/** Starts the clients. They never retry a request unless the workload repeats it. */
 export function startLoad(context: LoadContext, options: LoadOptions): Load {
   const { marker, now, random, onEnd } = context;
   const workload = new Workload(marker, random);
@@ -162,8 +175,8 @@ async function send(
   };
 }
 
-/** Why an answer counts as a failure; null: it does not. */
-function failureOf({ request: question, expected }: Move, response: LoadResponse): string | null {
+/** Returns why a response counts as a failure, or null if it does not. */
+function failureOf({ request: sent, expected }: Move, response: LoadResponse): string | null {
   if (response.kind === 'broken') return response.reason;
   const { status, headers, text } = response;
   if (!expected.includes(status)) {
@@ -173,6 +186,6 @@ function failureOf({ request: question, expected }: Move, response: LoadResponse
   if (status === 204) return null;
   const body = jsonIn(text);
   if (body === undefined) return `HTTP ${status} with a body that is not JSON`;
-  const lacksId = question.method === 'POST' && idIn(body) === undefined;
+  const lacksId = sent.method === 'POST' && idIn(body) === undefined;
   return lacksId ? `HTTP ${status} without an id` : null;
 }

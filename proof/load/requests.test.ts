@@ -4,7 +4,7 @@ import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import { figuresOf, isOnBroken } from './requests.ts';
 import { connection, failed, request, requestsOf } from './testing.ts';
 
-test('requests on the connections of a broken nginx may fail for three seconds, no others', () => {
+test("excuses failures only on a killed nginx's connections, and only for three seconds", () => {
   const broken: EdgeFault = { fromMs: 1000, untilMs: 1000, ports: new Set([5001]) };
   const isExcused = (port: number, openedMs: number, endedMs: number): boolean =>
     isOnBroken(failed(endedMs - 10, endedMs, connection(port, openedMs)), broken);
@@ -15,7 +15,7 @@ test('requests on the connections of a broken nginx may fail for three seconds, 
   assert.equal(isExcused(5001, 100, 4001), false, 'too late');
 });
 
-test('the connections of a frozen nginx break when it is ended, however late that is', () => {
+test("excuses failures on a frozen nginx's connections until it is killed, however late", () => {
   const frozen: EdgeFault = { fromMs: 1000, untilMs: Infinity, ports: new Set([5001]) };
   const request = failed(900, 11_020, connection(5001, 100));
   assert.equal(isOnBroken(request, frozen), true);
@@ -23,7 +23,7 @@ test('the connections of a frozen nginx break when it is ended, however late tha
   assert.equal(isOnBroken(request, { ...frozen, untilMs: 8000 }), false);
 });
 
-test('where only addresses tell, all connections to the broken nginx may fail', () => {
+test('without client ports, excuses failures by the address of the failed nginx', () => {
   const ours = 'http://127.0.0.1:8000';
   const broken: EdgeFault = {
     fromMs: 1000,
@@ -42,7 +42,7 @@ test('where only addresses tell, all connections to the broken nginx may fail', 
   assert.equal(isOnBroken(failed(100, 1500, null), broken), false, 'never connected');
 });
 
-test('figures count failures, the longest gap between writes, and the slowest requests', () => {
+test('statistics include failures, the longest write gap and the maximum latencies', () => {
   const requests = requestsOf(
     request('create', 200, 250),
     request('replace', 400, 450),

@@ -2,8 +2,8 @@ import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import type { Action } from '../history/entry.ts';
 
 /*
- * Requests as their clients measured them: times, failures, connections. What was asked and
- * answered stands in the history, in proof/history/.
+ * Client-side measurements of requests: timing, failures and connections. The contents of requests
+ * and responses are recorded separately, by proof/history/.
  */
 
 /** A TCP connection of a client to nginx. Times are milliseconds on the drill's clock. */
@@ -11,21 +11,21 @@ export interface Connection {
   /** Number of the connection, from 1. */
   readonly id: number;
   readonly openedMs: number;
-  /** The client's port; null: the system does not tell. */
+  /** The client's port, or null if the operating system does not report it. */
   readonly localPort: number | null;
   /** Scheme, host and port of the server. */
   readonly address: string;
 }
 
-/** One request, from before it was sent until its answer was whole or given up. */
+/** One request, timed from just before it was sent until it completed or failed. */
 export interface TimedRequest {
   readonly action: Action;
   readonly worker: string;
   readonly startedMs: number;
   readonly endedMs: number;
-  /** Why it counts as failed; null: it did not fail. */
+  /** The reason for the failure, or null if the request succeeded. */
   readonly failure: string | null;
-  /** Null: no server accepted a connection, so nothing was sent. */
+  /** Null if no server accepted a connection, in which case nothing was sent. */
   readonly connection: Connection | null;
 }
 
@@ -39,17 +39,17 @@ export interface Requests {
 export const isWrite = ({ action }: Pick<TimedRequest, 'action'>): boolean =>
   action !== 'read' && action !== 'page';
 
-/** A client may notice so late that its nginx is gone, in milliseconds. */
+/** The maximum time that a client may take to notice that its nginx is gone. */
 export const NOTICED_MS = 3000;
 
-/** Whether a request was on a connection of a broken nginx, and ended with it. */
+/** Whether a request used a connection to a failed nginx during the fault. */
 export function isOnBroken(
   { connection, startedMs, endedMs }: Pick<TimedRequest, 'connection' | 'startedMs' | 'endedMs'>,
   { fromMs, untilMs, ports, addresses }: EdgeFault,
 ): boolean {
   if (endedMs < fromMs) return false;
   if (addresses !== undefined) {
-    // A lost machine does not close connections: clients wait as long as their patience lasts.
+    // A failed machine does not close its connections, so clients wait until their timeout.
     const isOpen = connection !== null && connection.openedMs <= untilMs && startedMs <= untilMs;
     return isOpen && addresses.has(connection.address);
   }
@@ -60,17 +60,17 @@ export function isOnBroken(
   return port === null || ports === null || ports.has(port) || isNew;
 }
 
-/** What a report says of all requests. Times are in milliseconds. */
+/** The request statistics for a report. Times are in milliseconds. */
 export interface Figures {
   readonly requests: number;
   readonly acknowledgedWrites: number;
-  /** Without those on connections of the broken nginx. */
+  /** The number of failed requests, excluding those on connections to the failed nginx. */
   readonly failed: number;
   readonly failedOnBroken: number;
   /** The longest gap between write acknowledgments, and when it began. */
   readonly longestWriteGapMs: number;
   readonly longestWriteGapFromMs: number;
-  /** Failed requests count, too: their clients waited. Those on the broken nginx do not. */
+  /** The maximum latency, including failed requests but excluding those on the failed nginx. */
   readonly slowestWriteMs: number;
   readonly slowestReadMs: number;
 }
@@ -100,7 +100,10 @@ export function figuresOf(requests: Requests, broken?: EdgeFault): Figures {
   };
 }
 
-/** From the first of these times, or from the start if there is none, until the end. */
+/**
+ * Finds the longest gap between timestamps, from the first one to the end of the load. Without
+ * timestamps, the whole load is one gap.
+ */
 function longestGap(
   timesMs: readonly number[],
   { startedMs, endedMs }: Requests,

@@ -16,7 +16,7 @@ export const request = (action: Action, startedMs: number, endedMs: number): Tim
   connection: null,
 });
 
-/** A creation that failed. */
+/** Builds a failed create request. */
 export const failed = (
   startedMs: number,
   endedMs: number,
@@ -47,23 +47,23 @@ interface Property {
   readonly sold_time: string;
 }
 
-/** Mistakes that the service below can make. */
+/** Bugs that tests can inject into {@link MemoryService}. */
 export interface Faults {
-  /** Answers 201 and forgets the row. */
+  /** Responds with 201 without storing the row. */
   readonly forget?: (address: string) => boolean;
-  /** Answers 201 and keeps the row twice. */
+  /** Responds with 201 and stores the row twice. */
   readonly double?: (address: string) => boolean;
-  /** Keeps the row, and closes the connection without an answer. */
+  /** Stores the row, and closes the connection without responding. */
   readonly hangUp?: (address: string) => boolean;
-  /** Answers a page as it was when it was first asked for. */
+  /** Caches each page forever after its first request. */
   readonly stale?: boolean;
-  /** Carries out a request again whose key it knows. */
+  /** Ignores idempotency keys, so that a repeated request is applied again. */
   readonly forgetKeys?: boolean;
-  /** Answers every so many changes as done, and does nothing. */
+  /** Acknowledges every nth update or delete without applying it. */
   readonly idle?: number;
 }
 
-/** The API over HTTP with its rows in memory, for tests of the load and of the checks. */
+/** An in-memory implementation of the HTTP API, for testing the load generator and the checks. */
 export class MemoryService {
   readonly #faults: Faults;
   readonly #rows = new Map<number, Property>();
@@ -75,8 +75,8 @@ export class MemoryService {
 
   private constructor(faults: Faults) {
     this.#faults = faults;
-    this.#server = createServer((asked, response) => {
-      this.#respond(asked, response).catch(() => response.destroy());
+    this.#server = createServer((incoming, response) => {
+      this.#respond(incoming, response).catch(() => response.destroy());
     });
   }
 
@@ -95,7 +95,7 @@ export class MemoryService {
     return [...this.#rows.values()];
   }
 
-  /** Loses a row. */
+  /** Deletes a row to simulate data loss. */
   forget(id: number): void {
     this.#rows.delete(id);
   }
@@ -106,27 +106,28 @@ export class MemoryService {
     await once(this.#server, 'close');
   }
 
-  async #respond(asked: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { pathname, search, searchParams } = new URL(asked.url ?? '', this.url);
+  async #respond(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { pathname, search, searchParams } = new URL(incoming.url ?? '', this.url);
     const id = Number(pathname.slice(API_PATH.length + 1));
-    if (asked.method === 'GET' && id === 0) {
+    if (incoming.method === 'GET' && id === 0) {
       return send(response, 200, this.#page(search, Number(searchParams.get('limit'))));
     }
-    const key = asked.method === 'GET' ? undefined : asked.headers[HTTP.idempotencyKey]?.toString();
+    const key =
+      incoming.method === 'GET' ? undefined : incoming.headers[HTTP.idempotencyKey]?.toString();
     const known = this.#faults.forgetKeys === true ? undefined : this.#responses.get(key ?? '');
     const body =
-      asked.method === 'POST' || asked.method === 'PUT'
-        ? ((await json(asked)) as Property)
+      incoming.method === 'POST' || incoming.method === 'PUT'
+        ? ((await json(incoming)) as Property)
         : undefined;
-    const answer =
+    const result =
       known ??
-      (asked.method === 'POST' && body !== undefined
+      (incoming.method === 'POST' && body !== undefined
         ? this.#create(body)
-        : this.#one(asked, id, body));
-    if (key !== undefined) this.#responses.set(key, answer);
-    const isCreated = asked.method === 'POST' && body !== undefined;
+        : this.#one(incoming, id, body));
+    if (key !== undefined) this.#responses.set(key, result);
+    const isCreated = incoming.method === 'POST' && body !== undefined;
     if (isCreated && this.#faults.hangUp?.(body.address) === true) response.destroy();
-    else send(response, ...answer);
+    else send(response, ...result);
   }
 
   #create(body: Property): readonly [number, Property] {

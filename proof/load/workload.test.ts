@@ -14,7 +14,7 @@ const respond = (status: number, headers: object = {}): LoadResponse => ({
 const broken: LoadResponse = { kind: 'broken', reason: 'ECONNRESET', connection: null };
 const sent = ({ request: { method, path } }: Move): string => `${method} ${path}`;
 
-/** A workload of which the random numbers can be chosen. */
+/** Creates a workload whose random numbers the test controls through `dice.at`. */
 function workload(): { readonly load: Workload; readonly dice: { at: number } } {
   const dice = { at: 0.99 };
   return { load: new Workload('drill', () => dice.at), dice };
@@ -38,7 +38,7 @@ test('a later row sorts before the earlier ones, and no value is written twice',
   });
 });
 
-test('a row is changed by one writer at a time, and never again after an unclear answer', () => {
+test('one writer at a time updates a row, and none does after an unknown outcome', () => {
   const { load, dice } = workload();
   load.answered('writer-0', load.write(), respond(201));
   dice.at = 0.2;
@@ -52,7 +52,7 @@ test('a row is changed by one writer at a time, and never again after an unclear
   assert.equal(sent(load.write()), 'POST /api/property');
 });
 
-test('a reader sends the cookie of the last write, and does not ask for a deleted row', () => {
+test("a reader sends the last write's cookie, and does not request a deleted row", () => {
   const { load, dice } = workload();
   load.answered(
     'writer-0',
@@ -69,7 +69,7 @@ test('a reader sends the cookie of the last write, and does not ask for a delete
   assert.equal(sent(load.read()), 'GET /api/property?start=0&limit=1');
 });
 
-test('a contender sends a write without an answer three times, with the same key', () => {
+test('a contender sends a write up to three times with the same key if it gets no response', () => {
   const { load } = workload();
   const write = load.contend('contender-0');
   for (const isRepeated of [true, true, false]) {

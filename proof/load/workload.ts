@@ -7,49 +7,49 @@ export interface Move {
   readonly request: LoadRequest;
   /** Statuses that do not count as a failure. */
   readonly expected: readonly number[];
-  /** Null: a page. */
+  /** The target row, or null for a page request. */
   readonly row: Row | null;
 }
 
 interface Row {
   readonly number: number;
   readonly isContended: boolean;
-  /** Null until the answer to its creation. */
+  /** Null until the create request has returned. */
   id: number | null;
-  /** From the last answer that told it to any client. */
+  /** The latest ETag that any client has received for this row. */
   etag: string | null;
 }
 
-/** What one client remembers. Only contenders make use of it. */
+/** Per-client state, which only contenders use. */
 interface Memory {
-  /** Its last write that was answered, to be repeated with the same key. */
+  /** The client's last write that got a response, to be repeated with the same idempotency key. */
   answered: Move | null;
   /** A write whose outcome is unknown, and how often it was sent. */
   unclear: { readonly move: Move; readonly sent: number } | null;
-  /** Path of the page after the last one that it read. */
+  /** The path of the next page, from the client's last page response. */
   nextPage: string | null;
 }
 
-/** Writers and readers choose among so many rows, the newest ones. */
+/** The number of most recent rows from which writers and readers choose. */
 const RECENT_ROWS = 256;
-/** All contenders write so many rows at a time. */
+/** The number of rows that the contenders compete for at any time. */
 const CONTENDED_ROWS = 4;
-/** A client with an unclear outcome sends its write so often in all. */
+/** The maximum number of attempts for a write whose outcome is unknown. */
 const MOST_SENT = 3;
 
 /**
- * Rows sort by the time when they were sold. A later row has an earlier time, so that the first
- * page always changes; contended rows come before all others.
+ * The base values of the sort key, `sold_time`. Each new row gets an earlier time, so that the
+ * first page keeps changing. Contended rows sort before all others.
  */
 const SOLD_MS = { recent: Date.UTC(1975, 0, 1), contended: Date.UTC(1935, 0, 1) } as const;
 
-/** Somebody else may have deleted the row (404) or replaced it (412). */
+/** Expected statuses for a contended row: another client deleted it (404) or replaced it (412). */
 const CONTENDED = [404, 412] as const;
 
 /**
- * Decides what clients send. Writers and readers do what most clients of a service do. Contenders
- * look for mistakes: they write the same few rows, with and without conditions, and repeat keys.
- * Every value is written only once, so a value in an answer tells which write made it.
+ * Chooses the clients' requests. Writers and readers behave like typical clients. Contenders
+ * provoke consistency bugs: they write the same few rows, with and without If-Match, and repeat
+ * idempotency keys. Every written value is unique, so a value in a response identifies its write.
  */
 export class Workload {
   readonly #marker: string;
@@ -59,19 +59,21 @@ export class Workload {
   readonly #memories = new Map<string, Memory>();
   #rows = 0;
   #values = 0;
-  /** From the last write of any client. */
+  /** The read-your-writes cookie from the latest write of any client. */
   #cookie: string | null = null;
 
   /**
-   * @param marker what every address begins with
-   * @param random numbers from 0 to below 1
+   * @param marker the prefix of the `address` column in every row
+   * @param random returns numbers in [0, 1)
    */
   constructor(marker: string, random: () => number = Math.random) {
     this.#marker = marker;
     this.#random = random;
   }
 
-  /** Mostly a new row, now and then a change of a recent one. */
+  /**
+   * Chooses a writer's request: usually a create, sometimes an update or delete of a recent row.
+   */
   write(): Move {
     const dice = this.#random();
     const [row] = dice < 0.3 ? this.#recent.splice(this.#upTo(this.#recent.length), 1) : [];
@@ -79,14 +81,18 @@ export class Workload {
     return dice < 0.05 ? this.#delete(row) : this.#replace(row);
   }
 
-  /** A page or one row. Half of the requests have the cookie of a write. */
+  /**
+   * Chooses a reader's request: a page or one row. Half of them carry the latest write's cookie.
+   */
   read(): Move {
     const headers = this.#random() < 0.5 ? this.#seen() : {};
     const row = this.#random() < 0.5 ? this.#recent[this.#upTo(this.#recent.length)] : undefined;
     return row === undefined ? this.#page(0, headers) : this.#readRow(row, headers);
   }
 
-  /** Anything that could show a mistake. */
+  /**
+   * Chooses a contender's request: a retry, a conflicting write, or a read that may expose a bug.
+   */
   contend(worker: string): Move {
     const memory = this.#memoryOf(worker);
     if (memory.unclear !== null) return memory.unclear.move;
@@ -106,7 +112,7 @@ export class Workload {
     return this.#readRow(row, isNewest ? { 'cache-control': 'no-cache' } : this.#seen());
   }
 
-  /** Learns from an answer. */
+  /** Updates the workload's state from a response. */
   answered(worker: string, move: Move, response: LoadResponse): void {
     const { request, row } = move;
     const isClear = response.kind === 'whole' && response.status < 500;
@@ -132,7 +138,7 @@ export class Workload {
     if (this.#recent.length > RECENT_ROWS) this.#recent.shift();
   }
 
-  /** Another contended row takes its place. */
+  /** Retires a contended row, so that a new row takes its slot. */
   #giveUp(row: Row | null): void {
     const place = this.#contended.indexOf(row);
     if (row !== null && place >= 0) this.#contended[place] = null;
@@ -144,7 +150,7 @@ export class Workload {
     return memory;
   }
 
-  /** A whole number from 0 to below the count. */
+  /** Returns a random integer in [0, count). */
   #upTo(count: number): number {
     return Math.floor(this.#random() * count);
   }
@@ -180,7 +186,7 @@ export class Workload {
     return { request: { method: 'GET', path, headers }, expected: [200], row: null };
   }
 
-  /** The first page, one further down, or the one after the last. */
+  /** Requests the first page, a random offset, or the page after the one that was last read. */
   #anyPage({ nextPage }: Memory): Move {
     const dice = this.#random();
     const page = this.#page(dice < 0.5 ? 0 : this.#upTo(50), this.#seen());
@@ -192,7 +198,7 @@ export class Workload {
     return this.#cookie === null ? {} : { cookie: this.#cookie };
   }
 
-  /** A key of the client's own, for a share of the requests. nginx makes one for the others. */
+  /** Adds an idempotency key with probability `share`. nginx generates one for other requests. */
   #key(share: number): Readonly<Record<string, string>> {
     this.#values += 1;
     return this.#random() < share

@@ -92,7 +92,9 @@ export class Contention {
     return this.#findings;
   }
 
-  /** Workers 0 and 1 use transactions. Of the tags, every fourth is wanted by all workers. */
+  /**
+   * Inserts rows in a loop. Workers 0 and 1 use transactions, and all compete for every fourth tag.
+   */
   async #write(connection: Connection, table: Attempt['table'], worker: number): Promise<void> {
     const isTransaction = worker < 2 || table === 'transfer';
     const upsert = table === 'tag' ? 'ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id)' : '';
@@ -150,7 +152,7 @@ export class Contention {
   }
 }
 
-/** The client computes one balance, so a lock that is lost shows as a lost update. */
+/** Moves one unit between accounts by read-modify-write, so a lost lock causes a lost update. */
 async function transfer(connection: Connection): Promise<void> {
   const [row] = await select(connection, 'SELECT balance FROM account WHERE id = 0 FOR UPDATE');
   await connection.query(`UPDATE account SET balance = ${Number(row?.[0]) - 1} WHERE id = 0`);

@@ -27,7 +27,7 @@ for (const [index, mode] of MODES.entries())
     assert.ok(((await oracle.bed.recoveries())['replay'] ?? 0) > 0);
   });
 
-test('an error excuses only the tables that it can explain', async () => {
+test('accepts only final table contents that are consistent with the reported error', async () => {
   const one = 'INSERT INTO t VALUES (1)';
   const two = 'INSERT INTO t VALUES (2)';
   const file = `-- SCHEMA\nCREATE TABLE t (n INT)\n-- ROWS\n-- SESSION kill MULTI_STATEMENTS\n-- FAULT replicated\n${one}\n; ${two}`;
@@ -50,11 +50,13 @@ test('an error excuses only the tables that it can explain', async () => {
   assert.equal(await findingAfter(aborted, one), 'silent');
 });
 
-test('error 1213 excuses a rollback only if the client must take it for one', async () => {
+test('accepts a rollback only if error 1213 reaches the client where it cannot be ignored', async () => {
   const one = 'INSERT INTO t VALUES (1)';
   const two = 'INSERT INTO t VALUES (2)';
   const deadlock: Response = [['error', '1213 #40001Rolled back']];
-  /** Judges a server that rolls back at each statement with a `!`. */
+  /**
+   * Checks a simulated server that rolls back with error 1213 at each statement marked with `!`.
+   */
   const findingOf = async (client: string, ...rest: string[]) => {
     const lines = ['SET autocommit = 0', one, ...rest, 'COMMIT'];
     const body = lines.toSpliced(2, 0, '-- FAULT idle').join('\n').replaceAll('!', '');

@@ -12,7 +12,7 @@ import { Stock } from './servers/stock.ts';
 
 export interface Round {
   readonly verdicts: readonly Verdict[];
-  /** Of the contending sessions. */
+  /** Invariant violations in the sessions that compete for locks (see `contention.ts`). */
   readonly violations: readonly Finding[];
   readonly contendedCommits: number;
 }
@@ -23,7 +23,7 @@ const DIVERGENCE: Finding = {
   text: 'The members have different rows',
 };
 
-/** A stock server beside a cluster with two gateways. */
+/** Compares a cluster behind two gateways with a standalone MySQL server, the stock server. */
 export class Oracle {
   readonly stock: Stock;
   readonly bed: GatewayBed;
@@ -37,7 +37,8 @@ export class Oracle {
   /** @param checkout the directory of the holdfast to test, by default this one */
   static async start(checkout = `${import.meta.dirname}/../..`): Promise<Oracle> {
     const [stock, bed] = await Promise.all([
-      // As on the members. Without it, MySQL 9.7.4 skips foreign key actions in a REPLACE.
+      // The members use this option too. Without it, MySQL 9.7.4 skips foreign key actions in
+      // REPLACE.
       Stock.start(['--loose-innodb-native-foreign-keys=ON']),
       startBed(checkout),
     ]);
@@ -45,7 +46,7 @@ export class Oracle {
     return new Oracle(stock, bed);
   }
 
-  /** Takes all sessions through one fault, and compares each with the stock server. */
+  /** Runs all sessions across one shared fault, and compares each with the stock server. */
   async round(mode: Mode, sessions: readonly ScriptedSession[]): Promise<Round> {
     const { bed, stock } = this;
     const runs = await this.#connect(mode, sessions);
@@ -101,7 +102,8 @@ export class Oracle {
     );
     await settle(this.bed);
     const runs: Run[] = [];
-    // A few at a time: after an account's first login, the others skip the slow full authentication.
+    // Connect a few at a time, so that only an account's first login needs the slow full
+    // authentication.
     const queue = lent.entries();
     const connect = async (): Promise<void> => {
       for (const [index, { session, database }] of queue) {

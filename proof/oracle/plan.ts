@@ -4,18 +4,20 @@ import { generateScript } from './generate/scripts.ts';
 import { hasFault, IDS, TIMINGS, type Mode, type Script, type ScriptedSession } from './script.ts';
 import type { Stock } from './servers/stock.ts';
 
-/** A round has at most so many schemas. Each is replaced after as many rounds, one in each round. */
+/**
+ * The maximum number of schemas per round. Each round replaces one, so each lasts this many rounds.
+ */
 const SCHEMAS = 16;
 const DOOMED_EVERY = 5;
 
 export interface RoundPlan {
   readonly seed: number;
-  /** From 1. */
+  /** The round number, starting at 1. */
   readonly round: number;
   readonly mode: Mode;
-  /** At least so many: the last script also gets all its points. */
+  /** The minimum number of sessions. The last script's fault points can exceed it. */
   readonly sessions: number;
-  /** A sample of each script's fault points, for more scripts in the same time. Default: all. */
+  /** The number of fault points to sample per script (default: all). Fewer allow more scripts. */
   readonly points?: number;
 }
 
@@ -29,7 +31,7 @@ async function faultPoints(stock: Stock, script: Script, mode: Mode): Promise<Sc
   });
 }
 
-/** Generates scripts, and a session for each point at which the fault can meet one. */
+/** Generates scripts, and one session for each point at which the fault can interrupt a script. */
 export async function planRound(
   stock: Stock,
   plan: RoundPlan,

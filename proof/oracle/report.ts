@@ -31,7 +31,7 @@ export const fileNameOf = ({ session, finding }: Verdict): string =>
 export const fileOf = ({ session, finding }: Verdict): string =>
   formatSession(session, finding?.text ?? '');
 
-/** One failure for each script and kind of difference. */
+/** Deduplicates failures, keeping one per script and kind of difference. */
 export function distinctFailures(rounds: readonly Round[]): readonly Verdict[] {
   const failures = rounds.flatMap(({ verdicts }) => verdicts.filter(({ finding }) => finding));
   return [...new Map(failures.map((verdict) => [fileNameOf(verdict), verdict])).values()];

@@ -4,16 +4,18 @@ import { errorOf } from './judge/histories.ts';
 import { MAX_RETRIES, query, type ScriptedSession, type Step } from './script.ts';
 import type { Database } from './servers/databases.ts';
 
-/** A session on its way through the gateway. */
+/** Executes a scripted session through the gateway, and records the responses. */
 export class Run {
   readonly session: ScriptedSession;
   readonly database: Database;
   readonly client: Client;
-  /** The script's steps, with the retries. */
+  /** The steps sent so far, including retries. */
   readonly sent: Step[] = [];
   readonly responses: Response[] = [];
   #next = 0;
-  /** The step after the last response that showed no open transaction. */
+  /**
+   * The index at which a retry restarts: the step after the last response outside a transaction.
+   */
   #restart = 0;
   #retries = 0;
   #done = Promise.resolve();

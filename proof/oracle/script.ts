@@ -19,26 +19,26 @@ export const MAX_RETRIES = 3;
 
 export interface Script {
   readonly name: string;
-  /** Creates the tables, and then the other objects. */
+  /** The statements that create the tables, followed by those for the other objects. */
   readonly schema: readonly string[];
-  /** One query for each table, in the same order, that replaces its rows. */
+  /** For each table, in the order of `schema`, a query that resets its rows. */
   readonly rows: readonly string[];
-  /** Scripts with a lower base use only lower IDs. */
+  /** The start of this script's ID range. Scripts with a lower base use only lower IDs. */
   readonly idBase?: number;
   readonly capabilities: readonly Capability[];
   readonly steps: readonly Step[];
-  /** Uses only what the gateway promises to continue. */
+  /** Whether the script uses only features that are guaranteed to survive a failover. */
   readonly isPlain: boolean;
-  /** Without it, the client continues after any error. */
+  /** How the client retries after error 1213. If omitted, it continues after any error. */
   readonly retry?: (typeof RETRIES)[number] | undefined;
 }
 
-/** What the sessions of a round share. The two ports are rounds without a fault. */
+/** The kinds of test round. `write-port` and `read-port` test that gateway port without a fault. */
 export const MODES = ['kill', 'switchover', 'write-port', 'read-port'] as const;
 export type Mode = (typeof MODES)[number];
 export const hasFault = (mode: Mode): boolean => mode === 'kill' || mode === 'switchover';
 
-/** How far a command has come at the fault. `idle`: it is sent afterward. */
+/** How far a command has progressed when the fault occurs. An `idle` command is sent afterward. */
 export const TIMINGS = ['replicated', 'unreplicated', 'unreceived', 'idle'] as const;
 export type Timing = (typeof TIMINGS)[number];
 

@@ -10,7 +10,7 @@ const MAX_PASSES = 3;
 function partsOf({ session: { script, at, timing }, finding }: Verdict): readonly Part[] {
   const steps = script.steps.flatMap((step, index) => {
     const statements = step.kind === 'query' ? step.statements : [];
-    // Without the end of a transaction, a session may no longer be plain.
+    // Keep COMMIT and ROLLBACK, or the gateway's guarantee may no longer cover the session.
     const keepsPlain = finding?.kind === 'promise' && /commit|rollback/i.test(statements.join());
     const isNeeded = keepsPlain || (index === at && timing !== 'idle');
     const inner = statements.length > 1 ? statements.map((_, nth) => `step ${index}.${nth}`) : [];
@@ -52,7 +52,10 @@ interface Candidate {
   readonly parts: readonly Part[];
 }
 
-/** Runs all candidates through one fault. @returns those that fail as their original does */
+/**
+ * Runs all candidates across one fault.
+ * @returns the candidates that fail in the same way as their original
+ */
 async function stillFailing(
   oracle: Oracle,
   mode: Mode,
@@ -61,7 +64,7 @@ async function stillFailing(
   const valid: (Candidate & { readonly session: ScriptedSession })[] = [];
   for (const candidate of candidates) {
     const session = without(candidate.original.session, candidate.parts);
-    // The rest of a schema may depend on the part that is missing.
+    // Skip the candidate if its remaining schema depends on a removed part.
     const run = await oracle.stock.run(session.script).catch(() => undefined);
     if (run !== undefined) valid.push({ ...candidate, session });
   }
@@ -79,7 +82,10 @@ async function stillFailing(
   });
 }
 
-/** A pass takes two faults: one finds the parts that can go singly, and one how many can go together. */
+/**
+ * Minimizes failing sessions. Each pass runs two rounds: the first finds the parts that can be
+ * removed individually, and the second how many of them can be removed together.
+ */
 export async function shrink(
   oracle: Oracle,
   mode: Mode,

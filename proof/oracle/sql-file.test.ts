@@ -5,7 +5,7 @@ import { generateSchema } from './generate/schema.ts';
 import { generateScript } from './generate/scripts.ts';
 import { formatSession, parseSession } from './sql-file.ts';
 
-test('a file preserves every generated session', () => {
+test('generated sessions round-trip through the SQL file format', () => {
   for (let seed = 0; seed < 500; seed += 1) {
     const random = new Random(seed);
     const options = { name: 'case', idBase: 10_000, isReadOnly: false };

@@ -6,17 +6,19 @@ import { lateWrite, promisedBy } from './mysql/disk.ts';
 import { type Row, type Transaction, copies, countOf, describe } from './mysql/transaction.ts';
 import { Violation, type Rule } from './violation.ts';
 
-/** Members that must have a transaction which is acknowledged. */
+/** The number of members that must have each acknowledged transaction. */
 const COPIES = 1 + acknowledgments(N);
-/** No acknowledgment is on the way for longer. */
+/** The maximum time that an acknowledgment is in flight. */
 const ON_THE_WAY_MS = 200;
-/** From the fences to the epoch row at most, ms. */
+/** The maximum time from fencing to the write of the epoch row. */
 const ROW_MS = 1000;
 
 const has = ({ disk }: ModelMember, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
 
-/** The copies that the members' durability promises, besides those on the members in `except`. */
+/**
+ * Counts a transaction's copies as the durability mode defines them, ignoring the `except` bitmask.
+ */
 const promisedCopies = ({ holders, receivers }: Transaction, except = 0): number =>
   countOf((holders | receivers) & ~except);
 
@@ -28,10 +30,12 @@ export class SafetyChecks implements Checks {
   readonly #open = new Set<ModelMember>();
   /** How far each member's binlog has been acknowledged. */
   readonly #keptUntil = new Map<ModelMember, number>();
-  /** The last epoch whose primary let clients in. */
+  /** The latest epoch whose primary has opened to clients. */
   #newestOpened = 0;
   #newest: ModelMember | undefined;
-  /** Of the data that it was opened with: it may lose that. */
+  /**
+   * The latest primary's server_uuid when it opened. A different UUID means that its data changed.
+   */
   #newestUuid = '';
   readonly #world: Pick<World, 'timeline' | 'members' | 'addresses'>;
 
@@ -39,7 +43,7 @@ export class SafetyChecks implements Checks {
     this.#world = world;
   }
 
-  /** Ends the schedule, unless nothing is checked. */
+  /** Fails the run with a violation. The conformance test overrides this to disable the checks. */
   protected broken(rule: Rule, message: string): void {
     throw new Violation(rule, message);
   }
@@ -82,8 +86,8 @@ export class SafetyChecks implements Checks {
         `${member.name} accepts writes, but its epoch row ${epoch} names another member`,
       );
     if (epoch < this.#newestOpened) {
-      // A command that reached it while it stood still opens it late: as harmless as a primary
-      // that thaws, so long as nobody acknowledges.
+      // A command that arrived while the member was frozen can open it late. That is as harmless as
+      // an old primary that resumes, provided that no replica acknowledges its writes.
       if (!this.#canAcknowledge(member)) return;
       this.broken(
         'epochs only increase',
@@ -105,7 +109,9 @@ export class SafetyChecks implements Checks {
     this.#checkData(member, epoch);
   }
 
-  /** A new primary has every acknowledged write, and no older write on top of them. */
+  /**
+   * Checks that a new primary has every acknowledged write, and applied no older write after them.
+   */
   #checkData({ name, disk }: ModelMember, epoch: number): void {
     const opened = `${name} becomes writable in epoch ${epoch}`;
     const late = lateWrite(disk);
@@ -124,8 +130,8 @@ export class SafetyChecks implements Checks {
 
   acknowledged(member: ModelMember, { transaction, index }: HungCommit): void {
     const epoch = member.disk.row?.epoch ?? 0;
-    // An acknowledgment that had arrived before the fence may be read late; its transaction is on
-    // the newer primary then.
+    // An acknowledgment that arrived before the fence may be processed late. That is safe, because
+    // the newer primary then has the transaction.
     const overtaken =
       epoch < this.#newestOpened && this.#newest !== undefined && !has(this.#newest, transaction);
     if (overtaken)
@@ -150,8 +156,8 @@ export class SafetyChecks implements Checks {
   }
 
   /**
-   * A member may lose its disk, and a copy with it, while its acknowledgment is on the way, or
-   * right after it was counted as a holder.
+   * Counts a transaction's copies, including one that was just lost. A member can lose its disk
+   * while its acknowledgment is in flight, or right after it was counted as having a copy.
    */
   #copiesWhenAcknowledged(transaction: Transaction, except = 0): number {
     const { lostAt = -Infinity } = transaction;
@@ -175,8 +181,8 @@ export class SafetyChecks implements Checks {
     const { members, addresses } = this.#world;
     const held = members.filter((one) => {
       const { disk } = one;
-      // It may have been fenced, and its promise lost with the disk, a moment ago: it acknowledges
-      // nothing any more.
+      // A member that has just lost its disk may have been fenced and have promised before that. It
+      // counts, because it can no longer acknowledge writes.
       if (this.#world.timeline.now - one.lostDiskAt < ROW_MS && one.mysqld === undefined)
         return true;
       return (
@@ -207,7 +213,7 @@ export class SafetyChecks implements Checks {
     return Math.max(0, ...this.#epochs.keys());
   }
 
-  /** The newest primary, if it is another one and still has the data that it was opened with. */
+  /** Returns the latest primary, unless it is `member` or has lost the data that it opened with. */
   #newestBeside(member: ModelMember): ModelMember | undefined {
     const newest = this.#newest;
     const isWhole = newest?.cloning === false && newest.disk.uuid === this.#newestUuid;
@@ -217,8 +223,7 @@ export class SafetyChecks implements Checks {
   letIn(member: ModelMember): void {
     const newest = this.#newestBeside(member);
     if (newest === undefined || member.mysqld?.superReadOnly !== true) return;
-    // An epoch row may be acknowledged, and the member that wrote it stop before anybody saw it
-    // open.
+    // Ignore epoch rows: one can be acknowledged although its writer stops before it opens.
     const strange = [...member.disk.content].find(
       (one) => one.kind !== 'epoch' && !has(newest, one),
     );

@@ -1,3 +1,13 @@
+/*
+ * `holdfast simulate` runs the real operator code against a deterministic model of a cluster,
+ * injects a schedule of faults, and checks the safety invariants (`checks.ts`) at every step.
+ *
+ * - `mysql/` models the members, and `environment/` models time, the network, clients and faults.
+ * - `scenarios/` has scripted schedules, and `seeds.ts` generates random ones.
+ * - `run.ts` runs one schedule, `pool.ts` runs many in parallel, and `report.ts` shrinks failures.
+ * - `mutants/` removes the operator's safety rules one by one, to test the simulation itself.
+ */
+
 import { bar } from '../../common/terminal/reports.ts';
 import { linkOf } from '../site/start.ts';
 import { runAll, type Report } from './pool.ts';
@@ -7,21 +17,21 @@ import type { Schedule } from './schedule.ts';
 import { seededSchedule, seededSchedules } from './seeds.ts';
 
 const BAR = 30;
-/** The progress is shown after so many schedules. */
+/** The number of schedules between updates of the progress bar. */
 const SHOWN_EVERY = 50;
 
 interface SimulateOptions {
-  /** How many schedules, each from a seed of its own. */
+  /** The number of schedules to run. Each is generated from its own seed. */
   readonly seeds: number;
   /** The first seed. */
   readonly seed: number;
-  /** Threads; default: one for each core. */
+  /** The number of worker threads. Defaults to one per CPU core. */
   readonly workers?: number;
-  /** Tells the history of `seed`, whatever came of it. */
+  /** Prints the event history of `seed`, whether or not it violates an invariant. */
   readonly show?: boolean;
 }
 
-/** `holdfast simulate`. */
+/** Runs `holdfast simulate`, and returns its exit code. */
 export async function simulate({
   seeds,
   seed,
@@ -29,7 +39,7 @@ export async function simulate({
   show = false,
 }: SimulateOptions): Promise<number> {
   if (show) {
-    await tell(() => seededSchedule(seed));
+    await printHistory(() => seededSchedule(seed));
     return 0;
   }
   const from = performance.now();
@@ -55,12 +65,12 @@ export async function simulate({
       `${found.message}\nThe smallest schedule ` +
       'that reproduces it:\n\n',
   );
-  await tell(() => shrink(seededSchedule(found.seed), found.rule));
+  await printHistory(() => shrink(seededSchedule(found.seed), found.rule));
   return 1;
 }
 
 /** Prints the history of a schedule. */
-async function tell(scheduleOf: () => Schedule): Promise<void> {
+async function printHistory(scheduleOf: () => Schedule): Promise<void> {
   const text = await outside(() => {
     const schedule = scheduleOf();
     const at = Math.max(0, Math.min(...schedule.faults.map((fault) => fault.at)) - 500);

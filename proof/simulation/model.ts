@@ -10,33 +10,33 @@ import type { Gtids } from './mysql/gtids.ts';
 import type { Done, ServerSession, Sent, Statement } from './mysql/protocol.ts';
 import type { Row, Transaction } from './mysql/transaction.ts';
 
-/* The parts of the simulated world. They refer to each other, and only through these interfaces. */
+/* The interfaces of the simulated components, which depend on each other only through these. */
 
 /** The member that a line of the history is about, and its code if it is an operator event. */
 export type About = Partial<Pick<OperatorEvent, 'code' | 'member' | 'members'>>;
 
-/** Everything that a simulated schedule consists of. */
+/** The complete state of one simulation run. */
 export interface World {
   readonly timeline: Timeline;
   readonly network: Network;
-  /** For how long things take. */
+  /** The random source for latencies and durations. */
   readonly random: Random;
   readonly members: readonly ModelMember[];
   readonly addresses: readonly MemberAddress[];
   readonly checks: Checks;
-  /** Told what happens, where somebody wants to read it. */
+  /** The event log, or undefined if this run does not record one. */
   readonly history:
     | {
         readonly note: (who: string, text: string, about?: About) => void;
       }
     | undefined;
   /**
-   * Told of each statement of an operator but its questions, before it has effect; what it does
-   * may end the member or the operator.
+   * Called before each operator statement takes effect, except for read-only queries. It may inject
+   * a fault that kills the member or the operator.
    */
   readonly watchStatement: (member: ModelMember, session: ServerSession, sql: string) => void;
   readonly lease: Lease;
-  /** The platform's mark. */
+  /** The platform's durable record that the cluster has been bootstrapped. */
   initialized: boolean;
 }
 
@@ -46,108 +46,109 @@ export interface ModelMember {
   readonly name: string;
   disk: Disk;
   mysqld: Mysqld | undefined;
-  /** Binlogs that are hard-linked outside the data directory. */
+  /** The transactions in binary logs that were saved by hard links outside the data directory. */
   readonly saved: Set<Transaction>;
-  /** The machine has no power: it does not even refuse. */
+  /** Whether the machine is powered off, so that connections time out instead of being refused. */
   isOff: boolean;
-  /** Since when mysqld does not run. */
+  /** When mysqld last exited. */
   downSince: number;
-  /** Nobody starts it before this time; Infinity: before somebody asks for it. */
+  /** The earliest time at which mysqld is restarted. Infinity means only on request. */
   downUntil: number;
-  /** Writes wait. */
+  /** Whether disk writes are blocked. */
   diskHangs: boolean;
-  /** When it last lost its disk; -Infinity: never. */
+  /** When the member last lost its disk, or -Infinity if never. */
   lostDiskAt: number;
-  /** A jump of the machine's clock: when, and by how much, ms. */
+  /** The time and size of the machine's last clock jump, in milliseconds. */
   clockJump: {
     readonly at: number;
     readonly by: number;
   };
   /** How long applying one transaction takes, ms. */
   applyMs: number;
-  /** Of its mysqld. */
+  /** The MySQL version. */
   version: string;
-  /** Its supervisor takes part in rewinds, unlike one of release 0.3.0. */
+  /** Whether the member's supervisor supports rewinds. That of release 0.3.0 does not. */
   rewinds: boolean;
-  /** relay_log_recovery is ON. */
+  /** Whether relay_log_recovery is ON, which discards the relay log at each start. */
   isForgetful: boolean;
   commitsStall: boolean;
-  /** What its option file says, for the next start. */
+  /** The durability mode in the option file, which takes effect at the next start. */
   durability: Durability;
-  /** Its connections to a primary end in the middle of a transaction. */
+  /** Whether this member's replication connections always break in the middle of a transaction. */
   getsIncomplete: boolean;
-  /** Its data is gone, or being replaced. */
+  /** Whether the member's data has been deleted or is being replaced by CLONE. */
   cloning: boolean;
   readonly world: World;
   readonly bit: number;
   /** Whether mysqld runs, frozen or not. */
   readonly isUp: boolean;
   /**
-   * Fenced by its stopped receiver alone: another source would delete what it has received. mysqld
-   * starts no receiver by itself, also after a restart (skip_replica_start).
+   * Whether the member is fenced only by its stopped receiver, because changing its source would
+   * delete its relay log. With skip_replica_start, the receiver stays stopped even after a restart.
    */
   readonly standsStill: boolean;
-  /** When it last answered each operator in the session that holds its lock, by host. */
+  /** When the member last responded to the session that held its lock, by operator host. */
   readonly respondedAt: Map<number, number>;
-  /** Whether somebody on a host can reach it, or could a moment ago. */
+  /** Whether `host` can reach this member, or could within the last `withinMs`. */
   reachable(host: number, withinMs: number): boolean;
-  /** How long the machine takes to refuse a connection, ms; nothing the first time. */
+  /** The delay before a connection from `host` is refused. It is 0 for the first attempt. */
   refusalMs(host: number): number;
   /**
-   * Starts mysqld as the supervisor does: links the binlogs, syncs the relay logs, and renews the
-   * identity of replaced data.
+   * Starts mysqld as the supervisor does: hard-links the binary logs, syncs the relay logs, and
+   * uses a new server_uuid if the data was replaced.
    */
   start(): void;
-  /** Starts it when its time comes, however it ended. */
+  /** Schedules the next start of mysqld, regardless of why it exited. */
   startSoon(): void;
   /**
-   * mysqld is gone at once.
-   * @param how a machine that is gone too tells nobody
+   * Terminates mysqld immediately.
+   * @param how `machine` simulates a power failure, in which peers see no connection reset
    */
   end(how: 'process' | 'machine'): void;
   /**
-   * CLONE begins: the data is gone, and mysqld shows that it has nothing but what it has received:
-   * the relay logs stay (tried: 9.7.4).
+   * Deletes the data, as the start of a CLONE does. The relay logs remain, so mysqld still reports
+   * its received GTID set (verified on MySQL 9.7.4).
    */
   loseData(): void;
-  /** Puts other data there, with an identity of its own. */
+  /** Replaces the data directory, and assigns a new server_uuid. */
   replaceData(data: Disk): void;
-  /** The data of another. */
+  /** Installs the data that was cloned from a donor. */
   takeCopy(data: Disk): void;
   /**
-   * Removes the binlogs of what is committed, as mysqld does while it runs: those of three days
-   * ago. What nobody else has is newer than that, since it is fetched or saved within seconds.
+   * Purges committed transactions from the binary logs, as the three-day expiry does. Transactions
+   * that no other member has are kept: they are always recent, because they get replicated or saved
+   * within seconds.
    */
   purge(): void;
-  /** Removes the binlogs of all that is committed. */
+  /** Purges all committed transactions from the binary logs. */
   purgeAll(): void;
-  /** Throws away what was received and not applied. */
+  /** Discards the relay log, with all transactions that were received but not applied. */
   dropRelay(): void;
-  /** Makes all that it has received durable. */
+  /** Syncs the relay log, which makes all received transactions durable. */
   syncRelayLog(): void;
-  /** Does something once the disk takes writes. */
+  /** Runs `call` as soon as the disk accepts writes. */
   whenDisk(call: () => void): void;
-  /** The disk takes writes again. */
+  /** Ends a disk hang, and runs the blocked writes. */
   diskResumes(): void;
-  /** Its sets, short. */
+  /** Summarizes the member's executed GTIDs and relay log for messages. */
   contents(): string;
 }
 
 /** A commit that is in the binlog and waits for its acknowledgment. */
 export interface HungCommit {
   readonly transaction: Transaction;
-  /** Its place in the binlog. */
+  /** The transaction's index in the binary log. */
   readonly index: number;
-  /** undefined for the applier's. */
+  /** The committing session, or undefined for a commit by the applier. */
   readonly session: ServerSession | undefined;
-  /** Bits of the members that have acknowledged it. */
+  /** A bitmask of the members that have acknowledged the commit. */
   acks: number;
   readonly finished: (how: 'committed') => void;
 }
 
 /**
- * A running mysqld: its variables, sessions, commits. What it leaves behind is on the member's
- * disk.
+ * The in-memory state of a running mysqld: variables, sessions and commits. Its durable state is in
+ * {@link Disk}.
  */
 export interface Mysqld {
   readonly member: ModelMember;
@@ -161,62 +162,73 @@ export interface Mysqld {
   waitCount: number;
   trace: number;
   stopping: boolean;
-  /** Commits succeed without a replica. Such a commit may be lost, so the checks leave it out. */
+  /**
+   * Whether a stale acknowledgment lets commits succeed without a replica. Such commits can be
+   * lost, so the checks ignore them.
+   */
   hasStaleAck: boolean;
-  /** Rows of performance_schema.variables_info for what an administrator has set, newest first. */
+  /**
+   * The performance_schema.variables_info rows for variables set by an administrator, newest first.
+   */
   readonly variablesInfo: Readonly<Record<string, string>>[];
   readonly sessions: Map<number, ServerSession>;
   lockHolder: ServerSession | undefined;
-  /** In the order of the binlog. */
+  /** The commits that are waiting for an acknowledgment, in binary log order. */
   readonly hung: HungCommit[];
-  /** Keys of writes under way: their rows are locked. */
+  /** The keys whose rows are locked by in-flight writes. */
   readonly lockedKeys: Set<string>;
   /** Sessions whose commit waits for the disk. */
   readonly waitingForDisk: Set<ServerSession>;
-  /** The CLONE that replaces its data, and the one that copies it: one of each at most. */
+  /**
+   * The CLONE of which this server is the recipient. `givesCopy` is the one of which it is the
+   * donor.
+   */
   receivesCopy: Copy | undefined;
   givesCopy: Copy | undefined;
   readonly world: World;
   /** Whether clients can write. */
   readonly isOpen: boolean;
   open(session: Omit<ServerSession, 'id'>): ServerSession;
-  /** A statement has arrived. */
+  /** Runs an incoming statement, or queues it if the session is busy. */
   receive(session: ServerSession, sent: Sent): void;
-  /** Its client has gone, which mysqld does not notice while a statement waits. */
+  /** Handles a client's disconnect, which mysqld does not notice while a statement is blocked. */
   hangUp(session: ServerSession): void;
-  /** KILL: what waits for an acknowledgment waits on, and keeps its lock. */
+  /** Models KILL. A session that waits for an acknowledgment keeps waiting, and keeps its lock. */
   endSession(session: ServerSession): void;
-  /** What a client gets that may not pass offline_mode. */
+  /** Disconnects the clients that lack the privilege to bypass offline_mode. */
   closeOffline(): void;
   /**
-   * Writes a transaction: disk, acknowledgments, data.
-   * @param make called when the disk takes it, with the number that it gets
+   * Commits a transaction: writes the binary log, waits for acknowledgments, then updates the data.
+   * @param make creates the transaction and its GTID once the disk accepts the write
    */
   commit(session: ServerSession | undefined, make: () => Transaction, done: Done): void;
-  /** The lowest number that is neither used nor under way. */
+  /** The lowest GTID sequence number that is neither executed nor in flight. */
   nextNumber(): number;
-  /** Commits what has its acknowledgments, in order. */
+  /** Completes the waiting commits that have enough acknowledgments, in order. */
   release(): void;
   /**
-   * Does something once a condition holds; looked at whenever a commit ends or a variable changes.
+   * Calls `done` once `holds` is true. It is reevaluated when a commit ends or a variable changes.
    */
   when(holds: () => boolean, done: () => void): void;
-  /** Looks again at what waits. */
+  /** Reevaluates the conditions registered with {@link when}. */
   settleWaiters(): void;
   /**
-   * SIGTERM, RESTART: nothing new, everything that hangs is answered, then the end. Receiver and
-   * applier are stopped before all else: what has not reached the binlog by then stays in the
-   * relay log (tried: conformance).
+   * Shuts down as on SIGTERM or RESTART: refuses new statements, completes the blocked ones, and
+   * exits. The receiver and applier stop first, so transactions that have not reached the binary
+   * log stay in the relay log (verified by the conformance test).
    */
   stop(): void;
-  /** The process is gone. */
+  /** Cleans up the connections and clones after the process has exited. */
   ended(how: 'process' | 'machine'): void;
 }
 
-/** Does what a statement does; calls `done` once, or never. */
+/** Implements a SQL statement. Calls `done` at most once. */
 export type Handler = (mysqld: Mysqld, session: ServerSession, statement: Statement) => void;
 
-/** Receiver and applier of a member's main channel, and what it sends to its replicas. */
+/**
+ * A member's replication: the default channel's receiver and applier, and the streams to its
+ * replicas.
+ */
 export interface Replication {
   receiver: 'on' | 'connecting' | 'off';
   receiverError: ReceiverError;
@@ -228,151 +240,159 @@ export interface Replication {
   /** Since when the receiver has been waiting for the disk. */
   queueingSince: number | undefined;
   readonly applier: Applier;
-  /** Its receiver was stopped while its applier did not run, and left something to apply. */
+  /**
+   * Whether the receiver was stopped while the applier was down and the relay log was not empty.
+   */
   stoppedWithBacklog: boolean;
-  /** When its receiver was stopped: a fence begins so, and its next statement may come late. */
+  /**
+   * When the receiver was stopped. That is a fence's first step, and its next one may be delayed.
+   */
   stoppedAt: number;
-  /** By replica: what it is sent. */
+  /** The outgoing binary log streams, by replica index. */
   readonly streams: Map<number, Stream>;
   startReceiver(): void;
-  /** @param error what it shows from now on; to be stopped clears none */
+  /** @param error the error to report from now on. By default, the previous error is kept. */
   stopReceiver(error?: ReceiverError): void;
-  /** The source's end of a stream is closed. */
+  /** Closes the source's end of a stream. */
   forget(stream: Stream): void;
-  /** A replica asks for what it lacks. */
+  /** Accepts a replica's connection, and sends the transactions that the replica lacks. */
   serve(replica: Mysqld, { up, down, current }: Connection): void;
   connected(stream: Stream): void;
   /**
-   * Since the last heartbeat or transaction, by the member's own clock, ms; undefined when it
-   * never heard.
+   * The time since the last heartbeat or transaction from the source, by the member's own clock.
+   * Undefined if none has arrived yet.
    */
   heardMs(): number | undefined;
-  /** Sends what the binlog has got. */
+  /** Sends new binary log transactions to all replicas. */
   feedAll(): void;
-  /** A replica has everything up to there. */
+  /** Handles a replica's acknowledgment of the binary log up to `index`. */
   acknowledge(stream: Stream, index: number): void;
   /**
-   * A transaction has arrived: into the relay log, then the acknowledgment. One that it has
-   * already by its GTID is skipped.
+   * Writes an incoming transaction to the relay log, and then acknowledges it. A transaction whose
+   * GTID is already present is not written again.
    */
   receive(stream: Stream, transaction: Transaction, index: number): void;
-  /** mysqld is gone; the other ends learn it unless the machine is gone too. */
+  /** Closes the replication connections after mysqld exits. Peers do not notice a power failure. */
   ended(how: 'process' | 'machine'): void;
-  /** The source has closed the connection. */
+  /** Reconnects after the source has closed the connection. */
   lost(stream: Stream): void;
 }
 
-/** One connection of a replica's receiver, seen from both ends. */
+/** A replication connection, with the state of both its ends. */
 export interface Stream {
   readonly replica: Mysqld;
   readonly source: Mysqld;
   readonly down: Way;
   readonly up: Way;
-  /** How far the source has sent its binlog. */
+  /** The index of the next binary log transaction to send. */
   sent: number;
-  /** The source's end is open. */
+  /** Whether the source's end of the connection is open. */
   sending: boolean;
   readonly connectedAt: number;
-  /** Negotiated when the replica connects. A later change of its variable has no effect. */
+  /** Negotiated at connect time. Later changes of rpl_semi_sync_replica_enabled have no effect. */
   readonly isSemiSync: boolean;
-  /** What the replica had when it connected: never sent to it. */
+  /** The GTIDs that the replica had when it connected. The source skips them. */
   readonly had: Gtids;
 }
 
-/** How a replica reaches its source. */
+/** A replica's attempt to connect to its source. */
 export interface Connection {
   readonly up: Way;
   readonly down: Way;
-  /** Whether the replica still waits for it. */
+  /** Whether the replica is still waiting for this attempt. */
   readonly current: () => boolean;
 }
 
-/** Why a receiver does not run, as MySQL says it. */
+/** The error that stopped a receiver, as MySQL reports it. */
 export interface ReceiverError {
   readonly number: number;
   readonly text: string;
 }
 
 /**
- * Applies what a member has received, in order. A real applier begins with the next one while a
- * commit waits for its acknowledgment; but whoever is made a source has nothing left to apply.
+ * Applies received transactions one at a time. A real applier starts the next transaction while a
+ * commit waits for its acknowledgment. The model omits that, because a member becomes a source only
+ * after it has applied everything.
  */
 export interface Applier {
   running: boolean;
   error: string;
-  /** Its commit is under way, and it cannot be stopped before its end. */
+  /** Whether a commit is in flight. The applier cannot stop until it completes. */
   isCommitting: boolean;
-  /** For how long it has been at its current transaction, ms. */
+  /** How long the applier has been working on its current transaction. */
   readonly applyingMs: number | undefined;
   start(): void;
   /** How long an incomplete transaction would delay a stop that begins now, ms. */
   readonly stopDelayMs: number;
-  /** Until it is stopped. */
+  /** Keeps the applier from starting another transaction before it is stopped. */
   beginNothing(): void;
   stop(): void;
-  /** Goes on where there is something to apply. */
+  /** Starts applying the next transaction in the relay log, if there is one. */
   apply(): void;
 }
 
 /**
- * One CLONE, seen from both ends. Once all files are copied it waits for the commits that are in
- * the donor's binlog then: as long as one of them lacks its acknowledgment it does not end
- * (tried: 9.7.4). Neither offline_mode nor a KILL of the commit's session helps, only the end of
- * the commit.
+ * A running CLONE, shared by donor and recipient. After copying the files, it waits for the commits
+ * that are then in the donor's binary log, so it cannot finish while one of them lacks its
+ * acknowledgment (verified on MySQL 9.7.4). Neither offline_mode nor a KILL of the committing
+ * session unblocks it.
  */
 export interface Copy {
-  /** Both are free for another copy. */
+  /** Ends the CLONE, so that donor and recipient are available for another one. */
   end(): void;
   /**
-   * The donor's mysqld ends: the recipient tries to go on, until the donor is back and knows
-   * nothing of it.
+   * Handles the donor's exit. The recipient retries until the restarted donor rejects the unknown
+   * CLONE.
    */
   donorEnded(how: 'process' | 'machine'): void;
 }
 
-/** Watches what happens in the model, and knows what clients were told. */
+/**
+ * The invariant checks. The model calls them on events, and they track the data clients have seen.
+ */
 export interface Checks {
-  /** Everything that somebody was told of or has read. */
+  /** The transactions that were acknowledged to or read by a client, and so must never be lost. */
   readonly kept: Transaction[];
   /**
-   * A person has accepted that fewer members than usual stand behind the next primary. What
-   * clients are told from then on must be safe all the same.
+   * Whether an administrator has accepted a failover without a quorum. Writes that are acknowledged
+   * afterward must still be safe.
    */
   lossAccepted: boolean;
-  /** What an administrator has decided about rows that are in no binlog. */
+  /** The administrator's decision about rows that were written without binary logging. */
   unlogged: 'undecided' | 'kept' | 'discarded';
-  /** A variable, a receiver or a process has changed. */
+  /** Called when a member's variables, receiver or process state have changed. */
   changed(member: ModelMember): void;
   /**
-   * A client is told that its commit succeeded; all before it in this binlog is as good as told.
+   * Called when a client's commit succeeds. All earlier transactions in that binary log count as
+   * acknowledged too.
    */
   acknowledged(member: ModelMember, { transaction, index }: HungCommit): void;
   /**
-   * A client has read a replica. Of an epoch row nothing is seen but its number, and the next is
-   * higher.
+   * Called when a client reads from a replica. Epoch rows do not count as read, because clients see
+   * only the epoch number, and the next one is always higher.
    */
   shown({ disk }: ModelMember): void;
-  /** An epoch row is written. */
+  /** Called when a member writes a new epoch row. */
   newEpoch(member: ModelMember, { epoch }: Row): void;
-  /** The last epoch whose row was written. Clients may have been let in since. */
+  /** The highest epoch whose row was written. Its primary may have accepted clients since. */
   readonly newestWritten: number;
-  /** A replica lets clients in, to read. */
+  /** Called when a replica starts to serve reads. */
   letIn(member: ModelMember): void;
-  /** A member is fenced by an operator that can reach these others. */
+  /** Called when an operator fences a member. `reachable` lists the members that it can reach. */
   fenced(member: ModelMember, reachable: readonly ModelMember[]): void;
-  /** An operator ends the session of another. */
+  /** Called when an operator kills another operator's session. */
   ended(member: ModelMember, holdsLease: boolean): void;
-  /** A statement that changes something ran in a session without the member's lock. */
+  /** Called when a state-changing statement runs in a session that lacks the member's lock. */
   withoutLock(member: ModelMember, sql: string): void;
   /**
-   * A member is to get a copy of another's data: what the primary never had would be errant on
-   * both, and in no binlog of the copy.
+   * Called before a CLONE. Any donor transaction that the primary lacks would become errant on both
+   * members, and would be missing from the recipient's binary log.
    */
   copied(member: ModelMember, donor: ModelMember): void;
-  /** What a member has received and not applied is about to go. */
+  /** Called before a member's relay log is discarded. */
   dropped({ name, disk, bit }: ModelMember): void;
-  /** The data of a member is about to go. */
+  /** Called before a member's data is deleted. */
   wiped(victim: ModelMember): void;
-  /** Its data is another. */
+  /** Called after a member's data directory was replaced. */
   replaced(member: ModelMember): void;
 }

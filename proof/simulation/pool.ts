@@ -8,16 +8,16 @@ import type { Schedule } from './schedule.ts';
 import type { Rule } from './violation.ts';
 
 /**
- * A schedule leaves megabytes of short-lived objects; room for those of many saves copying the
- * ones that live, MB.
+ * The size of V8's young generation. Each schedule creates megabytes of short-lived objects, and
+ * room for many schedules reduces how often the garbage collector copies live ones.
  */
 const YOUNG_MB = 96;
 
-/** What came of schedules. */
+/** The combined result of running schedules. */
 export interface Report {
   done: number;
   simulatedMs: number;
-  /** Schedules that broke a rule, by their seeds. */
+  /** The schedules that violated an invariant, identified by seed. */
   readonly violations: {
     readonly seed: number;
     readonly rule: Rule;
@@ -26,27 +26,27 @@ export interface Report {
 }
 
 interface PoolOptions {
-  /** Threads; default: one for each core. */
+  /** The number of worker threads. Defaults to one per CPU core. */
   readonly workers?: number | undefined;
-  /** Changes of the operator's code. */
+  /** Mutations to apply to the operator's code. */
   readonly edits?: readonly Edit[];
-  /** Told after each schedule. */
+  /** Called after each schedule. */
   readonly progress?: (report: Report) => void;
-  /** Ends it at the first violation. */
+  /** Whether to stop after the first violation. */
   readonly stopAtFirst?: boolean;
 }
 
 /**
- * Runs schedules on all cores.
- * @returns what came of those that were run
- * @throws Error when the simulation itself cannot go on
+ * Runs schedules in parallel on worker threads.
+ * @returns the combined result of the schedules that were run
+ * @throws Error if the simulation itself fails
  */
 export async function runAll(
   schedules: Iterable<Schedule>,
   { workers = availableParallelism(), edits = [], progress, stopAtFirst = false }: PoolOptions = {},
 ): Promise<Report> {
   const total: Report = { done: 0, simulatedMs: 0, violations: [] };
-  // All threads take from the same ones.
+  // All workers take their schedules from this shared iterator.
   const left = Iterator.from(schedules);
   await Promise.all(
     Array.from({ length: workers }, async () => {

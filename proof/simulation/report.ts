@@ -2,10 +2,12 @@ import { run } from './run.ts';
 import { describeFault, type Fault, type Schedule } from './schedule.ts';
 import type { Rule } from './violation.ts';
 
-/** Lines of a history that are shown at most; the last ones matter. */
+/** The maximum number of history lines to print. The last ones are kept. */
 const SHOWN = 120;
 
-/** Runs a schedule, and tells everything that a person needs to see what went wrong. */
+/**
+ * Runs a schedule, and returns a readable report of its faults, event history and any violation.
+ */
 export function reportOf(schedule: Schedule): string {
   const lines: string[] = [];
   const { violation } = run(schedule, (at, who, what) =>
@@ -30,12 +32,12 @@ export function reportOf(schedule: Schedule): string {
   ].join('\n');
 }
 
-/** How often at most a schedule is tried while it is made smaller. */
+/** The maximum number of runs spent on minimizing a schedule. */
 const TRIES = 400;
 
 /**
- * Makes a schedule that breaks a rule smaller while it still breaks the same one: fewer faults,
- * one operator, no lease, fewer writes, shorter and plainer faults.
+ * Minimizes a failing schedule while it still violates the same invariant. Tries fewer faults, one
+ * operator, no Lease, fewer writes, and shorter and simpler faults.
  */
 export function shrink(schedule: Schedule, rule: Rule): Schedule {
   let best = schedule;
@@ -56,7 +58,7 @@ export function shrink(schedule: Schedule, rule: Rule): Schedule {
 
 const breaks = (schedule: Schedule, rule: Rule): boolean => run(schedule).violation?.rule === rule;
 
-/** All that is one step smaller, the biggest steps first. */
+/** Lists the one-step simplifications of a schedule, largest reductions first. */
 function candidates(schedule: Schedule): readonly Schedule[] {
   const { faults, operators, lease, load } = schedule;
   const without = faults.map((_, index) => ({ ...schedule, faults: faults.toSpliced(index, 1) }));
@@ -74,7 +76,7 @@ function candidates(schedule: Schedule): readonly Schedule[] {
   return [...without, ...plainer, ...milder];
 }
 
-/** Rounds and halves times. A fault never gets longer, so this ends. */
+/** Simplifies a fault by rounding or halving its times. Values only decrease, so shrinking ends. */
 function milderOnes(fault: Fault): readonly Fault[] {
   const rounded = Math.floor(fault.at / 1000) * 1000;
   return [

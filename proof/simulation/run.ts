@@ -14,20 +14,20 @@ import { describe, type Transaction } from './mysql/transaction.ts';
 import { type Schedule, HEALED_MS } from './schedule.ts';
 import { Violation, type Rule } from './violation.ts';
 
-/** Without faults, writes must come back and members be equal within these times, ms. */
+/** After all faults have ended, writes must resume and members must converge within these times. */
 const RESUME_MS = 40_000;
 const EQUAL_MS = 150_000;
-const LOOK_MS = 100;
-/** How often a person tries to accept a loss, ms. */
-const PERSON_MS = 5000;
-/** Who has not begun after so long will not. */
+const POLL_MS = 100;
+/** The interval at which the simulated administrator retries `--accept-loss`. */
+const ACCEPT_LOSS_RETRY_MS = 5000;
+/** A failover that has not happened this long after the last fault counts as refused. */
 const REFUSED_MS = 20_000;
-/** A schedule lasts at least so long, ms. */
+/** The minimum simulated duration of a run. */
 const LEAST_MS = 30_000;
 
-/** What came of a schedule. */
+/** The result of running a schedule. */
 export interface Outcome {
-  /** undefined when no rule was broken. */
+  /** Undefined if no invariant was violated. */
   readonly violation:
     | {
         readonly rule: Rule;
@@ -36,11 +36,11 @@ export interface Outcome {
       }
     | undefined;
   /**
-   * Disks were lost, and too few members are left that count: only a person can go on, and nothing
-   * was begun anew.
+   * Whether disk losses left no quorum, so that the operator waited for an administrator instead of
+   * reinitializing the cluster.
    */
   readonly refused: boolean;
-  /** Simulated time that it took, ms. */
+  /** The simulated duration of the run. */
   readonly simulatedMs: number;
 }
 
@@ -48,8 +48,8 @@ const contentsOf = (member: ModelMember): string =>
   `${member.name} ${member.isUp ? 'has' : 'is down with'} ${member.contents()}`;
 
 /**
- * Runs one schedule from the first start to the end, in this one call. Must not run inside of a
- * promise's callback.
+ * Runs one schedule synchronously, from the cluster's bootstrap to the final checks. Must not be
+ * called from a promise callback.
  */
 export function run(schedule: Schedule, tell?: Tell): Outcome {
   const simulation = new Simulation(schedule, tell);
@@ -77,7 +77,7 @@ export const outside = <T>(task: () => T): Promise<T> =>
     });
   });
 
-/** All members have started by then, ms. */
+/** The simulated time by which all members have started. */
 const STARTED_MS = 2000;
 
 function configureDurability(member: ModelMember, { durability }: Schedule): void {
@@ -88,7 +88,7 @@ function configureDurability(member: ModelMember, { durability }: Schedule): voi
   });
 }
 
-/** One world with all that happens in it. */
+/** One simulation run: the world, with its operators, clients and faults. */
 export class Simulation {
   readonly world: World;
   readonly clients: Clients;
@@ -154,7 +154,8 @@ export class Simulation {
       );
     history?.note('fault', 'all faults have ended');
     this.#faults.heal();
-    // A wiped member may have no donor of its series. Any other must get by without the upgrade.
+    // A wiped member may have no donor of its MySQL series, so finish the upgrade first. In all
+    // other cases, writes must resume with mixed versions.
     if (this.#losesDisks) this.#finishUpgrade();
     const healed = timeline.now;
     this.#until(
@@ -184,8 +185,8 @@ export class Simulation {
   }
 
   /**
-   * Only a person can go on. Where a member has everything that anybody was told of, one command
-   * must bring writes back.
+   * Handles a cluster that needs an administrator. If one member has all data that clients have
+   * seen, `--accept-loss` must restore writes.
    */
   #withPerson(healed: number): Outcome {
     const { members, checks, timeline } = this.world;
@@ -198,12 +199,12 @@ export class Simulation {
     )
       return refused;
     checks.lossAccepted = true;
-    const ask = (): void => {
+    const tryAcceptLoss = (): void => {
       if (this.clients.lastBegun > healed) return;
       for (const operator of this.operators) operator.acceptLoss();
-      timeline.after(PERSON_MS, ask);
+      timeline.after(ACCEPT_LOSS_RETRY_MS, tryAcceptLoss);
     };
-    ask();
+    tryAcceptLoss();
     this.#until(
       {
         ms: RESUME_MS,
@@ -226,17 +227,18 @@ export class Simulation {
   }
 
   /**
-   * Long enough after the last fault, too few members count for a failover, since disks were lost;
-   * or one has received what nobody else has, and cannot apply it.
+   * Whether the operator is right to still refuse a failover long after the last fault. That
+   * requires lost disks and too few members that count toward a quorum. A member does not count if
+   * it cannot apply transactions that no other member has applied.
    */
   #isRefused(healed: number): boolean {
     const { members, timeline, checks } = this.world;
     const applied = (one: Transaction): boolean =>
       members.some(({ disk }) => disk.content.has(one));
-    // A deposed primary that thaws when all that came after it is lost.
+    // Detects an old primary that resumed after all members with newer data lost their disks.
     const isOld = ({ content, row }: Disk): boolean =>
       (row?.epoch ?? 0) < checks.newestWritten || checks.kept.some((one) => !content.has(one));
-    // A member that is marked as errant cannot win: it needs the writer of its epoch row.
+    // An errant member cannot be elected, so it counts only if its epoch row's writer has its data.
     const hasPromised = ({ promise, uuid, row }: Disk): boolean =>
       isSameLineage(promise?.user ?? '', uuid) ||
       (promise?.user === errantPromiserOf(uuid) &&
@@ -271,11 +273,13 @@ export class Simulation {
     while (!holds()) {
       if (this.world.timeline.now >= limit)
         throw new Violation(rule, `${what}: ${this.world.members.map(contentsOf).join('; ')}`);
-      this.#runUntil(this.world.timeline.now + LOOK_MS);
+      this.#runUntil(this.world.timeline.now + POLL_MS);
     }
   }
 
-  /** One primary, all others follow it, serve reads, and have the same transactions. */
+  /**
+   * Whether the cluster has converged: one primary, whose replicas serve reads and have its GTIDs.
+   */
   #isWhole(): boolean {
     const { members, addresses, checks } = this.world;
     const [primary, ...more] = members.filter(({ mysqld }) => mysqld?.isOpen === true);

@@ -2,54 +2,58 @@ import type { Load } from './environment/clients.ts';
 
 /** Every kind of fault. */
 export type FaultKind =
-  /** kill -9 of mysqld; it is started again after the time. */
+  /** kill -9 of mysqld, which restarts after the fault's duration. */
   | 'kill'
-  /** The machine is gone and says nothing; back after the time. */
+  /**
+   * The machine loses power without closing its connections, and boots after the fault's duration.
+   */
   | 'power'
-  /** SIGTERM as whatever starts mysqld gives it: clients closed first. */
+  /**
+   * A graceful stop, as the supervisor does it: clients are disconnected, then mysqld gets SIGTERM.
+   */
   | 'stop'
-  /** SIGSTOP for the time. */
+  /** mysqld is frozen with SIGSTOP. */
   | 'freeze'
   /** All members are killed at once. */
   | 'outage'
-  /** All machines lose power: what no relay log had synced is gone. */
+  /** All machines lose power, and with it the unsynced end of their relay logs. */
   | 'blackout'
-  /** Member and operators, clients, members cannot reach each other. */
+  /** The member is partitioned from the operators, the clients and the other members. */
   | 'isolate'
-  /** Members cannot reach it, operators and clients can. */
+  /** The member is partitioned from the other members, but not from operators and clients. */
   | 'isolate-from-members'
-  /** The operators cannot reach it. */
+  /** The member is partitioned from the operators only. */
   | 'isolate-from-operators'
-  /** What it sends is held, what it gets is not. */
+  /** A one-way partition: the member receives packets, but its outgoing packets are blocked. */
   | 'mute'
   | 'disk-hangs'
   /** Commits are logged, sent and acknowledged, but do not finish. */
   | 'commits-stall'
-  /** Any primary has hundreds of running sessions, and copes. */
+  /** The current primary has hundreds of running sessions, but responds normally. */
   | 'busy'
-  /** They delay its commits and its status by seconds. */
+  /** Client load delays the primary's commits and status queries by seconds. */
   | 'overload'
-  /** They delay everything, also its heartbeats. */
+  /** Client load stalls the whole primary, including its heartbeats. */
   | 'starvation'
   /** No table can grow, so the applier fails. The logs still have room. */
   | 'disk-full'
-  /** Its data folder is lost, and made anew. */
+  /** The member's data directory is lost, and recreated empty. */
   | 'lose-disk'
-  /** Both replicas lose theirs, and the primary no longer has its first binlogs. */
+  /** Both replicas lose their data, and the primary has purged its oldest binary logs. */
   | 'lose-replicas'
   | 'clock-jump'
-  /** The applier fails at what comes next, for ever. */
+  /** The applier fails permanently, starting with the next transaction. */
   | 'applier-breaks'
-  /** The applier takes its time. */
+  /** The applier slows down, which causes replication lag. */
   | 'lag'
   /** Old binlogs are removed on every member. */
   | 'purge'
   | 'slow-network'
   | 'operator-kill'
   | 'operator-pause'
-  /** The operator reaches no member. */
+  /** The operator is partitioned from all members. */
   | 'operator-isolate'
-  /** Whoever has the lease loses it. */
+  /** The operator that holds the Lease loses it. */
   | 'lease-lost'
   | 'switchover'
   /** root writes with sql_log_bin = 0. */
@@ -58,50 +62,53 @@ export type FaultKind =
   | 'declare-gtids'
   /** root runs RESET BINARY LOGS AND GTIDS. */
   | 'reset-gtids'
-  /** An acknowledgement of a position from before that reset arrives. */
+  /** An acknowledgment arrives for a binary log position from before a `reset-gtids`. */
   | 'stale-ack'
   /** `holdfast data keep` and `holdfast data discard`. */
   | 'keep-data'
   | 'discard-data';
 
-/** Which member: by what it is when the fault comes, or where the awaited statement runs. */
+/**
+ * The member that a fault targets: by its role at that time, by index, or `there` for the member
+ * that runs the trigger statement.
+ */
 export type Target = 'primary' | 'replica' | 'other-replica' | 'there' | 0 | 1 | 2;
 
-/**
- * When an operator's statement comes that contains a text, for the so-manieth time, just before or
- * after it has effect.
- */
+/** Fires a fault just before or after the nth operator statement that contains `statement`. */
 export interface Trigger {
   readonly statement: string;
   readonly nth: number;
   readonly when: 'before' | 'after';
 }
 
-/** One fault. */
+/** A fault in a schedule. */
 export interface Fault {
-  /** From here on, ms. */
+  /** When the fault starts, or when its trigger is armed, in simulated milliseconds. */
   readonly at: number;
   readonly on?: Trigger;
   readonly kind: FaultKind;
   readonly target: Target;
-  /** Of operators: which; with a trigger `there` is whoever sent the statement. */
+  /**
+   * The operator that an operator fault targets. `there` is the sender of the trigger statement.
+   */
   readonly operator: 0 | 1 | 'there';
-  /** ms. */
+  /** The fault's duration. */
   readonly forMs: number;
 }
 
-/** All that happens in one run. */
+/** The complete input of a simulation run: its configuration, workload and faults. */
 export interface Schedule {
-  /** Of the times that everything takes. */
+  /** The seed for all random latencies and durations. */
   readonly seed: number;
   readonly operators: 1 | 2;
-  /** As on Kubernetes: its holder may end another's sessions. */
+  /**
+   * Whether there is a Lease, as on Kubernetes. Its holder may kill the other operator's sessions.
+   */
   readonly lease: boolean;
   readonly load: Load;
   readonly faults: readonly Fault[];
   /**
-   * A member whose relay_log_recovery is ON: at each start it throws away what it received and has
-   * not applied.
+   * The index of a member with relay_log_recovery = ON, which discards its relay log at each start.
    */
   readonly forgetful?: 0 | 1 | 2;
   /** Members that run MySQL 8.4 until the faults are over, as during an upgrade. */
@@ -110,18 +117,21 @@ export interface Schedule {
   readonly incomplete?: boolean;
   /** Default: synced. With `to-`, members begin in the other mode, and change when they restart. */
   readonly durability?: 'received' | 'to-received' | 'to-synced';
-  /** Writes must never stop for longer, ms. */
+  /** The maximum allowed time without an acknowledged write. */
   readonly gapMs?: number;
-  /** There must be no more failovers than this. */
+  /** The maximum allowed number of failovers. */
   readonly failovers?: number;
-  /** `unsupported`: the members have the scripts of release 0.3.0. `required`: none may be cloned. */
+  /**
+   * `unsupported`: members cannot rewind, as in release 0.3.0. `required`: any re-seed fails the
+   * run.
+   */
   readonly rewind?: 'unsupported' | 'required';
 }
 
-/** By then all faults are over, ms. */
+/** The simulated time by which all faults have ended. */
 export const HEALED_MS = 28_000;
 
-/** A fault in words. */
+/** Formats a fault for logs and reports. */
 export function describeFault({ at, on, kind, target, operator, forMs }: Fault): string {
   const when =
     on === undefined

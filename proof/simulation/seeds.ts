@@ -11,14 +11,14 @@ import {
   type Trigger,
 } from './schedule.ts';
 
-/** When the first fault may come, and the last, ms. */
+/** The earliest and latest start time of a fault. */
 const FIRST_MS = 2500;
 const LAST_MS = 20_000;
 
-/** A scenario's shorter bounds hold at its own times alone, ms. */
+/** A scenario's `gapMs` below this depends on its exact timing, so variations do not enforce it. */
 const LONG_GAP_MS = 10_000;
 
-/** How many of the schedules are near to a scenario. */
+/** The share of schedules that are variations of a scripted scenario. */
 const NEAR = 0.3;
 
 const KINDS: readonly FaultKind[] = weighted([
@@ -47,7 +47,7 @@ const KINDS: readonly FaultKind[] = weighted([
   ['switchover', 4],
 ]);
 
-/** Statements at which a second fault hurts most, by a part of their text. */
+/** Substrings of the operator statements at which a second fault is most dangerous. */
 const STATEMENTS = [
   'STOP REPLICA IO_THREAD',
   "SOURCE_HOST = 'fenced.invalid'",
@@ -72,31 +72,40 @@ const STATEMENTS = [
 
 /** The share of schedules in which replicas are left with incomplete transactions. */
 const INCOMPLETE = 0.25;
-/** The share in which clients give a failed write up. */
+/** The share of schedules in which clients do not retry failed writes. */
 const NO_RETRIES = 0.3;
-/** The share without rewinds, in which more old primaries are demoted and re-seeded. */
+/**
+ * The share of schedules without rewinds, in which more old primaries are demoted and re-seeded.
+ */
 const NO_REWINDS = 0.25;
-/** The share with `mysql.durability: received`, and the share of those that are near to its scenarios. */
+/**
+ * The share of schedules with `mysql.durability: received`, and the share of those that vary a
+ * durability scenario.
+ */
 const RECEIVED = 0.3;
 const NEAR_DURABILITY = 0.15;
 
-/** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
+/**
+ * The scenarios that random schedules vary. Those that cannot recover automatically are excluded.
+ */
 const PATTERNS = SCENARIOS
-  // These need an administrator at the right moment, which another fault would spoil.
+  // Bypass scenarios need a well-timed administrator action, which another fault would disrupt.
   .filter((scenario) => scenario.ends !== 'refused' && !BYPASSES.includes(scenario))
   .filter((scenario) => !RESEEDS.includes(scenario) && !DURABILITY.includes(scenario))
   .map(({ schedule }) => schedule)
-  // Their limits hold only at their own times.
+  // The limits in `busy` scenarios hold only with their exact timing.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'busy'))
-  // A commit without a replica can be lost at other times.
+  // A stale acknowledgment allows unreplicated commits, which other timings could lose.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
 
-/** The schedules of several seeds. */
+/** Generates the schedules for `count` consecutive seeds. */
 export function* seededSchedules(first: number, count: number): Generator<Schedule> {
   for (let seed = first; seed < first + count; seed += 1) yield seededSchedule(seed);
 }
 
-/** One to four faults, now and then near to those of a scenario; always the same for a seed. */
+/**
+ * Deterministically generates a schedule of one to four faults, sometimes by varying a scenario.
+ */
 export function seededSchedule(seed: number): Schedule {
   const random = new Random(seed, 5);
   const schedule = syncedSchedule(seed);
@@ -111,7 +120,7 @@ function syncedSchedule(seed: number): Schedule {
   const schedule = random.chance(NEAR)
     ? near(random.pick(PATTERNS), seed, random)
     : anySchedule(seed, random);
-  // Both of the following may make writes wait longer than such a scenario allows.
+  // The variations below could delay writes beyond the scenario's `gapMs`.
   if (schedule.gapMs !== undefined) return schedule;
   return {
     ...schedule,
@@ -121,7 +130,7 @@ function syncedSchedule(seed: number): Schedule {
   };
 }
 
-/** A scenario with other times, and now and then one fault more. */
+/** Varies a scenario's timing, and sometimes adds one more fault. */
 function near(pattern: Schedule, seed: number, random: Random): Schedule {
   const faults = pattern.faults.map((fault) => {
     const at =
@@ -163,8 +172,8 @@ function anySchedule(seed: number, random: Random): Schedule {
   const first = random.between(FIRST_MS, 8000);
   let at = first;
   const faults: Fault[] = [];
-  // A few kinds per schedule, so that the same comes twice and one meets another more often than
-  // if all were mixed.
+  // Use only a few fault kinds per schedule, so that they repeat and interact more often than if
+  // each fault were drawn from all kinds.
   const kinds = Array.from({ length: random.whole(1, 4) }, () => random.pick(KINDS));
   for (let index = 0; index < count; index += 1) {
     const fault = randomFault(random, { at, isFirst: index === 0, kinds });
@@ -185,8 +194,8 @@ function anySchedule(seed: number, random: Random): Schedule {
 }
 
 /**
- * Two of these may take the last copy, or what a member would need to follow: nothing but a person
- * could help.
+ * Whether a fault destroys data. Two such faults could delete the last copy of a write, or logs
+ * that a replica needs, and then recovery would require an administrator.
  */
 const isRuinous = ({ kind }: Fault): boolean =>
   kind === 'lose-disk' || kind === 'lose-replicas' || kind === 'blackout' || kind === 'purge';

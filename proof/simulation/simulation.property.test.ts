@@ -6,14 +6,14 @@ import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
 
 /**
- * The same in each run, so that a red one says something of the change; `npx holdfast simulate` is
- * for seeds that nobody has tried.
+ * The seeds are fixed, so that a failure points to the code change under test. Use `npx holdfast
+ * simulate` to try new seeds.
  */
 const first = Number(process.env['SIMULATION_SEED'] ?? 795_380_608);
 const count = Number(process.env['SIMULATION_SEEDS'] ?? 2000);
 
 test(
-  `schedules of seeds ${first} to ${first + count - 1} break no rule`,
+  `the schedules of seeds ${first} to ${first + count - 1} violate no invariant`,
   { timeout: 180_000 },
   async () => {
     const { done, simulatedMs, violations } = await runAll(seededSchedules(first, count));
@@ -28,8 +28,9 @@ test(
 );
 
 /**
- * P freezes; R1 is promoted, and has no power before its epoch row is acknowledged; R2 is wiped. So P
- * follows R1 at its second promotion, and is repaired in the same moment.
+ * The primary freezes. One replica is promoted, but loses power before its epoch row is
+ * acknowledged, and the other is wiped. At the first replica's second promotion, the old primary
+ * must follow it, and is repaired concurrently.
  */
 const REPAIRED_AT_ONCE: readonly Fault[] = [
   fault(4965, 'freeze', 0, 2172),

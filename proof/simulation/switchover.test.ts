@@ -8,7 +8,9 @@ import type { Fault } from './schedule.ts';
 
 const REQUEST_AT = 15_000;
 
-/** Sends the API's request, and returns its response with the members that are writable then. */
+/**
+ * Requests a switchover through the operator's API. Returns the response and the writable members.
+ */
 const switchover = (to: string | undefined, ...faults: Fault[]) =>
   outside(() => {
     const { world, operators } = new Simulation(scheduleOf(faults), undefined);
@@ -71,7 +73,7 @@ test('a switchover without a primary is refused', async () => {
   assert.equal(response, 'NO_PRIMARY');
 });
 
-test('unlogged data on the primary prevents a switchover, also if its poll is late', async () => {
+test('unlogged data on the primary prevents a switchover, even if its poll is late', async () => {
   const unlogged = fault(2500, 'unlogged-write', 0, 1);
   const refused = await switchover('mysql-2', unlogged);
   assert.deepEqual(refused.writable, ['mysql-0']);

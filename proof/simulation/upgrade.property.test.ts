@@ -10,7 +10,7 @@ const COUNT = Number(process.env['SIMULATION_SEEDS'] ?? 200);
 
 for (const older of [[0, 1], [0]]) {
   test(
-    `no rule is broken with MySQL 8.4 on ${older.length} of 3 members`,
+    `no invariant is violated with MySQL 8.4 on ${older.length} of 3 members`,
     { timeout: 900_000 },
     async () => {
       const schedules = [...seededSchedules(1, COUNT)].map((schedule) => ({ ...schedule, older }));
@@ -39,19 +39,23 @@ const ONLY_THE_LAST_HAS_ALL: readonly Fault[] = [
   { at: 4900, kind: 'kill', target: 0, operator: 0, forMs: 8000 },
 ];
 
-test('a failover keeps the series, although another member has more transactions', async () => {
+test("a failover stays on the primary's MySQL series, even if another member is further ahead", async () => {
   assert.deepEqual(await primaries([], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-2']);
   assert.deepEqual(await primaries([0, 1], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
   assert.deepEqual(await primaries([2], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
 });
 
-test('the simulation notices a clone across series', { timeout: 900_000 }, async () => {
-  const edit = {
-    file: 'operator/decide/donor.ts',
-    find: 'isSameSeries(donor, own)',
-    replace: 'true',
-  };
-  const schedules = [...seededSchedules(1, 1000)].map((one) => ({ ...one, older: [0, 1] }));
-  const { violations } = await runAll(schedules, { edits: [edit], stopAtFirst: true });
-  assert.equal(violations[0]?.rule, 'no clone across MySQL series');
-});
+test(
+  'the simulation detects a CLONE between different MySQL series',
+  { timeout: 900_000 },
+  async () => {
+    const edit = {
+      file: 'operator/decide/donor.ts',
+      find: 'isSameSeries(donor, own)',
+      replace: 'true',
+    };
+    const schedules = [...seededSchedules(1, 1000)].map((one) => ({ ...one, older: [0, 1] }));
+    const { violations } = await runAll(schedules, { edits: [edit], stopAtFirst: true });
+    assert.equal(violations[0]?.rule, 'no clone across MySQL series');
+  },
+);

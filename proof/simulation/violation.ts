@@ -1,4 +1,4 @@
-/** What is checked at every step and at the end. */
+/** The invariants that the simulation checks at every step and at the end of a run. */
 export type Rule =
   | 'at most one primary acknowledges'
   | 'acknowledged writes are replicated'
@@ -22,10 +22,10 @@ export type Rule =
   | 'writes resume'
   | 'all members converge';
 
-/** A rule was broken; the message says which, in words. */
+/** Thrown when an invariant is violated. The message has the details. */
 export class Violation extends Error {
   override name = 'Violation';
-  /** Short and the same for every breach of the same rule. */
+  /** The invariant's name, which is the same for all its violations. */
   readonly rule: Rule;
   constructor(rule: Rule, message: string) {
     super(message);

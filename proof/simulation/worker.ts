@@ -2,11 +2,11 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { plantMutant, type Edit } from './mutants/mutate.ts';
 import type { Schedule } from './schedule.ts';
 
-// Stack traces of the thousands of errors that faults cause cost more than all else.
+// Faults cause thousands of errors, and capturing their stack traces would dominate the run time.
 Error.stackTraceLimit = 0;
 plantMutant(workerData as readonly Edit[]);
-// The operator's code is loaded only now, so that it is changed.
+// Import the operator's code only now, so that the mutations apply to it.
 const { run } = await import('./run.ts');
 
-/** Runs each schedule that it gets, until it is ended. */
+/** Runs each schedule from the parent thread, and replies with its outcome. */
 parentPort?.on('message', (schedule: Schedule) => parentPort?.postMessage(run(schedule), []));

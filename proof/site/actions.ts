@@ -3,23 +3,23 @@ import type { Process } from '../simulation/environment/timeline.ts';
 import type { Simulation } from '../simulation/run.ts';
 import type { Action } from './start.ts';
 
-/** Names of the operators on the page, by their number. */
+/** The operators' component names on the dashboard, by index. */
 export const OPERATORS = ['operator', 'operator-1'] as const;
 
-/** Something that can be broken. */
+/** A simulated component into which faults can be injected. */
 interface Subject {
-  /** On the network. */
+  /** The host number on the simulated network. */
   readonly host: number;
-  /** undefined while it does not run. */
+  /** Undefined while the component is not running. */
   readonly process: Process | undefined;
   readonly kill: () => void;
-  /** Does nothing where it runs. */
+  /** Starts the component unless it is already running. */
   readonly start: () => void;
 }
 
 /**
- * Kills, freezes or cuts off a part, until it is brought back.
- * @throws Error when there is no such part
+ * Kills, freezes, partitions or recovers a component. A fault lasts until the user recovers it.
+ * @throws Error for an unknown component
  */
 export function carryOut(simulation: Simulation, { do: what, part }: Action): void {
   const { timeline, network, members } = simulation.world;
@@ -39,7 +39,7 @@ export function carryOut(simulation: Simulation, { do: what, part }: Action): vo
         ] as const,
     );
   switch (what) {
-    // There are no pods here, and no keepalived.
+    // The simulation has no pods or keepalived, so `delete` kills and `pause` freezes.
     case 'delete':
     case 'kill':
       return kill();

@@ -1,3 +1,9 @@
+/*
+ * `holdfast site` builds a static demo website that runs `proof/simulation/` in the browser and
+ * shows it on the dashboard. `live.ts` makes the simulation interactive, `reporter.ts` converts its
+ * events for the dashboard, `scenarios.ts` has the narration, and `browser/` has the entry points.
+ */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -18,7 +24,10 @@ const OPTIONAL_FENCE: readonly Edit[] = [
   { file: 'proof/simulation/checks.ts', find: 'voices.length > 1' },
 ].map(({ file, find }) => ({ file, find, replace: `(globalThis.name !== 'unfenced' && ${find})` }));
 
-/** One file of all that a program imports. @param edits change that */
+/**
+ * Bundles an entry point and its imports into one script.
+ * @param edits text replacements to apply to the source files
+ */
 export async function bundle(entry: string, edits: readonly Edit[] = []): Promise<string> {
   const {
     outputFiles: [file],
@@ -47,7 +56,9 @@ const changedBy = (edits: readonly Edit[]): Plugin => ({
     }),
 });
 
-/** What is real and what is not, with a link to the code where GitHub builds the site. */
+/**
+ * The footer that explains which parts are simulated. Builds on GitHub also link to the repository.
+ */
 function footer(): string {
   const { GITHUB_SERVER_URL: host, GITHUB_REPOSITORY: repository } = process.env;
   const link = repository === undefined ? '' : ` <a href="${host}/${repository}">The code</a>`;
@@ -55,7 +66,7 @@ function footer(): string {
       Redis and the web service are left out.${link}</footer>`;
 }
 
-/** The page of a real stack, with the site's own program and styles. */
+/** The dashboard's HTML, with the site's script and style sheet substituted. */
 const html = (): string =>
   readFileSync(join(ROOT, 'dashboard/browser/index.html'), 'utf8')
     .replace(/ *<meta name="holdfast-token".*\n/, '')
@@ -63,10 +74,16 @@ const html = (): string =>
     .replace(/ *<script.*\n/, '')
     .replace('</body>', `  ${footer()}\n    <script src="main.js"></script>\n  </body>`);
 
-/** A worker's program as text: opened from a disk, a page may not load a worker from a file. */
+/**
+ * Embeds the worker's code as a string, because a page opened from file:// cannot load worker
+ * files.
+ */
 const asText = (name: string, program: string): string => `${name}=${JSON.stringify(program)}`;
 
-/** Builds the site. @returns its files with their sizes as they are sent, in bytes */
+/**
+ * Builds the site.
+ * @returns the gzipped size of each file in bytes
+ */
 export async function buildSite(out: string): Promise<ReadonlyMap<string, number>> {
   const styles = ['dashboard/browser/style.css', 'proof/site/browser/site.css'];
   const worker = 'proof/site/browser/worker.ts';
@@ -85,7 +102,7 @@ export async function buildSite(out: string): Promise<ReadonlyMap<string, number
   return new Map([...files].map(([name, text]) => [name, gzipSync(text).length]));
 }
 
-/** `holdfast site`. */
+/** Runs `holdfast site`, and returns its exit code. */
 export async function site({ out }: { readonly out: string }): Promise<number> {
   const bytes = [...(await buildSite(out)).values()].reduce((sum, one) => sum + one, 0);
   const path = join(relative(process.cwd(), out), 'index.html');

@@ -8,14 +8,14 @@ import { CALM, linkOf, startOf, type Start } from './start.ts';
 
 Error.stackTraceLimit = 5;
 
-/** The simulation at a moment. */
+/** Runs a simulation up to the given time. */
 async function liveAt(start: Start, at: number): Promise<Live> {
   const live = new Live(start, turn);
   await live.go(at);
   return live;
 }
 
-/** What the page knows after the news so far. */
+/** Applies the simulation's new events to a dashboard view model. */
 function worldOf(live: Live, world = new World()): World {
   for (const news of live.news()) world.apply(news);
   return world;
@@ -24,7 +24,7 @@ function worldOf(live: Live, world = new World()): World {
 const linesOf = (live: Live): readonly string[] =>
   live.lines.map(({ at, who, what }) => `${at} ${who}: ${what}`);
 
-test('a member that a person kills stays dead, and comes back when it is started', async () => {
+test('a member that the user kills stays down until the user restarts it', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-0' });
   await live.go(15_000);
@@ -42,14 +42,14 @@ test('a member that a person kills stays dead, and comes back when it is started
 
 for (const fault of ['freeze', 'cut'] as const) {
   for (const part of ['mysql-0', 'operator', 'clients']) {
-    test(`${fault} of ${part} lasts until a person ends it`, async () => {
+    test(`${fault} of ${part} lasts until the user recovers it`, async () => {
       const live = await liveAt(CALM, 5000);
       await live.obey({ do: fault, part });
       await live.go(12_000);
       const state = { freeze: 'frozen', cut: 'cut' }[fault];
       assert.equal(worldOf(live).parts.get(part)?.state, state);
       await live.obey({ do: 'back', part });
-      // A re-seed restarts mysqld twice, and each modelled shutdown may take seconds.
+      // A re-seed restarts mysqld twice, and each simulated shutdown may take seconds.
       await live.go(35_000);
       const world = worldOf(live);
       assert.equal(world.parts.get(part)?.state, 'up');
@@ -58,7 +58,7 @@ for (const fault of ['freeze', 'cut'] as const) {
   }
 }
 
-test('what cannot be done is refused, and changes nothing', async () => {
+test('refuses an invalid command without recording it', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-1' });
   assert.equal(await live.obey({ do: 'freeze', part: 'mysql-1' }), 'mysql-1 is not running.');
@@ -67,7 +67,7 @@ test('what cannot be done is refused, and changes nothing', async () => {
   assert.equal(live.start.actions.length, 1);
 });
 
-test('with two members dead nothing is acknowledged, and nothing is lost', async () => {
+test('with two members down, no write is acknowledged and none is lost', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-1' });
   await live.obey({ do: 'kill', part: 'mysql-2' });
@@ -78,7 +78,7 @@ test('with two members dead nothing is acknowledged, and nothing is lost', async
   assert.deepEqual([verdict?.acknowledged, verdict?.lost], [before, 0]);
 });
 
-test('going back and on again gives the same history, and so does a link', async () => {
+test('seeking back and forward, or opening a link, reproduces the same history', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'freeze', part: 'mysql-0' });
   await live.go(9000);
@@ -98,7 +98,7 @@ test('going back and on again gives the same history, and so does a link', async
   assert.throws(() => startOf(linkOf(live.start).slice(0, -20)), /link is invalid/);
 });
 
-test('what is done at an earlier moment takes the place of what came later', async () => {
+test('an action after seeking back discards the later actions', async () => {
   const live = await liveAt(CALM, 8000);
   await live.obey({ do: 'kill', part: 'mysql-0' });
   await live.go(10_000);
@@ -109,7 +109,7 @@ test('what is done at an earlier moment takes the place of what came later', asy
   assert.equal(worldOf(live).parts.get('mysql-0')?.role, 'primary');
 });
 
-test('a step leads to the next thing that happens, and back to the one before', async () => {
+test('stepping moves to the next or previous event', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-0' });
   const seen = [live.now];
@@ -129,10 +129,10 @@ test('a step leads to the next thing that happens, and back to the one before', 
 });
 
 for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
-  test(`the story ${name} is told, and its sentences are true`, async () => {
+  test(`the narration of scenario ${name} appears in order and matches the simulation`, async () => {
     const live = new Live({ schedule, actions: [], at: 0, story: name }, turn);
     const world = new World();
-    // How the scenario without the fence ends is for the site's own test: here nothing is taken out.
+    // Fencing cannot be disabled here, so site.integration.test.ts covers the unfenced ending.
     const count = isUnfenced === true ? sentences.length - 1 : sentences.length;
     for (let told = 0; told < count; told += 1) {
       await live.go(30_000);
@@ -148,7 +148,7 @@ for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   });
 }
 
-test('opens links of 0.2.0, which call the actions deeds', () => {
+test("opens links from 0.2.0, whose actions are in a field named 'deeds'", () => {
   const deeds = [{ at: 7000, do: 'kill', part: 'mysql-1' }];
   const start = startOf(`#${btoa(JSON.stringify({ schedule: CALM.schedule, deeds, at: 0 }))}`);
   assert.deepEqual(start?.actions, [{ at: 7000, do: 'kill', part: 'mysql-1' }]);

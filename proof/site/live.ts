@@ -7,16 +7,16 @@ import { isWrite, Reporter, type Line } from './reporter.ts';
 import { NARRATED_SCENARIOS, type Sentence } from './scenarios.ts';
 import type { Action, Start } from './start.ts';
 
-/** What can be done to simulated parts. */
+/** The faults that the user can inject into simulated components. */
 const FAULTS: readonly Fault[] = ['kill', 'freeze', 'cut'];
 
-/** The longest step, where nothing happens, ms. */
+/** The maximum simulated time that one step covers if no event occurs. */
 const STEP_MS = 1000;
 
-/** Killed clients would forget what they were told, and nobody could check it any more. */
+/** Clients cannot be killed: they would forget their acknowledged writes, which the checks need. */
 const canBeKilled = ({ name }: Pick<Part, 'name'>): boolean => name !== 'clients';
 
-/** Why something cannot be done to a part; undefined: it can. */
+/** Returns why an action is invalid, or undefined if it is valid. */
 function whyNot({ do: what, part }: Action, parts: readonly Part[]): string | undefined {
   const state = parts.find(({ name }) => name === part)?.state;
   if (state === undefined) return `Unknown component ${part}.`;
@@ -26,26 +26,25 @@ function whyNot({ do: what, part }: Action, parts: readonly Part[]): string | un
 }
 
 /**
- * A simulation that a person plays with: breaks things at any moment, and goes back to any moment.
- * Going back is to let the same happen again from the beginning, since the same start always gives
- * the same history.
+ * An interactive simulation in which the user can inject faults and seek to any time. Seeking
+ * backward reruns the simulation from the start, which works because it is deterministic.
  */
 export class Live {
-  /** Why it does not go on: a check has failed. */
+  /** The invariant violation that stopped the simulation, if any. */
   broken: Error | undefined;
-  /** How many sentences of its scenario have come. */
+  /** The number of narration sentences reached so far. */
   told = 0;
   readonly #start: Start;
   readonly sentences: readonly Sentence[];
   readonly #turn: () => Promise<unknown>;
   readonly #actions: Action[];
-  /** How many of them are done. */
+  /** The number of `#actions` that have been executed. */
   #done = 0;
   #simulation: Simulation;
   #reporter: Reporter;
   #isDue = false;
 
-  /** @param turn ends after a turn of the event loop: all promises that were due are settled */
+  /** @param turn resolves after one event loop turn, when all pending promise callbacks have run */
   constructor(start: Start, turn: () => Promise<unknown>) {
     this.#start = start;
     this.#turn = turn;
@@ -59,22 +58,22 @@ export class Live {
     return this.#simulation.world.timeline.now;
   }
 
-  /** What led here: the same start gives the same again. */
+  /** The inputs that reproduce the current state. */
   get start(): Start {
     return { ...this.#start, actions: this.#actions, at: this.now };
   }
 
-  /** All that has happened in the simulation so far, writes of clients included. */
+  /** The complete event history so far, including client writes. */
   get lines(): readonly Line[] {
     return this.#reporter.lines;
   }
 
-  /** The last thing that happened before a time, but for writes of clients. */
+  /** The last event before `time` that is not a client write. */
   lastBefore(time: number): Line | undefined {
     return this.lines.findLast((line) => line.at < time && !isWrite(line));
   }
 
-  /** To a moment. On the way ahead it stops where its scenario has something to say. */
+  /** Seeks to a simulated time. Seeking forward stops early at the next narration sentence. */
   async go(to: number): Promise<void> {
     const isBack = to < this.now;
     if (isBack) [this.#simulation, this.#reporter] = this.#begin();
@@ -89,7 +88,7 @@ export class Live {
     if (isBack) this.#reporter.forget();
   }
 
-  /** To the next thing that happens, or back to the one before. */
+  /** Steps forward to the next event, or back to the previous one. */
   async step(way: 'on' | 'back'): Promise<void> {
     const { now } = this;
     const before = this.lastBefore(now)?.at ?? 0;
@@ -101,8 +100,9 @@ export class Live {
   }
 
   /**
-   * Does what a person wants, now. What was done later before somebody went back is forgotten.
-   * @returns why it cannot be done; undefined: it was done
+   * Executes a user's command at the current time, and discards any actions recorded for later
+   * times.
+   * @returns the error message, or undefined on success
    */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
     const parts = partsOf(this.#simulation, { elected: '', view: undefined });
@@ -126,7 +126,7 @@ export class Live {
     return undefined;
   }
 
-  /** What is new since the last call, for the page. */
+  /** Returns the dashboard events since the last call. */
   news(): readonly News[] {
     return this.#reporter.take(this.broken);
   }
@@ -157,7 +157,7 @@ export class Live {
     return [simulation, new Reporter(simulation, schedule)];
   }
 
-  /** The next sentence comes if this is what it waits for. */
+  /** Advances the narration if the next sentence's trigger matches. */
   #hear(isIt: (when: Sentence['when']) => boolean): void {
     const next = this.sentences[this.told];
     if (next !== undefined && isIt(next.when)) this.told += 1;
@@ -169,7 +169,7 @@ export class Live {
     await this.#turn();
   }
 
-  /** Lets everything happen until a time, or until it is enough. */
+  /** Runs the simulation up to `until`, or until `isEnough` returns true. */
   async #run(until: number, isEnough: () => boolean): Promise<void> {
     const { timeline } = this.#simulation.world;
     try {

@@ -16,9 +16,9 @@ import { OPERATORS } from './actions.ts';
 const UNKNOWN = { role: '', lagSeconds: null, missing: null, clients: null } as const;
 
 /**
- * Every part as it really is, whatever the operator believes.
- * @param elected the member that is being promoted; '' for none
- * @param view what the operator says, which knows how far behind a replica is
+ * Returns each component's true state in the model, which can differ from the operator's view.
+ * @param elected the member that is being promoted, or '' if none is
+ * @param view the operator's status, which provides the replication lag
  */
 export function partsOf(
   { world: { members, network }, operators, clients }: Simulation,
@@ -69,7 +69,7 @@ function stateOf({ name, mysqld, disk, downUntil, world }: ModelMember, elected:
   return !mysqld.offline && mysqld.replication.receiver !== 'off' ? 'up' : 'healing';
 }
 
-/** What the operator that acts says of itself; undefined while none answers. */
+/** Returns the active operator's status, or undefined while no operator responds. */
 export function viewOf({ operators }: Simulation): OperatorView | undefined {
   const awake = operators.filter(({ process }) => process?.pausedAt === undefined);
   const acting = awake.find(({ context }) => context?.locks.leads === true);
@@ -81,7 +81,7 @@ export function viewOf({ operators }: Simulation): OperatorView | undefined {
 
 const histories = new WeakMap<Context, PrimaryHistory>();
 
-/** The simulated members have no sessions or locks to diagnose. */
+/** Computes only the replication lag. Simulated members have no sessions or locks to diagnose. */
 function lagOnly(context: Context, members: readonly MemberObservation[]): Diagnosis {
   const history = histories.get(context) ?? new PrimaryHistory();
   histories.set(context, history);

@@ -18,14 +18,14 @@ export interface Line {
   readonly what: string;
 }
 
-/** Whether a line tells of a client's write: there are too many to stop at each. */
+/** Whether a line logs a client write. Stepping skips those lines because there are so many. */
 export const isWrite = ({ what }: Line): boolean => /^writes \d/.test(what);
 
-/** Lines of a part that are shown beside it. */
+/** The number of history lines shown in a component's details. */
 const SHOWN = 12;
 
-/** Faults of a schedule that a person could cause on the page as well. */
-const BY_HAND: Partial<Readonly<Record<FaultKind, Fault>>> = {
+/** Maps scheduled fault kinds to the equivalent faults that a user can inject. */
+const MANUAL_FAULTS: Partial<Readonly<Record<FaultKind, Fault>>> = {
   kill: 'kill',
   power: 'kill',
   freeze: 'freeze',
@@ -33,7 +33,7 @@ const BY_HAND: Partial<Readonly<Record<FaultKind, Fault>>> = {
   'isolate-from-members': 'cut',
 };
 
-/** Turns what happens in a simulation into the news that the page draws. */
+/** Converts simulation events into dashboard events. */
 export class Reporter {
   /** The whole history. */
   readonly lines: Line[] = [];
@@ -42,10 +42,10 @@ export class Reporter {
   readonly #traffic: Traffic;
   readonly #news: News[] = [];
   readonly #eventLog = new EventLog((said) => this.#news.push({ kind: 'said', ...said }));
-  /** What was told last, by its subject. */
+  /** The last published state of each subject as JSON, for detecting changes. */
   readonly #last = new Map<string, string>();
   #elected = '';
-  /** What comes before the first fault is the first start, of which the page tells nothing. */
+  /** True until the first fault, so that the cluster's bootstrap is not shown as a failover. */
   #isQuiet = true;
 
   constructor(simulation: Simulation, schedule: Schedule) {
@@ -55,9 +55,9 @@ export class Reporter {
   }
 
   /**
-   * Something has happened.
-   * @param about its member, and its code if it is an operator event
-   * @returns the step of a failover that it is
+   * Records a simulation event.
+   * @param about the event's member, and its code if it is an operator event
+   * @returns the failover step that the event represents, if any
    */
   hear(line: Line, about: About = {}): FailoverStep | undefined {
     const { at, who, what } = line;
@@ -68,24 +68,24 @@ export class Reporter {
     const step = stepOf({ ...about, at: new Date(MIDNIGHT + at).toISOString(), text: what });
     if (step?.step === 'notice') this.#isQuiet = false;
     if (step === undefined || this.#isQuiet) return undefined;
-    const told = { ...step, at: MIDNIGHT + at };
+    const timedStep = { ...step, at: MIDNIGHT + at };
     if (step.step === 'elect') this.#elected = member ?? '';
     if (step.step === 'release') this.#elected = '';
-    this.#news.push({ kind: 'step', ...told });
-    this.#eventLog.step(told);
-    // The page draws conclusions from a step: it is told again how everything is.
+    this.#news.push({ kind: 'step', ...timedStep });
+    this.#eventLog.step(timedStep);
+    // The browser changes member states on a step, so force all state to be published again.
     this.#last.clear();
     return step;
   }
 
-  /** A person has done something. */
+  /** Records a user's action. */
   action({ at, do: what, part }: Action): void {
     const by = what === 'back' ? 'is recovered manually' : `${what}, injected manually`;
     this.lines.push({ at, who: part, what: by });
     if (what !== 'back') this.#fault(part, what, at);
   }
 
-  /** Everything new, and how things are now. */
+  /** Returns the events since the last call, followed by updates to the current state. */
   take(broken: Error | undefined): readonly News[] {
     const at = MIDNIGHT + this.#simulation.world.timeline.now;
     const view = viewOf(this.#simulation);
@@ -103,14 +103,17 @@ export class Reporter {
     return this.#news.splice(0);
   }
 
-  /** The page remembers what it was told before: only how things are now is news. */
+  /**
+   * Discards the events of a replay. The browser already has them, and needs only the current
+   * state.
+   */
   forget(): void {
     this.#traffic.take();
     this.#news.length = 0;
     this.#last.clear();
   }
 
-  /** What is known of a part, with the last lines that it has in the history. */
+  /** Returns a component's status and its most recent history lines. */
   details(part: string): Details {
     const view = viewOf(this.#simulation);
     const operator = OPERATORS.findIndex((name) => name === part);
@@ -131,12 +134,14 @@ export class Reporter {
     return isNew;
   }
 
-  /** The schedule has a fault: the page shows it as if a person had caused it, where one could. */
+  /**
+   * Reports a scheduled fault as the equivalent user-injected fault, or otherwise as a log entry.
+   */
   #scheduled({ at, what }: Line, part: string): void {
     const fault = this.#schedule.faults.find((one) => describeFault(one) === what);
     if (fault === undefined) return;
-    const byHand = BY_HAND[fault.kind];
-    if (byHand !== undefined) return this.#fault(part, byHand, at);
+    const manualFault = MANUAL_FAULTS[fault.kind];
+    if (manualFault !== undefined) return this.#fault(part, manualFault, at);
     const whom = fault.kind.startsWith('operator') ? '' : `${part}: `;
     const text = `${whom}${fault.kind.replaceAll('-', ' ')}`;
     const more = `For ${(fault.forMs / 1000).toFixed(1)} s.`;

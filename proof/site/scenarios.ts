@@ -4,19 +4,19 @@ import type { Schedule } from '../simulation/schedule.ts';
 import { CALM } from './start.ts';
 
 /**
- * When a sentence comes: at a simulated time (ms), at a step of the operator, at a line of the
- * history, or when a check fails.
+ * The trigger of a narration sentence: a simulated time in ms, a failover step, a matching history
+ * line, or an invariant violation.
  */
 type When = number | Step | RegExp | 'broken';
 
-/** A sentence of a scenario, and what it means. */
+/** One step of a scenario's narration: a headline and its explanation. */
 export interface Sentence {
   readonly when: When;
   readonly title: string;
   readonly text: string;
 }
 
-/** A scenario of the page: how a replicated database loses data, one sentence for each step. */
+/** A scenario that explains, step by step, how a replicated database could lose data. */
 interface NarratedScenario {
   readonly name: string;
   readonly schedule: Schedule;
@@ -24,7 +24,7 @@ interface NarratedScenario {
   readonly sentences: readonly Sentence[];
 }
 
-/** The primary is alone for three seconds, and has clients that write. */
+/** The primary is isolated for three seconds while clients are writing. */
 const ALONE: Schedule = {
   ...CALM.schedule,
   seed: 3,
@@ -180,7 +180,7 @@ const EMPTY: NarratedScenario = {
   ],
 };
 
-/** All of them. */
+/** All scenarios that the site offers. */
 export const NARRATED_SCENARIOS: readonly NarratedScenario[] = [
   FENCED,
   UNFENCED,

@@ -34,7 +34,7 @@ let url: string;
 let browser: Browser;
 let page: Page;
 
-/** A page that is patient with a busy machine. */
+/** Opens a tab with long timeouts for busy machines. Any script error fails the test. */
 async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
   const opened = await browser.newPage(options);
   opened.setDefaultTimeout(60_000);
@@ -44,7 +44,7 @@ async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
 
 before(async () => {
   sizes = await buildSite(directory);
-  // As on GitHub Pages: the site is in a directory of its host.
+  // Serve the site from a subdirectory, as GitHub Pages does.
   server = createServer(({ url: path = '' }, response) => {
     const name = path.replace('/some/folder/', '') || 'index.html';
     response.setHeader('content-type', TYPES[extname(name)] ?? '');
@@ -73,14 +73,14 @@ const verdict = async (): Promise<readonly string[]> => [
   await textOf('twice'),
 ];
 
-test('the whole site weighs at most 165 kB', (context) => {
+test('the gzipped site is at most 165 kB', (context) => {
   const bytes = [...sizes.values()].reduce((sum, one) => sum + one, 0);
   context.diagnostic(`${bytes} bytes: ${[...sizes].map((one) => one.join(' ')).join(', ')}`);
   assert.ok(bytes <= 165_000);
 });
 
-test('a click kills the primary, and another takes over', OPTIONS, async () => {
-  // From a disk. The other tests have the site from a server.
+test('another member takes over when the user kills the primary', OPTIONS, async () => {
+  // This test loads the site from file://. The others load it over HTTP.
   await page.goto(pathToFileURL(join(directory, 'index.html')).href);
   await titled('Go on, break it');
   await page.click('#mysql-0');
@@ -96,7 +96,7 @@ test('a click kills the primary, and another takes over', OPTIONS, async () => {
   await page.waitForSelector('#mysql-0[data-state=up][data-role=replica]');
 });
 
-test('time goes on and back by steps, and a link leads to the same moment', OPTIONS, async () => {
+test('the user can step through time, and a link restores the same position', OPTIONS, async () => {
   await page.goto(url);
   await titled('Go on, break it');
   await page.click('[data-time=pause]');
@@ -121,7 +121,7 @@ test('time goes on and back by steps, and a link leads to the same moment', OPTI
   await other.close();
 });
 
-test('without the fence an acknowledged write is lost, and the page says so', OPTIONS, async () => {
+test('the site reports a lost acknowledged write when fencing is disabled', OPTIONS, async () => {
   await page.goto(url);
   await page.click('[data-tell=no-fence]');
   for (const sentence of [1, 2, 3]) {
@@ -136,7 +136,7 @@ test('without the fence an acknowledged write is lost, and the page says so', OP
   assert.equal(await textOf('lost'), '0');
 });
 
-test('every scenario on the page can be begun', OPTIONS, async () => {
+test('every narrated scenario starts from its button', OPTIONS, async () => {
   await page.goto(url);
   assert.equal(await page.locator('[data-tell]').count(), NARRATED_SCENARIOS.length);
   for (const { name, sentences } of NARRATED_SCENARIOS) {
@@ -146,7 +146,7 @@ test('every scenario on the page can be begun', OPTIONS, async () => {
   }
 });
 
-test('the site is usable by keyboard, on a phone and by night', OPTIONS, async () => {
+test('the site is usable by keyboard, on a phone and in dark mode', OPTIONS, async () => {
   for (const screen of SCREENS) {
     const one = await newPage(screen);
     await one.goto(url);
@@ -158,7 +158,7 @@ test('the site is usable by keyboard, on a phone and by night', OPTIONS, async (
 });
 
 test('100 seeds give the same histories in Node and in Chromium', OPTIONS, async () => {
-  // By then most faults have come, and the simulation has healed none.
+  // By 12 s, most faults have started, and the final healing phase has not.
   const seeds = 100;
   const until = 12_000;
   const one = await newPage();

@@ -1,26 +1,26 @@
 import type { Fault } from '../../dashboard/protocol.ts';
 import type { Schedule } from '../simulation/schedule.ts';
 
-/** Something that a person does to a part, at a simulated time in milliseconds. */
+/** A user's action on a component, at a simulated time in milliseconds. */
 export interface Action {
   readonly at: number;
   readonly do: Fault | 'back';
   readonly part: string;
 }
 
-/** All that a history hangs on: the same start gives the same history wherever it runs. */
+/** All inputs of a simulation. The same inputs produce the same history on any machine. */
 export interface Start {
   readonly schedule: Schedule;
   readonly actions: readonly Action[];
-  /** The moment to begin with, simulated milliseconds. */
+  /** The simulated time at which playback starts, in milliseconds. */
   readonly at: number;
   /** Name of the scenario whose text is shown beside the simulation. */
   readonly story?: string;
-  /** The operator goes on without its fence. */
+  /** Set if the operator skips fencing. */
   readonly isUnfenced?: true;
 }
 
-/** Clients that read and write, and no fault until a person causes one. */
+/** The default simulation: clients read and write, and only the user injects faults. */
 export const CALM: Start = {
   schedule: {
     seed: 1,
@@ -30,24 +30,24 @@ export const CALM: Start = {
     load: { writers: 6, pauseMs: 100, readers: 20 },
   },
   actions: [],
-  // By then the members have started.
+  // The members have started by this time.
   at: 5000,
 };
 
 /**
- * Simulated time begins at a midnight, so that a clock on the wall shows how much has passed.
- * Milliseconds since 1970.
+ * The Unix time (ms) of simulated time 0. It is a midnight, so that displayed times of day equal
+ * the elapsed time.
  */
 export const MIDNIGHT = new Date(2000, 0, 1).getTime();
 
-/** What follows the address of the site, so that it shows a history. */
+/** Encodes a simulation's inputs as a URL fragment. */
 export const linkOf = (start: Start): string =>
   `#${btoa(JSON.stringify(start)).replaceAll('=', '')}`;
 
 /**
- * The opposite of {@link linkOf}.
- * @returns undefined when there is none
- * @throws Error when it is damaged
+ * Decodes a URL fragment from {@link linkOf}.
+ * @returns undefined if the fragment is empty
+ * @throws Error if it is malformed
  */
 export function startOf(link: string): Start | undefined {
   if (link.length < 2) return undefined;

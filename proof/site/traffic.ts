@@ -6,28 +6,28 @@ import type { Simulation } from '../simulation/run.ts';
 import { Violation, type Rule } from '../simulation/violation.ts';
 import { MIDNIGHT } from './start.ts';
 
-/** A write that takes longer than usual waits, ms. */
+/** A write that takes longer than this is shown as waiting. */
 const WAITS_MS = 50;
-/** Rules whose breach means that an acknowledged write is lost. */
+/** The invariants whose violation means that an acknowledged write was lost. */
 const LOSSES: readonly Rule[] = [
   'a deposed primary has no effect',
   'no acknowledged write is lost',
 ];
 
-/** Writes that are there more than once under the same key. */
+/** Counts the duplicate writes with the same idempotency key. */
 function repeated(content: ReadonlySet<Transaction>): number {
   const keys = [...content].flatMap(({ kind, key }) => (kind === 'write' ? [key] : []));
   return keys.length - new Set(keys).size;
 }
 
-/** What the simulated clients see, and what the checks of the simulation say of it. */
+/** Collects the simulated clients' traffic statistics and check results for the dashboard. */
 export class Traffic {
   readonly #simulation: Simulation;
-  /** Writes under way: when each writer began its own. */
+  /** The start time of each writer's in-flight write. */
   readonly #begun = new Map<number, number>();
   #moment = { reads: 0, writes: 0, slowestWrite: 0 };
   #moments: Moment[] = [];
-  /** End of the last moment that is complete, simulated ms. */
+  /** The end of the last completed interval, in simulated milliseconds. */
   #until = 0;
   #requests = 0;
   #failed = 0;
@@ -37,7 +37,7 @@ export class Traffic {
     simulation.clients.watch = (doing, number) => this.#hear(doing, number);
   }
 
-  /** Moments that are complete since the last call, with the time when the first began. */
+  /** Returns the intervals completed since the last call, and the start time of the first. */
   take(): { readonly from: number; readonly moments: readonly Moment[] } {
     this.#complete();
     const moments = this.#moments.splice(0);
@@ -75,7 +75,7 @@ export class Traffic {
       this.#begun.set(number, now);
       return;
     }
-    // The model lets clients read whatever they could reach.
+    // The model's reads ignore partitions, so do not count reads of an unreachable member.
     if (doing === 'reads' && network.isCut(HOST.clients, number)) return;
     this.#requests += 1;
     if (doing === 'reads') this.#moment.reads += 1;
@@ -88,7 +88,7 @@ export class Traffic {
     if (doing !== 'reads') this.#begun.delete(number);
   }
 
-  /** Closes the moments that are over. */
+  /** Finalizes the intervals that have ended. */
   #complete(): void {
     const { now } = this.#simulation.world.timeline;
     for (; this.#until + MOMENT_MS <= now; this.#until += MOMENT_MS) {

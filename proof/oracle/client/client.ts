@@ -16,7 +16,9 @@ const COMMANDS = {
 const LONG = 3;
 const VAR_STRING = 253;
 
-/** At most eight values: unsigned integers, and strings of at most 250 bytes. */
+/**
+ * Encodes up to eight COM_STMT_EXECUTE parameters: unsigned integers, or strings up to 250 bytes.
+ */
 function parameters(values: readonly Parameter[], withTypes: boolean): readonly Buffer[] {
   if (values.length === 0) return [];
   const nulls = values.reduce<number>((bits, one, at) => bits | (Number(one === null) << at), 0);
@@ -32,12 +34,12 @@ function parameters(values: readonly Parameter[], withTypes: boolean): readonly 
 const typesOf = (values: readonly Parameter[]): readonly number[] =>
   values.flatMap((one) => [typeof one === 'string' ? VAR_STRING : LONG, 0]);
 
-/** A MySQL client that shares no code with the gateway, and hides nothing of a response. */
+/** A MySQL client that shares no code with the gateway, and exposes every field of a response. */
 export class Client {
   readonly #wire: Wire;
   readonly #address: Address;
   readonly #statements = new Map<string, { readonly id: number; types?: string }>();
-  /** Those that both sides support. */
+  /** The capability flags that both the client and the server support. */
   capabilities: readonly Capability[] = [];
 
   private constructor(address: Address) {
@@ -96,7 +98,9 @@ export class Client {
     }
   }
 
-  /** Like libmysqlclient, sends the types only if they have changed. */
+  /**
+   * Executes a prepared statement. Like libmysqlclient, sends parameter types only if they changed.
+   */
   async #execute(
     name: string,
     values: readonly Parameter[],

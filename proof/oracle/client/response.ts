@@ -1,25 +1,28 @@
 import { Fields, type Wire } from './wire.ts';
 
-/** All that a server has sent for a command, in order. */
+/** The decoded fields of a server's response to one command, in order. */
 export type Response = readonly Field[];
 export type Field = readonly [name: string, value: string];
 
 export const valueOf = (response: Response, name: string): string | undefined =>
   response.findLast((field) => field[0] === name)?.[1];
 
-/** Each session has a database of its own. The names of all have one length. */
+/** Replaces each session's database name with a placeholder of equal length, for comparison. */
 export const anonymous = (text: string): string => text.replaceAll(/oracle_\w{4}/g, 'oracle_name');
 
 const MORE_RESULTS = 0x8;
-/** NO_GOOD_INDEX_USED, NO_INDEX_USED and QUERY_WAS_SLOW depend on statistics and on time. */
+/**
+ * Status flags that are not compared because they depend on statistics and timing:
+ * NO_GOOD_INDEX_USED, NO_INDEX_USED and QUERY_WAS_SLOW.
+ */
 const OPTIMIZER_FLAGS = 0x830;
-/** By column type. */
+/** The size in bytes of a binary protocol value, by column type code. */
 const INTEGER_SIZES: Readonly<Record<number, number>> = { 1: 1, 2: 2, 3: 4, 8: 8, 9: 4, 13: 2 };
 const FLOAT_SIZES: Readonly<Record<number, number>> = { 4: 4, 5: 8 };
 
 interface Column {
   readonly type: number;
-  /** A column named `volatile` has values such as `UUID()`, which no two servers share. */
+  /** Whether the column is named `volatile`. Its values, such as `UUID()`, are not compared. */
   readonly isVolatile: boolean;
 }
 
@@ -74,7 +77,8 @@ export class ResponseReader {
       this.#add('column', `${names.join('.')} 0x${attributes.toString('hex')}`);
       columns.push({ type: attributes.readUInt8(7), isVolatile: names[4] === 'volatile' });
     }
-    // The gateway cannot know this packet's warning count and flags. The final ones are compared.
+    // The gateway cannot know this EOF packet's warning count and status flags, so only those of
+    // the final packet are compared.
     if (this.#hasEof && count > 0)
       this.#add('end of columns', (await this.#wire.read()).readUInt8(0));
     return columns;

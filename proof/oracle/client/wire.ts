@@ -1,11 +1,11 @@
 import { connect, type Socket } from 'node:net';
 
-/** Longer than the gateway holds a statement. */
+/** The read timeout. It exceeds the time for which the gateway can hold a statement. */
 const TIMEOUT_MS = 60_000;
 
 export class Disconnected extends Error {}
 
-/** MySQL packets of less than 16 MiB, on a loopback connection. */
+/** Sends and receives MySQL packets smaller than 16 MiB over a loopback connection. */
 export class Wire {
   readonly #socket: Socket;
   #buffer = Buffer.alloc(0);

@@ -102,7 +102,7 @@ export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     '{SELECT|DO} <variable>~:= <digit>',
     'SELECT {COUNT(*) INTO~<variable> FROM <table>|MAX(<n>) FROM <table> INTO <variable>}',
   ],
-  /* The order of two times is the same on both servers. */
+  /* Timestamps differ between the two servers, but their relative order is comparable. */
   time: [
     'SELECT {NOW(6)|CURRENT_TIMESTAMP(6)|UTC_TIME(6)|UNIX_TIMESTAMP()|@@timestamp} AS volatile',
     'SELECT MAX(at) AS volatile, COUNT(DISTINCT at), SUM(at < NOW(6)) FROM <table>',
@@ -134,7 +134,7 @@ export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     'SET TRANSACTION {READ ONLY|ISOLATION LEVEL <level>}',
     "<set>completion_type = 'CHAIN'",
   ],
-  /* A framework may ignore the errors of these. */
+  /* Statements whose errors an application framework may ignore. */
   ignorable: [
     '{SELECT 1|SELECT 1 FROM DUAL|SELECT PI()|SELECT 1 AS share|<settings>}',
     '{SELECT 1 FROM <table> LIMIT 0|<read>}',
@@ -173,7 +173,7 @@ export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     'DELETE FROM v <where>',
     'SELECT * FROM v <order>',
   ],
-  /* These take a key and a number. */
+  /* These prepared statements take two parameters: a key and a number. */
   preparedRead: ['SELECT~* FROM <table> WHERE k = ? OR <n> > ? <order>', "SELECT ?, '?', ? + 1"],
   preparedWrite: [
     'INSERT~<into> VALUES (?, ?)',

@@ -1,7 +1,7 @@
 import type { Random } from '../../random.ts';
 import { IDS } from '../script.ts';
 
-/** Keywords that name a kind of object or begin a statement, and names that need quotes. */
+/** Table names that challenge a SQL parser: keywords, and names that need quoting. */
 const TABLE_NAMES = [
   ...'event view user role server tablespace temporary transaction handler xa'.split(' '),
   ...['procedure', 'trigger', 'select', 'a;b', "it's", 'a``b', '/*', 'größe'].map(
@@ -18,13 +18,13 @@ const KEYS = {
   keyless: 'id INT, k VARCHAR(12)',
 };
 
-/** It is invisible, because its values differ between the servers. */
+/** A timestamp column. It is INVISIBLE because its values differ between the servers. */
 const TIME = ', at DATETIME(6) INVISIBLE DEFAULT CURRENT_TIMESTAMP(6)';
 
 /** All tables have the columns `id`, `k`, a number, and `ref`. Only `id` and `ref` hold IDs. */
 export interface Schema {
   readonly tables: readonly string[];
-  /** A name that no table has. */
+  /** An unused table name, for DDL statements. */
   readonly spare: string;
   /** The name of the number column. */
   readonly column: string;
@@ -35,7 +35,7 @@ export interface Schema {
 type Names = Pick<Schema, 'tables' | 'column'>;
 type ObjectKind = keyof typeof OBJECTS;
 
-/** A write that fails for no data, since triggers also fire when the rows are reset. */
+/** Generates a write that succeeds on any data, because triggers also fire when rows are reset. */
 function write(random: Random, { tables, column }: Names, key: string, ref: string): string {
   const table = random.pick(tables.slice(1));
   const into = `INTO ${table} (k, ${column}, ref) VALUES (COALESCE(${key}, 'z'), 1, ${ref})`;
@@ -127,7 +127,10 @@ export function generateSchema(random: Random, withPrograms: boolean): Schema {
   return { tables, spare, column, objects, statements: [...definitions, ...programs] };
 }
 
-/** As in real schemas, the next ID of the first table is in use in the others. */
+/**
+ * Returns each table's initial rows. As in real schemas, IDs overlap: the first table's next ID
+ * already exists in the other tables.
+ */
 export function seedRows({ tables }: Schema, idBase: number): readonly string[] {
   const parent = idBase + IDS.lastSeeded;
   return tables.map((table, index) => {

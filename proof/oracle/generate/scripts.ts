@@ -4,7 +4,7 @@ import { query, RETRIES, type Script, type Step } from '../script.ts';
 import { seedRows, type Schema } from './schema.ts';
 import { Sentences } from './sentences.ts';
 
-/** A few related commands. */
+/** Generates a few related commands that exercise one SQL feature. */
 type Feature = (sentences: Sentences) => readonly Step[];
 
 const sequence =
@@ -50,7 +50,7 @@ const snapshot: Feature = (sentences) => [
   ...sentences.steps('SELECT * FROM <first> <order>', '<end>'),
 ];
 
-/** A nested transaction that no replay can repeat. */
+/** A transaction with a savepoint that the gateway cannot replay, because it has read `UUID()`. */
 const DOOMED = sequence(
   '{<begin>|<set>autocommit = 0}',
   'SELECT UUID() AS volatile, COUNT(*) FROM <table>',
@@ -144,7 +144,10 @@ const OBJECT_FEATURES = {
 
 type Profile = 'plain' | 'read-only' | 'any';
 
-/** A script repeats a few features, so that they meet each other and no single one ends most sessions. */
+/**
+ * Chooses a few features for a script to repeat. That makes them interact, and keeps any single
+ * feature from ending most sessions.
+ */
 function featuresOf(random: Random, schema: Schema, profile: Profile): readonly Feature[] {
   if (profile === 'plain') return [...DML, ...RESTORABLE];
   if (profile === 'read-only')
@@ -179,7 +182,7 @@ function block(
   return [...sentences.steps(begin), ...body, ...sentences.steps('<end>')];
 }
 
-/** What a plain script can contain although the guide does not promise to continue it. */
+/** Whether a plain script contains a statement that the gateway is not guaranteed to recover. */
 function hasException(steps: readonly Step[]): boolean {
   const has = (pattern: RegExp): boolean =>
     steps.some((step) => step.kind === 'query' && pattern.test(step.statements.join()));
@@ -190,7 +193,7 @@ interface ScriptOptions {
   readonly name: string;
   readonly idBase: number;
   readonly isReadOnly: boolean;
-  /** A fault aborts its transaction. */
+  /** Whether the script starts with a transaction that a failover must abort. */
   readonly isDoomed?: boolean;
 }
 
@@ -230,7 +233,8 @@ export function generateScript(
     capabilities,
     steps,
     isPlain: isPlain && !hasException(steps),
-    // In a retry, only the stock server would generate IDs above a high one that was rolled back.
+    // Scripts with high explicit IDs do not retry: after a rollback, only the stock server would
+    // continue its AUTO_INCREMENT values above such an ID.
     retry:
       random.chance(0.5) && !sentences.hasHighIds
         ? random.pick(['retry', ...RETRIES] as const)

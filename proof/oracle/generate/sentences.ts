@@ -23,7 +23,7 @@ export class Sentences {
     return this.#highIds > 0;
   }
 
-  /** One query for each template. `<table>` is the same in all. */
+  /** Generates one query per template. `<table>` expands to the same table in all of them. */
   steps(...templates: readonly string[]): Step[] {
     const table = this.#table();
     return templates.map((template) => query(this.sql(template, table)));
@@ -43,7 +43,7 @@ export class Sentences {
     return `s${this.#names}`;
   }
 
-  /** Prefers the first table, which has the triggers and the children. */
+  /** Picks a table, preferring the first, which has the triggers and is the foreign key parent. */
   #table(): number {
     return this.random.chance(0.5) ? 0 : this.random.whole(1, this.#schema.tables.length - 1);
   }
@@ -60,7 +60,10 @@ export class Sentences {
     });
   }
 
-  /** A literal ID never equals a generated one: it is below them all, or far above the latest. */
+  /**
+   * Expands a name or ID. Literal IDs are below or far above the generated IDs, to avoid
+   * collisions.
+   */
   #terminal(name: string, table: number): string {
     const { tables, column, spare } = this.#schema;
     const block = this.#idBase + table * IDS.perTable;

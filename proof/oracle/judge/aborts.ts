@@ -3,10 +3,11 @@ import type { Script, Step } from '../script.ts';
 import { errorOf, textsOf } from './histories.ts';
 
 /**
- * What a command can do to a transaction on a stock server, in ascending order.
- * - `harmless`: it cannot lose one.
- * - `read`: only by a deadlock on a metadata lock, so a client may ignore its error too.
+ * How a command can end a transaction on a stock server, in ascending order of risk.
+ * - `harmless`: it cannot abort the transaction.
+ * - `read`: only a metadata lock deadlock aborts it, so a client may ignore this error too.
  * - `implicit`: it commits implicitly.
+ * - `rollback`: it rolls back explicitly.
  * - `write`: it locks rows, or commits explicitly.
  */
 const RISKS = ['harmless', 'read', 'implicit', 'rollback', 'write'] as const;
@@ -17,7 +18,7 @@ const COMMENT_OR_QUOTED =
 const WRITING_FUNCTION = /^CREATE FUNCTION f\(.*\b(INSERT|REPLACE|UPDATE|DELETE)\b/m;
 const AUTOCOMMIT = 0x2;
 
-/** The first match applies. */
+/** Patterns that classify a statement's risk. The first match applies. */
 const RULES: readonly (readonly [RegExp, Risk])[] = [
   [/^ROLLBACK( WORK)?( AND NO CHAIN)?$/, 'rollback'],
   [/^(SHOW|PREPARE|DROP TEMPORARY)\b/, 'harmless'],
@@ -47,7 +48,7 @@ export function riskOfStep(script: Script, step: Step, earlier: readonly Respons
   const status = Number(valueOf(earlier.flat(), 'status') ?? AUTOCOMMIT);
   const isAutocommit = (status & AUTOCOMMIT) !== 0 && texts.length === 1;
   const risks = texts.map((sql) => riskOf(script, sql, isAutocommit));
-  // The statements after it belong to another transaction.
+  // Statements after a leading ROLLBACK belong to a new transaction.
   if (risks[0] === 'rollback') return 'rollback';
   return RISKS.findLast((risk) => risks.includes(risk)) ?? 'harmless';
 }
@@ -60,7 +61,11 @@ interface Outcome {
 const isDeadlock = ({ response }: Outcome): boolean => errorOf(response) === 1213;
 const hasSucceeded = ({ response }: Outcome): boolean => response.at(-1)?.[0] === 'status';
 
-/** @returns the index of a write or a commit that succeeded after only a read had reported the abort, or -1 */
+/**
+ * Finds a write or commit that succeeded although the abort had been reported only to a read, whose
+ * error the client may have ignored.
+ * @returns its index, or -1
+ */
 export function unwittingWrite(outcomes: readonly Outcome[]): number {
   let isUnaware = false;
   for (const [index, outcome] of outcomes.entries()) {
@@ -73,7 +78,10 @@ export function unwittingWrite(outcomes: readonly Outcome[]): number {
   return -1;
 }
 
-/** @returns the index of an error 1213 after a write had reported the abort or a rollback had ended it, or -1 */
+/**
+ * Finds an error 1213 that recurs after the abort was reported to a write or ended by a rollback.
+ * @returns its index, or -1
+ */
 export function repeatedAbort(outcomes: readonly Outcome[]): number {
   const first = outcomes.findIndex(isDeadlock);
   const end = outcomes.findIndex(

@@ -13,7 +13,7 @@ const comparison = () =>
 const accepts = (one: Comparison, stock: number, gateway: number, isAfterFault = true) =>
   !one.difference([['insert ID', `${stock}`]], [['insert ID', `${gateway}`]], isAfterFault);
 
-test('an ID may be lower only after a fault, and by at most the gaps below it', () => {
+test("an ID may be lower than the stock server's only after a fault, and only by the uncommitted IDs", () => {
   assert.equal(accepts(comparison(), 10013, 10012), true);
   assert.equal(accepts(comparison(), 10013, 10012, false), false);
   assert.equal(accepts(comparison(), 10013, 10011), false);

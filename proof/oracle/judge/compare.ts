@@ -31,7 +31,7 @@ export class Comparison {
   readonly #stored: ReadonlySet<number>;
   readonly #ids = new Map<number, number>();
 
-  /** @param tables of the stock server */
+  /** @param tables the stock server's final table rows and definitions */
   constructor(tables: Response) {
     this.#stored = storedIds(tables);
   }

@@ -1,7 +1,7 @@
 import { valueOf, type Response } from '../client/response.ts';
 import { query, type Script, type Step } from '../script.ts';
 
-/** After the manual's list of statements that cause an implicit commit. */
+/** Matches the statements that cause an implicit commit, according to the MySQL manual. */
 const COMMITS_FIRST =
   /^(ALTER|ANALYZE|BEGIN|CREATE|DROP|LOCK|RENAME|START|TRUNCATE)\b(?!.*\bTEMPORARY\s+TABLE)/is;
 const DDL = /^(ALTER|CREATE|DROP|RENAME|TRUNCATE)\b/i;
@@ -36,7 +36,9 @@ function inline({ schema }: Script, sql: string): readonly string[] {
   return body.replaceAll(/\barg\b/g, argument).split('; ');
 }
 
-/** What may have run of a command whose connection was closed: nothing, all, or up to any commit. */
+/**
+ * Lists the possible effects of an interrupted command: none, all, or everything up to a commit.
+ */
 export function partialRuns(script: Script, step: Step): readonly (readonly Step[])[] {
   const statements = statementsOf(script, step).flatMap((sql) => inline(script, sql));
   const parts = statements.flatMap((next, index) => {
@@ -46,7 +48,9 @@ export function partialRuns(script: Script, step: Step): readonly (readonly Step
   return [[], [step], ...parts];
 }
 
-/** Gives a stock session the state that an error of the gateway claims. */
+/**
+ * Returns the steps that reproduce a gateway error, and the state it implies, on the stock server.
+ */
 export function failedRun(step: Step, response: Response, rollsBack: boolean): readonly Step[] {
   const [, errno, state, message = ''] =
     /^(\d+) #(.{5})(.*)/s.exec(valueOf(response, 'error') ?? '') ?? [];

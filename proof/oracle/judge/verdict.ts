@@ -10,9 +10,10 @@ const NO_SAVEPOINT = 1305;
 
 export interface Finding extends Difference {
   /**
-   * `silent`: unlike any permitted stock run. `promise`: error 1213 or a closed connection in a plain
-   * session, or without a fault, or an abort that does not end.
-   * `refusal`: error 1235 or 1290 where MySQL returns neither.
+   * - `silent`: the results match no permitted run on the stock server.
+   * - `promise`: a guarantee was broken. A session got error 1213 or lost its connection although
+   * it was plain or had no fault, or it keeps getting error 1213.
+   * - `refusal`: the gateway returned error 1235 or 1290 where MySQL returns neither.
    */
   readonly kind: 'silent' | 'promise' | 'refusal';
 }
@@ -20,19 +21,19 @@ export interface Finding extends Difference {
 export interface Verdict {
   readonly session: ScriptedSession;
   readonly outcome: 'continued' | 'aborted' | 'closed';
-  /** Some IDs were generated again. */
+  /** Whether some AUTO_INCREMENT IDs differ from the stock server's because of the fault. */
   readonly isRenumbered: boolean;
   readonly finding: Finding | undefined;
 }
 
 interface Seen extends Transcript {
-  /** Default: the script's steps. */
+  /** The steps that were actually sent, including retries. Defaults to the script's steps. */
   readonly sent?: readonly Step[];
 }
 
 type RunOnStock = (script: Script) => Promise<Transcript>;
 
-/** A command that the gateway was sent, and the steps that stand for it on the stock server. */
+/** A command sent to the gateway, and the equivalent steps on the stock server. */
 interface Exchange {
   readonly step: Step;
   readonly response: Response;
@@ -61,7 +62,7 @@ function exchangesOf(script: Script, seen: Transcript, stock: Transcript): reado
   });
 }
 
-/** The documented response to DDL that had committed when its server failed. */
+/** Clears a response's counts, as the gateway does for DDL that committed just before a failure. */
 const withoutCounts = (response: Response): Response =>
   response.map(([name, value]): Field => [
     name,
@@ -108,7 +109,7 @@ function compare(
   };
 }
 
-/** An error that is needless, or missing. */
+/** Finds an error that the gateway returned unnecessarily, or should have returned but did not. */
 function misplacedError(
   { script, at }: ScriptedSession,
   exchanges: readonly Exchange[],
@@ -130,7 +131,7 @@ function misplacedError(
   return undefined;
 }
 
-/** Looks for a stock run that explains all that the client saw through the gateway, and the tables. */
+/** Searches for a stock server run that explains all gateway responses and the final tables. */
 export async function judge(
   session: ScriptedSession,
   seen: Seen,

@@ -6,7 +6,7 @@ import type { GatewayBed } from '../../harness/gateway.ts';
 import type { TestMember } from '../../harness/servers.ts';
 import { select } from './databases.ts';
 
-/** Room for hundreds of sessions and their tables. None of these changes a result. */
+/** Raises limits to fit hundreds of sessions and their tables. No setting affects query results. */
 const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4000,
   GLOBAL table_definition_cache = 4000, GLOBAL schema_definition_cache = 2000,
   GLOBAL stored_program_definition_cache = 2000, GLOBAL innodb_file_per_table = OFF`;
@@ -34,7 +34,7 @@ export async function asRoot<T>(
   }
 }
 
-/** Does not wait for a member that is still recovering. */
+/** Runs `use` as root on the primary, without waiting for other members to recover. */
 export async function onPrimary<T>(
   bed: GatewayBed,
   use: (root: Connection) => Promise<T>,
@@ -43,7 +43,7 @@ export async function onPrimary<T>(
   return asRoot(name === undefined ? await bed.primary() : bed.cluster.member(name), use);
 }
 
-/** Maps the items on a few connections at once. */
+/** Calls `use` for each item, on a small pool of root connections to the primary. */
 export async function mapOnPrimary<T, R>(
   bed: GatewayBed,
   items: readonly T[],

@@ -3,7 +3,7 @@ import { PASSWORD } from '../client/login.ts';
 import { anonymous, type Field, type Response } from '../client/response.ts';
 import type { Script } from '../script.ts';
 
-/** The databases that have one schema. Their account can reach no other. */
+/** A pool of databases with the same schema, and an account that can access only them. */
 interface Family {
   readonly user: string;
   readonly free: Database[];
@@ -15,7 +15,7 @@ export interface Database {
   readonly database: string;
   readonly user: string;
   readonly family: Family;
-  /** Of the last script. Undefined until the database exists. */
+  /** The `idBase` of the last script that used this database. Undefined until it is created. */
   idBase?: number;
 }
 
@@ -29,10 +29,13 @@ interface Table {
 export const select = async <T = string[]>(root: Connection, sql: string): Promise<T[]> =>
   (await root.query({ sql, rowsAsArray: true }))[0] as T[];
 
-/** The counter, and the trace of `innodb_file_per_table = OFF`. */
+/**
+ * The parts of SHOW CREATE TABLE that are not compared: the AUTO_INCREMENT counter, and the
+ * tablespace clause caused by `innodb_file_per_table = OFF`.
+ */
 const NOT_COMPARED = / AUTO_INCREMENT=\d+| \/\*!50100 TABLESPACE `innodb_system` \*\/|\n/g;
 
-/** By the other columns first, since generated IDs can differ. */
+/** Sorts rows by their non-ID columns first, because generated IDs can differ between servers. */
 const sortKey = (row: string): string => row.replaceAll(/\d{5,}/g, '') + row;
 
 export async function readTables(root: Connection, database: string): Promise<readonly Table[]> {
@@ -58,7 +61,10 @@ export class Databases {
   readonly #families = new Map<string, Family>();
   #names = 0;
 
-  /** Run one at a time: beside other transactions, an account statement can stall a replica for a second. */
+  /**
+   * Reserves a database for a script. Do not call concurrently: an account statement that runs
+   * alongside other transactions can stall a replica for a second.
+   */
   async reserve(root: Connection, script: Script): Promise<Database> {
     const family = await this.#familyOf(root, script);
     family.idleRounds = 0;
@@ -78,7 +84,8 @@ export class Databases {
       await root.query([create, ...script.schema].join(';'));
       family.initial ??= await readTables(root, database);
     }
-    // Rows with higher IDs than any before set the AUTO_INCREMENT counters without DDL.
+    // Inserting higher IDs than before sets the AUTO_INCREMENT counters. Otherwise DDL must reset
+    // them.
     const stale = (idBase ?? -1) < (script.idBase ?? 0) ? [] : (family.initial ?? []);
     const counters = stale
       .filter(({ definition }) => definition.includes('AUTO_INCREMENT'))
@@ -97,7 +104,7 @@ export class Databases {
         ({ name, definition }) => name !== table.name || definition !== table.definition,
       ),
     );
-    // Only generated scripts are known to change nothing but tables and views.
+    // Reuse a database only after a generated script, which changes nothing but tables and views.
     if (lent.idBase !== Infinity && tables.length - added.length === initial.length) {
       for (const { kind, name } of added) await root.query(`DROP ${kind} ${name}`);
       free.push(lent);
@@ -113,7 +120,7 @@ export class Databases {
     ];
   }
 
-  /** Drops the schemas that recent rounds have not used. No database may be on loan. */
+  /** Drops the schemas that recent rounds have not used. All databases must have been released. */
   async endRound(root: Connection): Promise<void> {
     for (const [key, family] of this.#families) {
       family.idleRounds += 1;

@@ -8,7 +8,10 @@ import type { Timing } from '../script.ts';
 import { asRoot } from './cluster.ts';
 import { select } from './databases.ts';
 
-/** Makes the sessions with this timing send their next command. @returns their number */
+/**
+ * Makes the sessions with this timing send their next command.
+ * @returns the number of those sessions
+ */
 export type Send = (timing: Timing) => number;
 
 async function binlogEnd(root: Connection): Promise<readonly [file: string, position: number]> {
@@ -16,7 +19,10 @@ async function binlogEnd(root: Connection): Promise<readonly [file: string, posi
   return [file, Number(position)];
 }
 
-/** Waits until so many sessions wait in a commit, or no more arrive. @returns how many do */
+/**
+ * Waits until `expected` sessions are blocked in a commit, or their number stops growing.
+ * @returns the number of blocked sessions
+ */
 async function waitingCommits(root: Connection, expected: number): Promise<number> {
   let count = 0;
   for (let quietPolls = 0; count < expected && quietPolls < 10; quietPolls += 1) {
@@ -33,7 +39,10 @@ async function waitingCommits(root: Connection, expected: number): Promise<numbe
   return count;
 }
 
-/** Kills the primary with commands at each stage. A frozen replica reads its socket when it thaws. */
+/**
+ * Kills the primary while commands are at each stage of replication. The replicas are frozen
+ * meanwhile, and still receive the data in their socket buffers when they resume.
+ */
 export async function kill(bed: GatewayBed, send: Send): Promise<void> {
   const primary = await bed.primary();
   const replicas = bed.cluster.members.filter((member) => member !== primary);
@@ -52,7 +61,7 @@ export async function kill(bed: GatewayBed, send: Send): Promise<void> {
   await sleep(50);
   await takeDown(bed.cluster, primary);
   await Promise.all(replicas.map((replica) => replica.thaw()));
-  // Without the commits that nobody acknowledged, the member rejoins without a slow re-seed.
+  // Drop the unacknowledged commits, so that the member rejoins without a slow re-seed.
   await truncate(join(primary.dataDir, file), position);
   await anotherPrimary(bed.operator, primary.name);
   bed.cluster.down.delete(primary.name);

@@ -13,9 +13,9 @@ import type { Script } from '../script.ts';
 import { Databases } from './databases.ts';
 
 export interface Transcript {
-  /** One for each step, until the connection ends. */
+  /** One response per step, up to the step at which the connection closed. */
   readonly responses: readonly Response[];
-  /** After the session has ended. */
+  /** The tables' rows and definitions after the session ended. */
   readonly tables: Response;
 }
 
@@ -53,7 +53,7 @@ export class Stock {
       // MySQL's defaults, which some builds replace with utf8mb3.
       '--character-set-server=utf8mb4',
       '--collation-server=utf8mb4_0900_ai_ci',
-      // All servers on a machine share a small limit, fs.aio-max-nr.
+      // All servers on a machine share the low fs.aio-max-nr limit.
       '--innodb-use-native-aio=OFF',
       ...extraOptions,
     ];
@@ -79,7 +79,10 @@ export class Stock {
     return new Stock(guardian, port, root);
   }
 
-  /** Equal scripts of a round share one run. @throws Error if the schema or the rows are invalid */
+  /**
+   * Runs a script. The result is cached for identical scripts until the round ends.
+   * @throws Error if the schema or the rows are invalid
+   */
   run(script: Script): Promise<StockRun> {
     const key = JSON.stringify(script);
     const result = this.#runs.get(key) ?? this.#enqueue(() => this.#run(script));

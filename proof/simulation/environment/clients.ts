@@ -6,46 +6,48 @@ import { simulatedSessions } from '../mysql/session.ts';
 import { HOST } from './network.ts';
 import { newProcess } from './timeline.ts';
 
-/** How long the service waits for one write, and for one look at a member, ms. */
+/** The timeouts for a write, and for probing whether a member is the primary. */
 const WRITE_MS = 1000;
-const LOOK_MS = 300;
-/** Between two looks for the primary, ms. */
-const AGAIN_MS = 50;
-/** A request is given up after so long, ms. */
+const PROBE_MS = 300;
+/** The pause between attempts to find the primary. */
+const RETRY_MS = 50;
+/** A client abandons a write after retrying for this long. */
 const GIVE_UP_MS = 10_000;
-/** A replica that has not heard its source for so long is not read, ms. */
+/** Clients do not read from a replica that has received nothing from its source for this long. */
 const FRESH_MS = 1000;
 
-/** What the clients of a schedule do. */
+/** The client workload of a simulation run. */
 export interface Load {
   readonly writers: number;
-  /** Between two writes of one writer, ms. */
+  /** A writer's mean pause between writes. */
   readonly pauseMs: number;
-  /** Default: one. */
+  /** The number of readers. Defaults to 1. */
   readonly readers?: number;
   /**
-   * False: a writer gives a failed write up. Its hung commit then has no twin on the next primary,
-   * so no duplicate key keeps a member from applying both histories.
+   * Whether writers retry failed writes. Without retries, a hung commit is not repeated on the next
+   * primary, so no duplicate key error stops a member from applying both primaries' histories.
    */
   readonly retries?: boolean;
   /** How long a writer waits for a response, ms. */
   readonly timeoutMs?: number;
 }
 
-/** What a client does: a writer of that number, or a reader of the member of that number. */
+/**
+ * A client event. It is reported with the writer's index, or for `reads` with the member's index.
+ */
 export type Doing = 'reads' | 'begins a write' | 'has written' | 'gives up';
 
 /**
- * Writers that find the primary as the service does, try again under the same key, and read
- * replicas.
+ * The simulated clients. Writers find the primary as the service does, and retry with the same
+ * idempotency key. Readers read from replicas.
  */
 export class Clients {
-  /** Writes that were acknowledged, by the time when they began. */
+  /** The start time of the most recently started write that was acknowledged. */
   lastBegun = -1;
   acknowledged = 0;
-  /** No new write begins. */
+  /** Set this to make the writers stop after their current write. */
   stopped = false;
-  /** Told of each request, where somebody wants to know. */
+  /** An optional listener for client events. */
   watch: ((doing: Doing, number: number) => void) | undefined;
   readonly process = newProcess('clients');
   readonly writers: number;
@@ -54,7 +56,7 @@ export class Clients {
   readonly #world: World;
   readonly #random: Random;
   readonly #open: OpenSession;
-  /** The highest epoch that any of them has seen: never back to a lower one. */
+  /** The highest epoch that any client has seen. Primaries of lower epochs are ignored. */
   #epoch = 0;
 
   constructor(world: World, random: Random, load: Load) {
@@ -76,7 +78,7 @@ export class Clients {
       let mayTry = true;
       while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
-        if (session === undefined) await this.#sleep(AGAIN_MS);
+        if (session === undefined) await this.#sleep(RETRY_MS);
         else if (await responded(session, `w${writer}-${number}`, timeoutMs)) {
           this.#succeeded();
           this.lastBegun = Math.max(this.lastBegun, begun);
@@ -91,7 +93,7 @@ export class Clients {
     }
   }
 
-  /** Longest time without an acknowledged write since the first, ms. */
+  /** The longest time without an acknowledged write, counted from the first one. */
   gapMs(): number {
     return Math.max(this.#gapMs, this.#world.timeline.now - this.#last);
   }
@@ -124,16 +126,18 @@ export class Clients {
       member,
       login: { user: USERS.service, password: '' },
       via: 'clients',
-      deadlineMs: LOOK_MS,
+      deadlineMs: PROBE_MS,
     }).catch(() => undefined);
-    const rows = await session?.query('FIND', LOOK_MS).catch(() => undefined);
+    const rows = await session?.query('FIND', PROBE_MS).catch(() => undefined);
     if (session !== undefined && rows?.[0] !== undefined)
       return { epoch: Number(rows[0]['epoch']), session };
     session?.end();
     return undefined;
   }
 
-  /** A read of a replica that follows the newest known primary: what it shows must stay. */
+  /**
+   * Reads a random replica if it follows the latest known primary. Data read must never be lost.
+   */
   #read(): void {
     const { members, timeline, checks } = this.#world;
     const member = this.#random.pick(members);

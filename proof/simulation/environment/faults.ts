@@ -14,9 +14,9 @@ import {
 import { HOST } from './network.ts';
 import type { OperatorHost } from './operators.ts';
 
-/** A jump of a member's clock, ms: an hour. */
+/** The size of a clock jump: one hour. */
 const JUMP_MS = 3_600_000;
-/** What applying takes on a member that lags, ms. */
+/** The range of the time that a lagging member needs to apply one transaction. */
 const LAG_MS = [50, 1500] as const;
 const STOP_TIMEOUT_MS = 20_000;
 const SLOW_MS = 50;
@@ -24,17 +24,19 @@ const LEASE_LOST_MS = 3000;
 const OPERATORS = [HOST.operators, HOST.operators + 1];
 const OUTSIDE = [...OPERATORS, HOST.clients];
 
-/** What a fault happens to. */
+/** The member and operator that a fault targets. */
 interface FaultSite {
   readonly member: ModelMember;
   readonly operator: OperatorHost | undefined;
 }
 
-/** Lets the faults of a schedule happen, at their times or at an operator's statements. */
+/**
+ * Injects a schedule's faults, either at their time or when an operator sends a given statement.
+ */
 export class Faults {
   readonly #world: World;
   readonly #operators: readonly OperatorHost[];
-  /** Faults that come at a statement, and how many times it has to come for that. */
+  /** Faults that wait for a trigger statement, with the number of matches still needed. */
   readonly #waiting: { readonly fault: Fault; readonly on: Trigger; left: number }[] = [];
 
   constructor(world: World, operators: readonly OperatorHost[], { faults }: Schedule) {
@@ -47,7 +49,7 @@ export class Faults {
     }
   }
 
-  /** An operator's statement is about to have effect. */
+  /** Fires matching triggers. Called just before an operator's statement takes effect. */
   statement(member: ModelMember, host: number, sql: string): void {
     const { now } = this.#world.timeline;
     const awaited = this.#waiting.filter(
@@ -64,7 +66,7 @@ export class Faults {
     }
   }
 
-  /** Nothing more happens, and everything that was broken is whole. */
+  /** Cancels pending triggers, and ends the active faults. */
   heal(): void {
     this.#waiting.length = 0;
     const { network, members, timeline } = this.#world;
@@ -182,7 +184,7 @@ export class Faults {
     },
   };
 
-  /** From each other member, and from others, to one. */
+  /** Lists the network links to `member` from the other members and from the `outside` hosts. */
   #around(member: ModelMember, outside: readonly number[]): readonly (readonly [number, number])[] {
     return [
       ...this.#world.members.filter((one) => one !== member).map(({ index }) => index),
@@ -211,7 +213,7 @@ export class Faults {
     return found;
   }
 
-  /** Who is open for writes; without one the first. */
+  /** Returns the member that accepts writes, or the first member if none does. */
   #primary(): ModelMember | undefined {
     const { members } = this.#world;
     return members.find(({ mysqld }) => mysqld?.isOpen === true) ?? members[0];
@@ -235,7 +237,7 @@ export class Faults {
       this.#down(member, forMs * this.#world.random.between(0.2, 1), how);
   }
 
-  /** As the supervisor stops it: offline first, then SIGTERM, and at last SIGKILL. */
+  /** Stops mysqld as the supervisor does: offline_mode first, then SIGTERM, and finally SIGKILL. */
   #stop(member: ModelMember, forMs: number): void {
     const { mysqld } = member;
     if (mysqld === undefined || mysqld.process.pausedAt !== undefined) return;

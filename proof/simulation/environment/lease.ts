@@ -1,30 +1,34 @@
 /**
- * As the Lease of Kubernetes: renewed while its holder runs, taken by another once it has expired.
+ * Models a Kubernetes Lease. Its holder renews it, and another operator can take it once it
+ * expires.
  */
 export class Lease {
-  /** Nobody gets it before, ms. */
+  /** Until this simulated time, the current holder fails to renew the Lease. */
   lostUntil = 0;
   readonly isThere: boolean;
   #holder = '';
   #until = 0;
   readonly #last = new Map<string, number>();
 
-  /** @param isThere false where the platform has none */
+  /** @param isThere false if the platform has no Lease */
   constructor(isThere: boolean) {
     this.isThere = isThere;
   }
 
-  /** Whether somebody else has it. */
+  /** Whether another operator holds the Lease. */
   heldByOther(name: string, now: number): boolean {
     return this.#holder !== '' && this.#holder !== name && now < this.#until;
   }
 
-  /** Whether an operator had it a moment ago. */
+  /** Whether an operator held the Lease recently enough to still be acting on it. */
   heldLately(name: string, now: number): boolean {
     return now - (this.#last.get(name) ?? -Infinity) < LEASE_MS + LATELY_MS;
   }
 
-  /** Takes or renews it. @returns whether it is held now */
+  /**
+   * Acquires or renews the Lease.
+   * @returns whether this operator now holds it
+   */
   take(name: string, now: number): boolean {
     if (!this.isThere || this.heldByOther(name, now)) return false;
     if (now < this.lostUntil && this.#holder === name) {
@@ -38,9 +42,9 @@ export class Lease {
   }
 }
 
-/** From the answer of the lease to the last statement that rests on it, ms. */
+/** The maximum delay from a Lease response to the last statement that relies on it. */
 const LATELY_MS = 3000;
-/** How long it holds without being renewed, ms. */
+/** How long the Lease stays valid without renewal. */
 export const LEASE_MS = 5000;
-/** How often it is renewed, ms. */
+/** The interval between Lease renewals. */
 export const RENEW_MS = 1500;

@@ -4,33 +4,33 @@ import type { Process, Timeline } from './timeline.ts';
 /** How many members there are. */
 export const N = 3;
 
-/** Hosts on the network. Members have the numbers from 0 on. */
+/** The host numbers of the first operator and of the clients. Members are numbered from 0. */
 export const HOST = { operators: 8, clients: 12 } as const;
 
-/** One way between two hosts within one connection: what is sent first arrives first. */
+/** One direction of a connection between two hosts. Packets arrive in the order sent. */
 export interface Way {
   readonly from: number;
   readonly to: number;
   last: number;
 }
 
-/** How long a packet is on its way, ms: nearly always little, now and then much. */
+/** Packet latency is up to `FAST_MS`, and with probability `SLOW_CHANCE` up to `SLOW_MS` more. */
 const FAST_MS = 0.6;
 const SLOW_MS = 40;
 const SLOW_CHANCE = 0.004;
-/** After a cut is healed, lost packets are sent again within this, ms. */
-const AGAIN_MS = 250;
+/** After a partition heals, packets are retransmitted within this time. */
+const RETRANSMIT_MS = 250;
 
 /**
- * The network between members, operators and clients, which loses nothing for good, as TCP does
- * not, but may hold it back.
+ * The network between members, operators and clients. As with TCP, packets can be delayed but are
+ * eventually delivered.
  */
 export class Network {
   readonly #timeline: Timeline;
   readonly #random: Random;
-  /** By `from > to`: since when nothing gets through, and what waits. */
+  /** The partitioned directions by host pair, with their start time and undelivered packets. */
   readonly #cuts = new Map<number, { readonly since: number; readonly held: (() => void)[] }>();
-  /** Milliseconds more, everywhere. */
+  /** Extra latency for every packet, in milliseconds. */
   slowness = 0;
 
   constructor(timeline: Timeline, random: Random) {
@@ -38,20 +38,22 @@ export class Network {
     this.#random = random;
   }
 
-  /** Lets something happen at the other end. */
+  /** Sends a packet. `call` runs when it arrives. */
   send(way: Way, call: () => void, process?: Process): void {
     const cut = this.#cuts.size === 0 ? undefined : this.#cuts.get(key(way));
     if (cut !== undefined)
-      cut.held.push(() => this.#deliver(way, call, process, this.#random.between(1, AGAIN_MS)));
+      cut.held.push(() =>
+        this.#deliver(way, call, process, this.#random.between(1, RETRANSMIT_MS)),
+      );
     else this.#deliver(way, call, process, this.#latency());
   }
 
-  /** Whether nothing gets through. */
+  /** Whether packets from one host to the other are blocked. */
   isCut(from: number, to: number): boolean {
     return this.#cuts.has(key({ from, to }));
   }
 
-  /** Since when nothing gets through; undefined when it does. */
+  /** When packets in this direction became blocked, or undefined if they are not. */
   cutSince(from: number, to: number): number | undefined {
     return this.#cuts.get(key({ from, to }))?.since;
   }
@@ -64,10 +66,10 @@ export class Network {
   heal(from: number, to: number): void {
     const held = this.#cuts.get(key({ from, to }))?.held ?? [];
     this.#cuts.delete(key({ from, to }));
-    for (const again of held) again();
+    for (const retransmit of held) retransmit();
   }
 
-  /** A machine is gone: what it has sent and nobody has got is gone too. */
+  /** Drops the blocked packets of a machine that has lost power. */
   forget(from: number): void {
     for (const [at, { held }] of this.#cuts) if (Math.floor(at / HOSTS) === from) held.length = 0;
   }

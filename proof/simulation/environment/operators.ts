@@ -11,7 +11,7 @@ import { HOST } from './network.ts';
 import { newProcess, type Process } from './timeline.ts';
 
 const nothing = (): void => undefined;
-/** Counts nothing. */
+/** No-op metrics for a simulated operator. */
 export const NO_TALLY: Tally = {
   failover: nothing,
   switchover: nothing,
@@ -21,7 +21,7 @@ export const NO_TALLY: Tally = {
   writeGap: nothing,
 };
 
-/** Simulated time for a process. */
+/** Creates a process's clock, which runs on simulated time. */
 export function clockOf({ timeline }: World, process: Process): Clock {
   return {
     now: () => timeline.now,
@@ -46,7 +46,7 @@ export function clockOf({ timeline }: World, process: Process): Clock {
   };
 }
 
-/** A machine on which the operator's own code runs. */
+/** A simulated machine that runs the real operator code. */
 export class OperatorHost {
   readonly name: string;
   readonly host: number;
@@ -62,7 +62,7 @@ export class OperatorHost {
     this.host = HOST.operators + index;
   }
 
-  /** Starts an operator, unless one runs. */
+  /** Starts the operator unless it is already running. */
   start(): void {
     if (this.process !== undefined) return;
     const world = this.#world;
@@ -90,7 +90,7 @@ export class OperatorHost {
     if (world.lease.isThere) this.#renew(process);
   }
 
-  /** It is gone at once; the kernel closes its connections. */
+  /** Kills the operator immediately. The kernel closes its connections. */
   kill(): void {
     if (this.process === undefined) return;
     this.#world.history?.note(this.name, 'is killed');
@@ -112,13 +112,16 @@ export class OperatorHost {
     this.#world.timeline.resume(this.process);
   }
 
-  /** A person asks for another primary, if this one acts. */
+  /**
+   * Simulates an administrator's switchover request, which only the active operator carries out.
+   */
   requestSwitchover(): void {
     if (this.process?.pausedAt === undefined) this.loop?.requestSwitchover(undefined);
   }
 
   /**
-   * A person reads what would be lost and accepts it, if this one acts and refuses to go on alone.
+   * Simulates `holdfast failover --accept-loss`. It takes effect only if this operator is active
+   * and has refused an automatic failover.
    */
   acceptLoss(): void {
     const { loop, process } = this;
@@ -141,12 +144,12 @@ export class OperatorHost {
     );
   }
 
-  /** What the API server says, a little later. */
-  #later<T>(ask: () => T): Promise<T> {
+  /** Simulates a request to the Kubernetes API server, with latency in both directions. */
+  #later<T>(request: () => T): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<T>();
     const { timeline, random } = this.#world;
     timeline.after(random.between(1, 20), () => {
-      const response = ask();
+      const response = request();
       timeline.after(random.between(1, 20), () => resolve(response), this.process, 'packet');
     });
     return promise;

@@ -1,27 +1,28 @@
-/** Something that runs, may stand still for a while, and may be dead. */
+/** A simulated process, which can be running, frozen or dead. */
 export interface Process {
   readonly name: string;
   alive: boolean;
-  /** Since when it stands still, ms; undefined while it runs. */
+  /** When the process was frozen (simulated ms), or undefined while it runs. */
   pausedAt: number | undefined;
-  /** What would have happened in it while it stood still. */
+  /** The events that became due while the process was frozen. */
   readonly backlog: Entry[];
   /**
-   * Code with promises runs in it; mysqld and the kernels of the machines are models without any.
+   * Whether the process uses promises, so that microtasks must run after each of its events. The
+   * models of mysqld and the kernel use only callbacks.
    */
   readonly hasPromises: boolean;
 }
 
-/** Something that will happen. */
+/** A scheduled event. */
 export interface Entry {
   time: number;
   readonly kind: 'timer' | 'packet';
   readonly process: Process | undefined;
-  /** undefined once it was taken back. */
+  /** The event's callback, or undefined once it is canceled. */
   call: (() => void) | undefined;
 }
 
-/** A process that has just started, with code that waits for promises. */
+/** Creates a running process whose code uses promises. */
 export const newProcess = (name: string): Process => ({
   name,
   alive: true,
@@ -30,42 +31,48 @@ export const newProcess = (name: string): Process => ({
   hasPromises: true,
 });
 
-/** The same of a model, without promises. */
+/** Creates a running process whose code uses only callbacks. */
 export const newModel = (name: string): Process => ({ ...newProcess(name), hasPromises: false });
 
-/** What answers for a machine whatever runs there. */
+/** The kernel, which handles connection attempts even when no server is running. */
 export const KERNEL = newModel('kernel');
 
-/** V8's own checkpoint, as after each callback of Node's. */
+/** Returns a function that drains V8's microtask queue, as Node.js does after each callback. */
 function checkpoint(): () => void {
   process.getBuiltinModule('node:v8').setFlagsFromString('--allow-natives-syntax');
   // oxlint-disable-next-line typescript/no-implied-eval -- the syntax is V8's alone
   return new Function('%PerformMicrotaskCheckpoint()') as () => void;
 }
 
-/** A browser has no such call: see `proof/site/live.ts`. */
+/** Browsers cannot drain microtasks synchronously. `proof/site/live.ts` awaits them instead. */
 const settlePromises = typeof process === 'undefined' ? () => undefined : checkpoint();
 
-/** Simulated time: what is to happen, in order. Must run outside of any promise's callback. */
+/** The simulated clock and its event queue. Must not be stepped from a promise callback. */
 export class Timeline {
   now = 0;
-  /** A model has settled a promise of somebody's; to look for such after each step takes time. */
-  unsettled = false;
   /**
-   * Runs everything that promises have made due, now: so a whole schedule is one synchronous run.
+   * Set when callback-only code may have settled a promise. Draining after every step is too slow.
    */
+  unsettled = false;
+  /** Runs all pending promise callbacks now, which lets a whole schedule run synchronously. */
   settle = settlePromises;
-  /** What comes first stands last. */
+  /** Sorted by descending time, so that the next event is the last element. */
   readonly #entries: Entry[] = [];
 
-  /** Lets something happen after a time, ms, in a process or in nobody's. */
+  /**
+   * Schedules a callback after `ms`. If it belongs to a process, it runs only while that process
+   * does.
+   */
   after(ms: number, call: () => void, process?: Process, kind: Entry['kind'] = 'timer'): Entry {
     const entry: Entry = { time: this.now + Math.max(0, ms), kind, process, call };
     this.#add(entry);
     return entry;
   }
 
-  /** Lets one thing happen. @returns whether there was one before that time */
+  /**
+   * Runs the next event.
+   * @returns false if no event is due by `until`
+   */
   step(until: number): boolean {
     const entry = this.#entries.at(-1);
     if (entry === undefined || entry.time > until) {
@@ -86,14 +93,14 @@ export class Timeline {
     return true;
   }
 
-  /** Lets it stand still: nothing happens in it. */
+  /** Freezes a process. Its events are deferred until it resumes. */
   pause(process: Process): void {
     process.pausedAt ??= this.now;
   }
 
   /**
-   * Lets it go on, unless it is dead: its timers fire first, then it reads what has arrived, as an
-   * event loop does after a stop.
+   * Resumes a frozen process unless it is dead. Overdue timers fire before received packets are
+   * handled, as in a real event loop.
    */
   resume(process: Process): void {
     if (process.pausedAt === undefined || !process.alive) return;
@@ -107,7 +114,7 @@ export class Timeline {
     }
   }
 
-  /** After all that comes at the same time. */
+  /** Inserts an event so that it runs after existing events with the same time. */
   #add(entry: Entry): void {
     let low = 0;
     let high = this.#entries.length;

@@ -7,11 +7,12 @@ import { N, Network } from './network.ts';
 import { Timeline } from './timeline.ts';
 
 /**
- * Told what happens: when (ms), to whom, what; and which member it is about, where that is known.
+ * Receives a simulation log line: its simulated time in ms, its source, its text, and optionally
+ * the member that it concerns.
  */
 export type Tell = (at: number, who: string, what: string, about?: About) => void;
 
-/** What differs from one world to the other. */
+/** The options of {@link newWorld}. */
 interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
   readonly seed: number;
   readonly hasLease: boolean;
@@ -19,7 +20,7 @@ interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
   readonly ChecksOf?: typeof SafetyChecks;
 }
 
-/** A world whose members have not started yet. */
+/** Creates a simulated world whose members have not started yet. */
 export function newWorld({
   seed,
   hasLease,

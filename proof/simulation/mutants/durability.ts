@@ -1,6 +1,6 @@
 import type { Edit } from './mutate.ts';
 
-/* The rules of docs/internals/durability.md. */
+/* Mutants that each remove one safety rule of docs/internals/durability.md. */
 
 const edit = (file: string, find: string, replace: string): Edit => ({
   file: `operator/${file}.ts`,
@@ -11,17 +11,19 @@ const edit = (file: string, find: string, replace: string): Edit => ({
 export const DURABILITY_MUTANTS = [
   {
     name: 'restarted-witness',
-    rule: 'A replica that skipped syncs and restarted is no witness without its guarantor.',
+    rule:
+      'A replica that restarted with an unsynced relay log counts toward a quorum only with its ' +
+      'guarantor.',
     edits: [edit('decide/witness', 'name === status.guarantor', "name !== ''")],
   },
   {
     name: 'guarantor-ignored',
-    rule: 'Together with its guarantor, a restarted replica is a witness.',
+    rule: 'A restarted replica counts toward a quorum if its guarantor is present.',
     edits: [edit('decide/witness', 'name === status.guarantor', "name === ''")],
   },
   {
     name: 'judged-by-new-mode',
-    rule: 'The mode before the restart decides whether a replica may have forgotten.',
+    rule: 'The durability mode before a restart determines whether a replica may have lost writes.',
     edits: [
       edit(
         'mysql/durability',

@@ -6,7 +6,7 @@ import { edited } from './mutate.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-test('each mutant finds the text that it changes, once', () => {
+test("each mutant's search text occurs exactly once in its source file", () => {
   for (const { edits } of MUTANTS)
     for (const edit of edits) edited(readFileSync(join(ROOT, edit.file), 'utf8'), edit);
 });

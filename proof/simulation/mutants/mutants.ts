@@ -3,10 +3,10 @@ import type { Edit } from './mutate.ts';
 import { OVERLOAD_MUTANTS } from './overload.ts';
 import { REWIND_MUTANTS } from './rewind.ts';
 
-/** A rule of the operator's, taken away: the simulation must notice. */
+/** A code change that removes one of the operator's safety rules. The simulation must detect it. */
 interface Mutant {
   readonly name: string;
-  /** The rule that is missing. */
+  /** The safety rule that this mutant removes. */
   readonly rule: string;
   readonly edits: readonly Edit[];
 }
@@ -57,7 +57,7 @@ const FENCES: readonly Mutant[] = [
   },
   {
     name: 'fence-under-a-failing-applier',
-    rule: 'No other source while an applier that was just started may stop again.',
+    rule: 'The source is not changed while a restarted applier may still fail again.',
     edits: [
       mysql(
         'control',
@@ -74,20 +74,20 @@ const FENCES: readonly Mutant[] = [
   {
     name: 'shown-too-early',
     rule:
-      'Nobody reads from a follower what the new primary alone has from an earlier time, ' +
-      'before the epoch row is acknowledged.',
+      'Until the epoch row is acknowledged, replicas serve no earlier transactions that only the ' +
+      'new primary had.',
     edits: [
       act('promote', 'getsUnacknowledged(status, primary.status)', 'status.executed.size < 0'),
     ],
   },
   {
     name: 'fence-not-at-all',
-    rule: 'Fenced members acknowledge for nobody.',
+    rule: 'Fenced members acknowledge no writes.',
     edits: [act('fence', '  await control.fence(member.status);\n', '')],
   },
   {
     name: 'fence-without-look',
-    rule: 'Look before fencing: a failover that cannot fence enough has fenced nobody.',
+    rule: 'The quorum is checked before any member is fenced.',
     edits: [
       decide(
         'quorum',
@@ -115,7 +115,7 @@ const FENCES: readonly Mutant[] = [
   },
   {
     name: 'no-roll-forward',
-    rule: 'What is half done is rolled forward.',
+    rule: 'An interrupted failover is completed.',
     edits: [
       decide(
         'roles',
@@ -130,8 +130,8 @@ const EPOCHS: readonly Mutant[] = [
   {
     name: 'promise-forgotten',
     rule:
-      'Who lost its promise with its data receives nothing before A + 1 others know of no ' +
-      'later epoch.',
+      'A member that lost its promise with its data does not replicate until A + 1 others ' +
+      'confirm that there is no later epoch.',
     edits: [
       act(
         'rejoin',
@@ -147,7 +147,7 @@ const EPOCHS: readonly Mutant[] = [
   },
   {
     name: 'set-before-epoch',
-    rule: 'The highest epoch row wins, before any set is compared.',
+    rule: 'An election compares epoch rows before GTID sets.',
     edits: [
       decide(
         'election',
@@ -158,9 +158,7 @@ const EPOCHS: readonly Mutant[] = [
   },
   {
     name: 'errant-follower-refuses',
-    rule:
-      'What another with the epoch row lacks, and is not its writer’s own, hinders no ' +
-      'election.',
+    rule: 'Errant transactions on a member with the latest epoch row do not block an election.',
     edits: [
       decide(
         'election',
@@ -171,7 +169,7 @@ const EPOCHS: readonly Mutant[] = [
   },
   {
     name: 'not-all-contained',
-    rule: 'The winner contains what the others have.',
+    rule: 'The elected member has all transactions of the other fenced members.',
     edits: [
       decide(
         'election',
@@ -182,7 +180,7 @@ const EPOCHS: readonly Mutant[] = [
   },
   {
     name: 'unapplied-loses',
-    rule: 'What lies in relay logs is applied before anybody is elected.',
+    rule: 'Relay logs are applied before a member is elected.',
     edits: [
       decide('election', 'if (waiting.length > 0)', 'if (waiting.length > 9)'),
       decide('election', 'return holdingBack.length > 0 ?', 'return holdingBack.length > 9 ?'),
@@ -225,12 +223,12 @@ const LOCKS: readonly Mutant[] = [
   },
   {
     name: 'sleeper-keeps-locks',
-    rule: "The lease's holder ends the sessions that hold another's locks.",
+    rule: 'The Lease holder kills the sessions in which another operator holds locks.',
     edits: [mysql('member-lock', 'if (id > 0 && id !== this.#session?.id)', 'if (id < 0)')],
   },
   {
     name: 'kill-without-lease',
-    rule: "Only the lease's holder ends another's sessions.",
+    rule: "Only the Lease holder kills another operator's sessions.",
     edits: [
       mysql('locks', 'await platform.mayTakeLocks()', '(await platform.mayTakeLocks()) || true'),
     ],
@@ -240,7 +238,7 @@ const LOCKS: readonly Mutant[] = [
 const DEMOTIONS: readonly Mutant[] = [
   {
     name: 'source-off-first',
-    rule: 'Demotion closes the clients before the source side goes off.',
+    rule: 'Demotion disconnects clients before it disables semisynchronous replication.',
     edits: [
       act(
         'demote',
@@ -253,7 +251,7 @@ const DEMOTIONS: readonly Mutant[] = [
   },
   {
     name: 'open-before-compare',
-    rule: 'A member is closed until it was compared.',
+    rule: "A rejoining member serves no reads until its GTIDs are compared with the primary's.",
     edits: [
       act(
         'rejoin',
@@ -278,12 +276,12 @@ const DEMOTIONS: readonly Mutant[] = [
 const WIPES: readonly Mutant[] = [
   {
     name: 'wipe-without-copies',
-    rule: 'Before a wipe A others have everything.',
+    rule: 'A member is wiped only if enough other members have all transactions.',
     edits: [decide('wipe', 'if (copies.length >= needed)', 'if (copies.length >= 0)')],
   },
   {
     name: 'wipe-while-receiving',
-    rule: 'Nothing is received between the verdict and the wipe.',
+    rule: 'A member receives no transactions between the decision to wipe it and the wipe.',
     edits: [
       act(
         'rejoin',
@@ -299,22 +297,22 @@ const WIPES: readonly Mutant[] = [
   },
   {
     name: 'wipes-side-by-side',
-    rule: 'Two wipes never rely on each other.',
+    rule: "Two concurrent wipes never count on each other's copy of the data.",
     edits: [{ file: 'common/async/mutex.ts', find: 'await before;', replace: 'void before;' }],
   },
   {
     name: 'given-up-copies',
-    rule: 'Who is given up holds no copy.',
+    rule: 'A member that is marked for wiping does not count as a copy.',
     edits: [decide('wipe', '!status.isGivenUp && ', '')],
   },
   {
     name: 'errant-donor',
-    rule: 'The donor of a copy has nothing that the primary lacks.',
+    rule: 'A CLONE donor has no transaction that the primary lacks.',
     edits: [decide('donor', '!isErrant &&', '')],
   },
   {
     name: 'wiped-counts-at-once',
-    rule: 'A wiped member counts only once it has everything.',
+    rule: 'A wiped member counts toward a quorum only after it has caught up.',
     edits: [
       act(
         'rejoin',
@@ -330,7 +328,7 @@ const WIPES: readonly Mutant[] = [
 const LAST_COPY: readonly Mutant[] = [
   {
     name: 'last-copy-unnoted',
-    rule: 'The last member with data notes that it is the last one before anything else.',
+    rule: 'The only member with data first records that it is the last copy.',
     edits: [
       act(
         'demote',
@@ -355,12 +353,12 @@ const LAST_COPY: readonly Mutant[] = [
 const TRUST: readonly Mutant[] = [
   {
     name: 'settings-unseen',
-    rule: 'A member whose settings keep no acknowledgement is no witness.',
+    rule: 'A member with unsafe durability settings does not count toward a quorum.',
     edits: [decide('quorum', ' && status.unsafe.length === 0 &&', ' &&')],
   },
   {
     name: 'mark-unseen',
-    rule: '"All empty" is a first start only when all N answer and the mark is not there.',
+    rule: 'An empty cluster is bootstrapped only if all members respond and it was never initialized.',
     edits: [
       decide(
         'decide',
@@ -415,7 +413,7 @@ const OLD_COMMITS: readonly Mutant[] = [
   },
   {
     name: 'copy-of-an-errant-wins',
-    rule: 'A member that has all that a marked one has is not elected.',
+    rule: 'A member that has all transactions of an errant member is not elected.',
     edits: [decide('election', '!isEligible(other) &&', 'false &&')],
   },
   {
@@ -449,7 +447,7 @@ const BACKLOGS: readonly Mutant[] = [
   },
   {
     name: 'switches-without-reconnect',
-    rule: 'Acknowledgements end only with the connection.',
+    rule: 'A replica must reconnect to stop acknowledging.',
     edits: [mysql('acknowledging', 'await control.stopReceiver();', 'await Promise.resolve();')],
   },
 ];
@@ -462,7 +460,7 @@ const BYPASSES: readonly Mutant[] = [
   },
   {
     name: 'unlogged-unrecorded',
-    rule: 'A bypass is recorded before mysqld can forget it.',
+    rule: 'A replication bypass is recorded before a restart of mysqld erases the evidence.',
     edits: [
       decide('integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
       observe('inspector', 'bypass ?? before?.bypass', 'bypass'),
@@ -506,7 +504,7 @@ const BYPASSES: readonly Mutant[] = [
   },
 ];
 
-/** Each rule's mutant. */
+/** All mutants, one per safety rule. */
 export const MUTANTS: readonly Mutant[] = [
   ...FENCES,
   ...EPOCHS,

@@ -1,15 +1,18 @@
 import { registerHooks } from 'node:module';
 
-/** A change of one file, as text. */
+/** A text replacement in one source file. */
 export interface Edit {
-  /** From the project's directory on. */
+  /** The path relative to the repository root. */
   readonly file: string;
-  /** Must be there exactly once. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** Changes a text. @throws Error when there is not exactly one place to change */
+/**
+ * Applies an edit to source text.
+ * @throws Error unless `find` occurs exactly once
+ */
 export function edited(source: string, { file, find, replace }: Edit): string {
   const parts = source.split(find);
   if (parts.length === 2) return parts.join(replace);
@@ -17,8 +20,8 @@ export function edited(source: string, { file, find, replace }: Edit): string {
 }
 
 /**
- * Changes the operator's code as it is loaded into this thread from now on. Nothing on disk is
- * touched.
+ * Installs a module loader hook that applies the edits to code that this thread imports later.
+ * Files on disk are not modified.
  */
 export function plantMutant(edits: readonly Edit[]): void {
   if (edits.length === 0) return;

@@ -1,6 +1,9 @@
 import type { Edit } from './mutate.ts';
 
-/* The rules of docs/internals/rewind.md. Those that rewind.sh keeps are removed from its model. */
+/*
+ * Mutants that each remove one safety rule of docs/internals/rewind.md. For rules that rewind.sh
+ * enforces, they edit the model of that script.
+ */
 
 const editOf =
   (file: string) =>
@@ -28,7 +31,7 @@ export const REWIND_MUTANTS = [
   },
   {
     name: 'rewind-delays-election',
-    rule: 'A member waits for no order while the election waits for a long backlog.',
+    rule: 'A member does not wait for a rewind command while a long backlog delays the election.',
     edits: [script('peers.filter(isLagging)', '[]')],
   },
   {
@@ -53,7 +56,7 @@ export const REWIND_MUTANTS = [
   },
   {
     name: 'rewind-trusted',
-    rule: 'The comparison also finds what was cut, but stayed in the data.',
+    rule: 'The GTID comparison also finds transactions that were cut from the log but remain in the data.',
     edits: [
       editOf('operator/decide/compare.ts')(
         'subtract(own, primary.executed)',

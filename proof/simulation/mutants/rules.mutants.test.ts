@@ -5,12 +5,12 @@ import { SCENARIOS } from '../scenarios/scenarios.ts';
 import { seededSchedules } from '../seeds.ts';
 import { MUTANTS } from './mutants.ts';
 
-/** So many random schedules come after the scenarios, which catch most of them. */
+/** The number of random schedules to run after the scripted scenarios, which catch most mutants. */
 const SEEDS = 1000;
-/** Looks for them among so many random schedules alone. */
+/** If set, skips the scripted scenarios and runs this many random schedules instead. */
 const ALONE = Number(process.env['MUTANT_SEEDS'] ?? 0);
 
-/** Of each scenario's times. */
+/** The seeds that vary each scenario's timing. */
 const TIMES = [1, 2, 3, 4, 5];
 
 for (const { name, rule, edits } of MUTANTS) {

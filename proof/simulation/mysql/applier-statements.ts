@@ -2,7 +2,7 @@ import type { Handler } from '../model.ts';
 import { TABLE_FULL } from './full-disk.ts';
 import { OK } from './protocol.ts';
 
-/** The connection ID of the applier's coordinator. Those of sessions begin at 1. */
+/** The connection ID of the applier's coordinator thread. Client sessions have positive IDs. */
 export const COORDINATOR_ID = 0;
 
 export const applierErrors: Handler = ({ replication }, _, { done }) => {
@@ -16,7 +16,10 @@ export const waitingApplier: Handler = ({ member, replication }, _, { done }) =>
   done({ rows: isWaiting ? [{ id: COORDINATOR_ID }] : [] });
 };
 
-/** It finishes its commit, but does not wait for an incomplete transaction (tried: 9.7.4). */
+/**
+ * Models KILL of the applier, which finishes its commit but does not wait for the rest of an
+ * incomplete transaction (verified on MySQL 9.7.4).
+ */
 export const killApplier: Handler = (mysqld, _, { done }) => {
   const { applier } = mysqld.replication;
   mysqld.world.history?.note(mysqld.member.name, 'its applier is killed');

@@ -3,14 +3,16 @@ import type { Disk } from './disk.ts';
 import { fullDisks, TABLE_FULL } from './full-disk.ts';
 import { type Transaction, describe } from './transaction.ts';
 
-/** An applier that is told to stop waits this long for the rest of a transaction, ms (9.7.4). */
+/** How long a stopping applier waits for the rest of an incomplete transaction (MySQL 9.7.4). */
 const INCOMPLETE_MS = 60_000;
 
-/** Whether the applier fails at this transaction, whatever it applies first. */
+/**
+ * Whether applying this transaction must fail, regardless of which others are applied before it.
+ */
 export const isRejected = ({ key }: Transaction, disk: Disk): boolean =>
   disk.isBroken || (key !== undefined && disk.keys.has(key));
 
-/** Why a transaction cannot be applied to this data; undefined when it can. */
+/** Returns the error from applying a transaction to this data, or undefined if it would succeed. */
 function obstacleTo(transaction: Transaction, disk: Disk): string | undefined {
   if (isRejected(transaction, disk))
     return disk.isBroken ? 'the applier is broken' : 'Duplicate entry';
@@ -24,9 +26,9 @@ export class SimulatedApplier implements Applier {
   running = false;
   error = '';
   isCommitting = false;
-  /** It is to stop once its commit is over. */
+  /** Whether the applier must stop after its current commit. */
   #stops = false;
-  /** One is being applied. */
+  /** Whether a transaction is being applied. */
   #busy = false;
   #beganAt = 0;
 

@@ -4,24 +4,27 @@ import { Violation } from '../violation.ts';
 import { Gtids } from './gtids.ts';
 import { OK } from './protocol.ts';
 
-/* What root can do after SET ROLE, as MySQL 9.7.4 behaves. */
+/* Models the ways in which root can bypass replication after SET ROLE, as in MySQL 9.7.4. */
 
 const FOREIGN_GTIDS = 'ffffffff-0000-0000-0000-000000000000:1-3';
 
-/** mysqld remembers who set a variable until it ends. */
+/** Records who set a variable in variables_info, which mysqld keeps until it exits. */
 function noteSet({ mysqld, world }: ModelMember, variable: string): void {
   const at = new Date(world.timeline.now).toISOString();
   mysqld?.variablesInfo.unshift({ variable, at, user: 'root', host: 'localhost' });
 }
 
-/** Rows that no GTID set shows. */
+/** Models a write with sql_log_bin = 0, which leaves no trace in any GTID set. */
 export function writeUnlogged(member: ModelMember): void {
   if (member.mysqld === undefined) return;
   member.disk.hasUnlogged = true;
   noteSet(member, 'sql_log_bin');
 }
 
-/** The member's data is about to go. @throws Violation */
+/**
+ * Checks that wiping a member does not delete the only copy of unlogged rows.
+ * @throws Violation
+ */
 export function checkUnloggedStays(victim: ModelMember): void {
   const { members, checks } = victim.world;
   const isOnlyCopy = members.every((one) => one.disk.hasUnlogged === (one === victim));
@@ -35,7 +38,10 @@ function declare({ disk }: ModelMember, text: string): void {
   disk.executed = disk.executed.union(gtids);
 }
 
-/** Connected replicas go on. One that connects later and lacks these GTIDs is refused. */
+/**
+ * Adds foreign GTIDs to gtid_purged. Connected replicas continue, but a replica that connects later
+ * without these GTIDs is refused.
+ */
 export function declareGtids(member: ModelMember): void {
   if (member.mysqld === undefined) return;
   declare(member, FOREIGN_GTIDS);
@@ -49,8 +55,9 @@ export const addPurged: Handler = ({ member }, _, { values, done }) => {
 };
 
 /**
- * The rows stay, and GTIDs begin at 1 again. Connected replicas stay connected, but get nothing
- * more: their dump threads wait at a position that no longer exists.
+ * Models RESET BINARY LOGS AND GTIDS: the rows remain, and GTIDs restart at 1. Replicas stay
+ * connected but receive nothing more, because their dump threads wait at a position that no longer
+ * exists.
  */
 export function resetGtids({ disk, mysqld }: ModelMember): void {
   if (mysqld === undefined) return;
@@ -59,7 +66,10 @@ export function resetGtids({ disk, mysqld }: ModelMember): void {
   for (const stream of mysqld.replication.streams.values()) stream.sent = Infinity;
 }
 
-/** The old position is ahead of all new ones, so commits no longer wait for a replica. */
+/**
+ * Delivers an acknowledgment from before a GTID reset. Its position is ahead of all new ones, so
+ * commits no longer wait for a replica.
+ */
 export function receiveStaleAck({ mysqld }: ModelMember): void {
   if (mysqld === undefined) return;
   mysqld.hasStaleAck = true;

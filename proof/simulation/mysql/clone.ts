@@ -8,12 +8,9 @@ import { type Done, type Outcome, type ServerSession, ModelError } from './proto
 
 /** How long it takes to copy all files, ms. */
 const FILES_MS = [300, 3000] as const;
-/** A recipient that has lost its donor tries to go on every so often, ms. */
+/** The interval at which a recipient tries to reconnect to a lost donor. */
 const RETRY_MS = 5000;
-/**
- * After so long without a word from the donor's machine the connection counts as lost, ms
- * (net_read_timeout).
- */
+/** net_read_timeout: the connection counts as lost after this long without data from the donor. */
 const SILENT_MS = 30_000;
 
 const TOO_MANY = 'Too many concurrent clone operations. Maximum allowed - 1.';
@@ -22,7 +19,7 @@ const donorError = (message: string): Outcome => ({
   message: `Clone Donor Error: ${message}`,
 });
 
-/** A CLONE into a directory that cannot be created (tried: 9.7.4). */
+/** Models the operator's trial CLONE into an invalid directory (verified on MySQL 9.7.4). */
 export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
   const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
   if (receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
@@ -32,7 +29,7 @@ export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values
   else done({ errno: 1006, message: "Can't create database" });
 };
 
-/** CLONE: removes all data, copies the donor's, ends mysqld. */
+/** Models CLONE: deletes all data, copies the donor's data, and exits mysqld. */
 export const clone: Handler = (mysqld, session, { values, done }) => {
   const { member, world } = mysqld;
   const donor = world.members.find((one) => world.addresses[one.index]?.host === values[0]);
@@ -50,8 +47,8 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
         'no clone across MySQL series',
         `${member.name} (${member.version}) is cloned from ${donor.name} (${donor.version})`,
       );
-    // Checked even if the donor refuses because it is giving another copy. That one may break off,
-    // and then the donor would not refuse.
+    // Run the checks even if the donor is busy with another CLONE and refuses. With different
+    // timing, that CLONE could have failed, and this one would have proceeded.
     world.checks.wiped(member);
     checkUnloggedStays(member);
     checkRoom(member);
@@ -81,7 +78,7 @@ class SimulatedCopy implements Copy {
       `CLONE replaces its data with that of ${this.#donor.member.name}`,
     );
     member.loseData();
-    // Its session keeps the member's lock, whether or not somebody still listens, until a KILL.
+    // The CLONE's session keeps the member's lock until a KILL, even if its client disconnects.
     if (session.running !== undefined)
       Object.assign(session.running, {
         outlivesClient: true,
@@ -146,7 +143,7 @@ class SimulatedCopy implements Copy {
     else this.#done(this.#fail('has lost its donor'));
   }
 
-  /** mysqld runs on without its data. */
+  /** Fails the CLONE. The recipient's mysqld keeps running without data. */
   #fail(why: string): Outcome {
     const { member, world } = this.#recipient;
     this.end();

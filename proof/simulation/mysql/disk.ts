@@ -1,49 +1,51 @@
 import { Gtids } from './gtids.ts';
 import type { Row, Transaction } from './transaction.ts';
 
-/** What a channel follows. */
+/** The source settings of a replication channel. */
 export interface Source {
   readonly host: string;
   readonly port: number;
   readonly autoPosition: boolean;
 }
 
-/** What a member has on its disk: it survives kill -9. */
+/** A member's on-disk state, which survives kill -9. */
 export interface Disk {
   uuid: string;
   /**
-   * The binlogs since the data directory was made or replaced; the first `purgedUntil` of them are
-   * gone.
+   * All transactions logged since the data directory was created or replaced. The first
+   * `purgedUntil` of them have been purged.
    */
   log: Transaction[];
   purgedUntil: number;
   purged: Gtids;
-  /** Where the last file begins in `log`. */
+  /** The index in `log` at which the last binary log file starts. */
   lastLogFrom: number;
-  /** mysqld did not close that file, and has not started since. */
+  /** Whether mysqld crashed without closing its last binary log, and has not restarted since. */
   awaitsRecovery: boolean;
   isKillRequested: boolean;
-  /** What came with a CLONE. */
+  /** The transactions that were copied by CLONE. */
   base: readonly Transaction[];
-  /** Everything that is committed. */
+  /** gtid_executed: the GTIDs of all committed transactions. */
   executed: Gtids;
   readonly content: Set<Transaction>;
   readonly keys: Set<string>;
   row: Row | undefined;
   hasTable: boolean;
   /**
-   * A CLONE that failed has left the schema's directory, and no schema in it: it cannot be created.
+   * Whether a failed CLONE has left an orphaned schema directory, which makes CREATE DATABASE fail.
    */
   hasLeftovers: boolean;
-  /** Received and not yet applied. */
+  /** The relay log: transactions that were received but not yet applied. */
   relay: Transaction[];
   received: Gtids;
   /** The end of the relay log that is in the page cache only. A power cut loses it. */
   unsynced: Transaction[];
-  /** The relay log ends with the start of a transaction, which has no row yet. */
+  /**
+   * Whether the relay log ends with a partially received transaction that has no row events yet.
+   */
   endsIncomplete: boolean;
   source: Source | undefined;
-  /** The applier cannot apply anything more. */
+  /** Whether the applier fails on every transaction. */
   isBroken: boolean;
   promise:
     | {
@@ -53,11 +55,11 @@ export interface Disk {
         readonly guarantor?: string;
       }
     | undefined;
-  /** It has rows that are in no binlog. */
+  /** Whether the data includes rows that were written without binary logging. */
   hasUnlogged: boolean;
 }
 
-/** As it is made for a member's first start. */
+/** Creates the disk of a member that has never started. */
 export function emptyDisk(uuid = ''): Disk {
   return {
     uuid,
@@ -106,7 +108,7 @@ export function clonedDisk(donor: Disk): Disk {
   };
 }
 
-/** Makes a transaction part of the data. */
+/** Commits a transaction to the storage engine. */
 export function commitTo(disk: Disk, transaction: Transaction): void {
   disk.executed = disk.executed.with(transaction);
   disk.content.add(transaction);
@@ -116,8 +118,7 @@ export function commitTo(disk: Disk, transaction: Transaction): void {
 }
 
 /**
- * What mysqld does at its start: everything that is in the binlog is committed, acknowledged or
- * not.
+ * Models crash recovery, which commits every transaction in the binary log, acknowledged or not.
  */
 export function recover(disk: Disk): void {
   disk.lastLogFrom = disk.log.length;
@@ -126,7 +127,10 @@ export function recover(disk: Disk): void {
     if (!disk.content.has(transaction)) commitTo(disk, transaction);
 }
 
-/** A write that was applied after the epoch row of a later primary: it may overwrite newer data. */
+/**
+ * Finds a write that was applied after a later primary's epoch row, and so may overwrite newer
+ * data.
+ */
 export function lateWrite({ content }: Disk): Transaction | undefined {
   let primary: string | undefined;
   for (const transaction of content) {
@@ -136,6 +140,6 @@ export function lateWrite({ content }: Disk): Transaction | undefined {
   return undefined;
 }
 
-/** The epoch that a member has promised; 0: none. */
+/** The epoch that a member has promised, or 0 if it has no promise. */
 export const promisedBy = ({ promise }: Disk): number =>
   Number(/^epoch-(\d+)/.exec(promise?.host ?? '')?.[1] ?? 0);

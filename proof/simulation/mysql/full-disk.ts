@@ -1,15 +1,17 @@
 import type { ModelMember } from '../model.ts';
 import { Violation } from '../violation.ts';
 
-/** Since when a member's disk is full. */
+/** The members with a full disk, and the time at which each became full. */
 export const fullDisks = new WeakMap<ModelMember, number>();
 
 export const TABLE_FULL = 'The table is full';
 
-/** A disk may fill between the operator's check and its CLONE, ms. */
+/** A grace period, because a disk can fill up between the operator's check and its CLONE. */
 const NOTICED_MS = 1000;
 
-/** CLONE drops the data before it checks the free space. */
+/**
+ * Fails if a CLONE starts on a full disk, because CLONE drops the data before it checks for space.
+ */
 export function checkRoom(member: ModelMember): void {
   const fullMs = member.world.timeline.now - (fullDisks.get(member) ?? Infinity);
   if (fullMs > NOTICED_MS && member.disk.row !== undefined)

@@ -9,7 +9,7 @@ import {
 } from '../../../common/gtid/set.ts';
 import type { Transaction } from './transaction.ts';
 
-/** A set of GTIDs with MySQL's text of it, for which operators ask all the time. */
+/** An immutable GTID set. It caches its text form, which the operators poll constantly. */
 export class Gtids {
   readonly #set: GtidSet;
   #text: string | undefined;
@@ -27,7 +27,7 @@ export class Gtids {
     return intervals.some(({ first, last }) => first <= number && number <= last);
   }
 
-  /** The same with one more. */
+  /** Returns this set plus the transaction's GTID. */
   with({ uuid, number }: Transaction): Gtids {
     return new Gtids(union(this.#set, new Map([[uuid, [{ first: number, last: number }]]])));
   }
@@ -36,18 +36,17 @@ export class Gtids {
     return new Gtids(subtract(this.#set, new Map([[uuid, [{ first: number, last: number }]]])));
   }
 
-  /** Everything that is in one of both. */
   union(other: Gtids): Gtids {
     return new Gtids(union(this.#set, other.#set));
   }
 
-  /** The lowest number of a server that is not in it. */
+  /** The lowest unused sequence number for a server UUID. */
   free(uuid: string): number {
     const [interval] = this.#set.get(uuid) ?? [];
     return interval?.first === 1 ? interval.last + 1 : 1;
   }
 
-  /** The highest number of a server, 0 when there is none. */
+  /** The highest sequence number for a server UUID, or 0 if there is none. */
   highest(uuid: string): number {
     return highest(this.#set, uuid);
   }

@@ -8,22 +8,22 @@ import { Rewind } from './rewind.ts';
 import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
 
 /**
- * Who asks again and again where nothing listens is refused more slowly, ms: else a third of all
- * that is simulated would be refusals.
+ * The delay range for refusing repeated connection attempts to a closed port. Without the delay, a
+ * third of all simulated events would be refusals.
  */
 const REFUSAL_MS = [30, 150] as const;
 
 /**
- * From the end of mysqld to its next start by whatever supervises it, and from there until it
- * listens; ms.
+ * The delay ranges from mysqld's exit to its restart by the supervisor, and from there until it
+ * listens.
  */
 const [AGAIN_MS, LISTENS_MS] = [
   [50, 600],
   [200, 900],
 ] as const;
 /**
- * The start after a CLONE that nobody can reach, before the one that listens, ms (measured: 0.8 to
- * 2.1 s on a machine with other things to do).
+ * The duration of the extra start after a CLONE, during which mysqld is unreachable. Measured at
+ * 0.8 to 2.1 s on a busy machine.
  */
 const FIRST_START_MS = [700, 2500] as const;
 
@@ -48,19 +48,17 @@ export class SimulatedMember implements ModelMember {
   durability: Durability = 'synced';
   getsIncomplete = false;
   cloning = false;
-  /**
-   * mysqld ended while its data was replaced: what is left is thrown away before the next start.
-   */
+  /** Whether mysqld exited during a CLONE. The partial data is discarded before the next start. */
   #isTorn = false;
   /**
-   * It is a copy that has not ended its first start: killed there, it may never start again, and
-   * is thrown away.
+   * Whether the data is a clone that has not completed its first start. If mysqld is killed then,
+   * it may never start again, so the clone is discarded.
    */
   #isFresh = false;
   #generation = 0;
   #starting = false;
   #rewind: Rewind | undefined;
-  /** Hosts that were refused since it runs no more. */
+  /** The hosts whose connections have been refused since mysqld exited. */
   readonly #refused = new Set<number>();
   readonly world: World;
 
@@ -151,7 +149,8 @@ export class SimulatedMember implements ModelMember {
     );
     this.mysqld = undefined;
     this.#isTorn ||= mysqld.receivesCopy !== undefined;
-    // Crash recovery removes an incomplete transaction. A clean shutdown keeps it (tried: 9.7.4).
+    // Crash recovery removes an incomplete transaction, but a clean shutdown keeps it (verified on
+    // MySQL 9.7.4).
     if (!mysqld.stopping) this.disk.endsIncomplete = false;
     this.disk.awaitsRecovery = !mysqld.stopping;
     this.downSince = this.world.timeline.now;

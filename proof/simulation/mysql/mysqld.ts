@@ -8,12 +8,9 @@ import { SimulatedReplication } from './replication.ts';
 import { execute } from './statements.ts';
 import { type Transaction, countOf, describe } from './transaction.ts';
 
-/** After SIGTERM replicas are served for up to so long, ms. */
+/** The duration range of a shutdown after SIGTERM, during which replicas are still served. */
 const STOPS_MS = [100, 8000] as const;
-/**
- * After so long TCP's keepalive, as the operator sets it, gives up a connection to a machine that
- * is gone, ms.
- */
+/** With the operator's settings, TCP keepalive detects a dead machine after this long. */
 const KEEPALIVE_MS = 20_000;
 const ER_SERVER_SHUTDOWN: Outcome = { errno: 1053, message: 'Server shutdown in progress' };
 const ER_QUERY_INTERRUPTED: Outcome = { errno: 1317, message: 'Query execution was interrupted' };
@@ -40,7 +37,7 @@ export class SimulatedMysqld implements Mysqld {
   givesCopy: Copy | undefined;
   readonly #waiters: { readonly holds: () => boolean; readonly done: () => void }[] = [];
   #lastSession = 10;
-  /** Whose idle time is looked at. */
+  /** The session whose wait_timeout timer is running. */
   #watched: ServerSession | undefined;
 
   constructor(member: ModelMember, process: Process) {
@@ -107,7 +104,7 @@ export class SimulatedMysqld implements Mysqld {
       );
   }
 
-  /** wait_timeout, where it matters: it frees the lock. */
+  /** Enforces wait_timeout. It is modeled only for the lock holder, where it releases the lock. */
   #watchIdle(session: ServerSession): void {
     if (this.#watched === session) return;
     this.#watched = session;
@@ -197,12 +194,13 @@ export class SimulatedMysqld implements Mysqld {
       this.hung.shift();
       released = true;
       commitTo(this.member.disk, first.transaction);
-      // After SIGTERM mysqld says OK to a commit that no replica has. The client's next statement
-      // fails, so the client does not count that answer.
-      const told = first.session?.alive === true && !first.session.killed && !this.stopping;
-      // An operator believes its row only with the lock in its hand: that is looked at when the
-      // member opens.
-      if (first.session?.user === USERS.service && told && !this.hasStaleAck)
+      // After SIGTERM, mysqld returns OK for a commit that no replica has. The client's next
+      // statement fails, so the client does not treat that commit as acknowledged.
+      const reachesClient =
+        first.session?.alive === true && !first.session.killed && !this.stopping;
+      // Only client commits are checked here. The operator trusts its epoch row only while it holds
+      // the lock, so that row is checked when the member opens.
+      if (first.session?.user === USERS.service && reachesClient && !this.hasStaleAck)
         this.world.checks.acknowledged(this.member, first);
       first.finished('committed');
     }
@@ -215,7 +213,7 @@ export class SimulatedMysqld implements Mysqld {
     return this.hasStaleAck || countOf(acks) >= this.waitCount;
   }
 
-  // Waiting
+  // Waiting for conditions
 
   when(holds: () => boolean, done: () => void): void {
     if (holds()) done();
@@ -229,7 +227,7 @@ export class SimulatedMysqld implements Mysqld {
     for (const { done } of ready) done();
   }
 
-  // Ends
+  // Shutdown and exit
 
   stop(): void {
     if (this.stopping) return;

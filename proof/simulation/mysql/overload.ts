@@ -1,10 +1,10 @@
 import type { Handler, ModelMember, Mysqld, World } from '../model.ts';
 
-/* The clients' load. It follows the primary, as applications do. */
+/* Models heavy client load. It moves to each new primary, as real applications do. */
 
-/** Under `overload`, commits and the status finish only this often, ms. */
+/** Under `overload`, commits and status queries complete only at this interval. */
 const QUEUE_MS = 4500;
-/** Under `starvation`, mysqld runs and stands still in turn, ms. */
+/** Under `starvation`, mysqld alternately runs and stalls for these durations. */
 const RUNS_MS = 1500;
 const STARVES_MS = 2500;
 const SESSIONS = 500;

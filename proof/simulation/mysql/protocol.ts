@@ -1,19 +1,19 @@
 import type { Way } from '../environment/network.ts';
 import type { Process } from '../environment/timeline.ts';
 
-/* What passes between a client and a simulated mysqld. */
+/* The messages between a client and a simulated mysqld. */
 
-/** What a statement came to. */
+/** The result of a statement: rows or an error. */
 export type Outcome =
   | {
       readonly rows: readonly Readonly<Record<string, unknown>>[];
     }
   | { readonly errno: number; readonly message: string };
 
-/** Called once with what a statement came to. */
+/** The callback that receives a statement's result. */
 export type Done = (outcome: Outcome) => void;
 
-/** No rows, no error. */
+/** A successful result without rows. */
 export const OK: Outcome = { rows: [] };
 
 export const ER_LOCK_WAIT_TIMEOUT: Outcome = {
@@ -21,7 +21,7 @@ export const ER_LOCK_WAIT_TIMEOUT: Outcome = {
   message: 'Lock wait timeout exceeded; try restarting transaction',
 };
 
-/** A statement as it was sent. */
+/** A statement in transit from a client to the server. */
 export interface Sent {
   readonly statement: number;
   readonly sql: string;
@@ -33,20 +33,20 @@ export interface Sent {
 export interface ServerSession {
   readonly id: number;
   readonly user: string;
-  /** The process at the other end. */
+  /** The client process. */
   readonly peer: Process;
   readonly toPeer: Way;
-  /** Runs at the other end when an answer arrives. */
+  /** Runs in the client when a response arrives. */
   readonly answer: (statement: number, outcome: Outcome) => void;
-  /** Runs at the other end when the connection is lost. */
+  /** Runs in the client when the connection is lost. */
   readonly loss: () => void;
-  /** The client can still be told something. */
+  /** Whether the client is still connected. */
   alive: boolean;
-  /** KILL came; what it waits for is not over. */
+  /** Whether the session was killed. Its statement may still be blocked. */
   killed: boolean;
   /**
-   * What runs now: its number, what ends it early where that is possible, and whether it goes on
-   * when nobody listens any more.
+   * The running statement: its sequence number, a function that interrupts it if that is possible,
+   * and whether it continues after the client disconnects.
    */
   running:
     | {
@@ -60,18 +60,18 @@ export interface ServerSession {
   spokeAt: number;
   waitTimeoutMs: number;
   lockWaitMs: number;
-  /** The name of a lock that it alone holds; '' for none. */
+  /** The name of a user lock that identifies this session, or '' if it has none. */
   mark: string;
 }
 
-/** A statement with its values, and whom to tell what it came to. */
+/** A statement with its parameter values and its result callback. */
 export interface Statement {
   readonly sql: string;
   readonly values: readonly unknown[];
   readonly done: Done;
 }
 
-/** The simulation itself cannot go on: the model lacks something that the operator uses. */
+/** The operator used a MySQL feature that the model lacks, so the simulation cannot continue. */
 export class ModelError extends Error {
   override name = 'ModelError';
 }

@@ -2,9 +2,9 @@ import { EPOCH_CHANNEL, FENCED_HOST } from '../../../common/names.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import { OK, type Done, type Outcome } from './protocol.ts';
 
-/** What was there so lately may have been seen before a fence, ms. */
+/** A member that was reachable this recently may have counted toward the quorum for a fence. */
 const LATELY_MS = 3000;
-/** What was sent so long ago was decided by what was seen before. */
+/** A fence that was delayed by more than this was based on an older poll, and is not checked. */
 const LATE_MS = 1000;
 const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
   errno: 3021,
@@ -14,8 +14,9 @@ const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
 });
 
 /**
- * STOP REPLICA, whole or the receiver alone. An applier in the middle of a commit is waited for
- * first; not even a KILL ends that, and frees the lock (tried: conformance).
+ * Models STOP REPLICA, for both threads or only the receiver. It waits for the applier's commit in
+ * flight. Even a KILL does not end that wait or release the lock (verified by the conformance
+ * test).
  */
 export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
   const { replication, world, member } = mysqld;
@@ -43,7 +44,7 @@ export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
   world.timeline.after(stopDelayMs, stop, mysqld.process);
 };
 
-/** START REPLICA, whole or one of the two. */
+/** Models START REPLICA for the receiver, the applier or both. */
 export const startReplica: Handler = (mysqld, _, { sql, done }) => {
   const { replication, world, member } = mysqld;
   if (member.disk.source === undefined) {
@@ -65,8 +66,8 @@ export const startReplica: Handler = (mysqld, _, { sql, done }) => {
 };
 
 /**
- * CHANGE REPLICATION SOURCE of the main channel or of the one that keeps the promise. Under a
- * stopped applier it drops the relay log.
+ * Models CHANGE REPLICATION SOURCE for the default channel, or for the channel that stores the
+ * epoch promise. If the applier is stopped, the relay log is discarded.
  */
 export const changeSource: Handler = (mysqld, session, { sql, values, done }) => {
   const { member, replication, world } = mysqld;
@@ -105,7 +106,10 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
   }
 };
 
-/** It follows a fenced replica, to roll back an incomplete transaction. That serves no client. */
+/**
+ * Whether the member replicates from a fenced replica, which it does only to roll back an
+ * incomplete transaction. No client depends on that connection.
+ */
 function followsFenced({ member, world }: Mysqld): boolean {
   const index = world.addresses.findIndex(({ host }) => host === member.disk.source?.host);
   const source = world.members[index]?.disk;

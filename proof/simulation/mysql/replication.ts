@@ -25,7 +25,7 @@ export class SimulatedReplication implements Replication {
   readonly streams = new Map<number, Stream>();
   #stream: Stream | undefined;
   #retry: Entry | undefined;
-  /** When it last heard from a source. */
+  /** When the last heartbeat or transaction arrived from a source. */
   #dataAt: number | undefined;
 
   constructor(mysqld: Mysqld) {
@@ -87,7 +87,7 @@ export class SimulatedReplication implements Replication {
     const host = member.disk.source?.host ?? '';
     const source = member.world.addresses.findIndex(({ host: name }) => name === host);
     const target = member.world.members[source];
-    // The host of a fence.
+    // A fenced member's source is a placeholder host that does not exist.
     if (target === undefined) return;
     this.#retry = this.#world.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
     const [up, down]: [Way, Way] = [
@@ -143,7 +143,7 @@ export class SimulatedReplication implements Replication {
       isSemiSync: replica.replication.isSemiSync,
     };
     const refusal = this.#refusal(had);
-    // The handshake takes several turns: who has gone meanwhile is never served.
+    // The handshake takes several round trips, so a replica that has given up is never served.
     if (stopping || !current()) return;
     this.#world.network.send(
       down,
@@ -162,7 +162,9 @@ export class SimulatedReplication implements Replication {
     this.#feed(stream);
   }
 
-  /** The error with which it stops; undefined for one that can be served. */
+  /**
+   * Returns the error for a replica with these GTIDs, or undefined if it can replicate from here.
+   */
   #refusal(had: Gtids): ReceiverError | undefined {
     const { purged, uuid } = this.#mysqld.member.disk;
     if (!purged.isWithin(had)) return PURGED;
@@ -174,7 +176,7 @@ export class SimulatedReplication implements Replication {
     this.receiver = 'on';
     this.#stream = stream;
     this.#dataAt = this.#world.timeline.now;
-    // Each connection rotates the relay log, which syncs the closed file (tried: 9.7.4).
+    // Each connection rotates the relay log, which syncs the closed file (verified on MySQL 9.7.4).
     this.#mysqld.member.syncRelayLog();
     // The first event from any source makes the applier roll an incomplete transaction back.
     this.#mysqld.member.disk.endsIncomplete = false;
@@ -182,13 +184,13 @@ export class SimulatedReplication implements Replication {
     this.#world.checks.changed(this.#mysqld.member);
   }
 
-  /** replica_net_timeout: a source that says nothing for so long is asked anew. */
+  /** Models replica_net_timeout: reconnects if the source has sent nothing for that long. */
   #watchSilence(stream: Stream): void {
     this.#world.timeline.after(
       NET_TIMEOUT_MS,
       () => {
         if (this.#stream !== stream || this.receiver !== 'on') return;
-        // By a clock that does not jump, as that of the socket.
+        // Socket timeouts use a monotonic clock, so clock jumps do not affect them.
         if (this.#silentMs() < NET_TIMEOUT_MS - 1) {
           this.#watchSilence(stream);
           return;
@@ -208,7 +210,9 @@ export class SimulatedReplication implements Replication {
     return silentMs + (at >= this.#world.timeline.now - silentMs ? by : 0);
   }
 
-  /** The same by a clock that does not jump; 0 before anything was heard. */
+  /**
+   * The time since data last arrived from the source, by a monotonic clock. 0 if none has arrived.
+   */
   #silentMs(): number {
     const { now } = this.#world.timeline;
     const stream = this.#stream;
@@ -217,7 +221,7 @@ export class SimulatedReplication implements Replication {
     return now - this.#dataAt;
   }
 
-  // What its replicas are sent
+  // Sending to replicas
 
   feedAll(): void {
     for (const stream of this.streams.values()) this.#feed(stream);
@@ -229,8 +233,9 @@ export class SimulatedReplication implements Replication {
       const transaction = disk.log[stream.sent];
       const index = stream.sent;
       if (transaction === undefined) continue;
-      // What the replica had when it connected is not sent, and so not acknowledged either before
-      // something after it is (tried: conformance).
+      // Transactions that the replica had when it connected are not sent, so they stay
+      // unacknowledged until a later transaction is acknowledged (verified by the conformance
+      // test).
       if (!stream.had.has(transaction))
         this.#world.network.send(
           stream.down,
@@ -290,7 +295,7 @@ export class SimulatedReplication implements Replication {
 
   lost(stream: Stream): void {
     if (this.#stream !== stream) return;
-    // What was heard on this connection counts on.
+    // Save the time of this connection's last heartbeat before the stream is dropped.
     this.#silentMs();
     this.#endStream();
     if (this.receiver === 'off') return;

@@ -9,13 +9,16 @@ const WAIT_MS = { order: 5000, outage: 1000, partition: 600_000 };
 const POLL_MS = 200;
 const STEP_MS = [1, 60] as const;
 const KILL_MS = [1, 1000] as const;
-/** Fewer than the script lists at first, so that the operator has to ask for more. */
+/**
+ * The number of transactions in the first request. It is lower than in the real script, so that the
+ * operator has to request more.
+ */
 const LISTED = 2;
-/** Of each transaction, and of its GTID event. */
+/** The simulated sizes of a transaction and of its GTID event in the binary log. */
 const BYTES = 200;
 const GTID_BYTES = 69;
 
-/** The user variables of each mysqld: requests by member, and the operator's order. */
+/** Models the user variables that carry the members' rewind requests and the operator's command. */
 const requests = new WeakMap<Mysqld, Map<ModelMember, string>>();
 const orders = new WeakMap<object, string>();
 
@@ -49,7 +52,7 @@ const hex = (value: number, bytes: number): string =>
 
 const BEGIN = `${hex(0, 4)}02${hex(1, 4)}${hex(38, 4)}${hex(0, 20)}424547494e`;
 
-/** A GTID event, and a Query event. */
+/** Encodes a transaction for a rewind request: its offset, GTID event and Query event. */
 function listed({ uuid, number }: Transaction, offset: number): string {
   const header = `${hex(0, 4)}21${hex(1, 4)}${hex(GTID_BYTES, 4)}${hex(offset + GTID_BYTES, 6)}`;
   const body = `00${uuid.replaceAll('-', '')}${hex(number, 8)}${hex(0, 24)}${hex(BYTES, 1)}`;
@@ -112,7 +115,7 @@ export class Rewind {
     this.#after(POLL_MS, poll);
   }
 
-  /** Ends it, at whatever step it is. */
+  /** Ends the rewind, even if it has not completed all steps. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -162,7 +165,10 @@ function renewUuid({ disk }: ModelMember): void {
   disk.uuid = disk.uuid.replace(/(?<=-)\d{4}/, (old) => String(Number(old) + 1).padStart(4, '0'));
 }
 
-/** A prepared transaction vanishes. A committed one stays with its GTID, which counts as purged. */
+/**
+ * Truncates the binary log. A prepared transaction is rolled back. A committed one remains in the
+ * data, and its GTID counts as purged.
+ */
 function truncate(member: ModelMember, index: number): void {
   const { disk, world, name, bit } = member;
   const tail = disk.log.splice(index);

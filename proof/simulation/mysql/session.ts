@@ -11,7 +11,7 @@ import { KERNEL, type Entry, type Process } from '../environment/timeline.ts';
 import type { ModelMember, World, Mysqld } from '../model.ts';
 import type { Outcome, ServerSession } from './protocol.ts';
 
-/** Who connects: a process on a host. */
+/** The process that opens a connection, and its host. */
 interface Caller {
   readonly process: Process;
   readonly host: number;
@@ -19,7 +19,7 @@ interface Caller {
 
 const sessionError = (message: string, cause: { errno?: number; code: string }): SessionError =>
   new SessionError(message, Object.assign(new Error(message), cause));
-/** Made once: errors take long to make, and these are many. */
+/** These frequent errors are shared instances, because creating an Error is slow. */
 const LOST = sessionError('Connection lost: The server closed the connection.', {
   code: 'PROTOCOL_CONNECTION_LOST',
 });
@@ -31,8 +31,8 @@ const OFFLINE = sessionError('The server is currently in offline mode', {
 });
 
 /**
- * The operator's and the clients' way to a simulated mysqld: same promises, same errors as {@link
- * OpenSession} over the network.
+ * Implements {@link OpenSession} for simulated members, with the same behavior and errors as real
+ * connections. Both the operator and the clients use it.
  */
 export const simulatedSessions =
   (world: World, caller: Caller): OpenSession =>
@@ -68,19 +68,19 @@ interface Wanted {
 }
 
 /**
- * @param tell gets the session, or the error, when the answer reaches the caller. Where nobody
- *   answers it is never called.
+ * Opens a simulated connection. The callback gets the session or error when the response reaches
+ * the caller, and is never called if the machine does not respond.
  */
 function connect(
   { network, timeline }: World,
   caller: Caller,
   { member, user }: Wanted,
-  tell: (response: ClientSession | Error) => void,
+  callback: (response: ClientSession | Error) => void,
 ): void {
   const up: Way = { from: caller.host, to: member.index, last: 0 };
   const down: Way = { from: member.index, to: caller.host, last: 0 };
   const reply = (response: ClientSession | Error): void =>
-    network.send(down, () => tell(response), caller.process);
+    network.send(down, () => callback(response), caller.process);
   const accept = (mysqld: Mysqld): void => {
     if (mysqld.offline && user === USERS.service) return reply(OFFLINE);
     const server = mysqld.open({
@@ -101,7 +101,7 @@ function connect(
     const client = new ClientSession(caller.process, up, mysqld, server);
     reply(client);
   };
-  // At the machine: nobody listens, or mysqld's own answer, when it runs.
+  // On arrival, the kernel refuses the connection unless mysqld is listening.
   network.send(
     up,
     () => {

@@ -42,7 +42,7 @@ import { statusOf } from './status-row.ts';
 import { setGlobal } from './variables.ts';
 import { commitNothing, find, write, writeEpochRow, writeSchema } from './writes.ts';
 
-/** How long a statement takes that changes something, ms. */
+/** The duration range of a state-changing statement. */
 const TAKES_MS = [0.1, 4] as const;
 const SCHEMA_DIRECTORY_EXISTS = {
   errno: 3678,
@@ -50,19 +50,21 @@ const SCHEMA_DIRECTORY_EXISTS = {
 };
 const NO_SUCH_TABLE = { errno: 1146, message: "Table 'holdfast_operator.epoch' doesn't exist" };
 
-/** Gives one row, at once. */
+/** Creates a handler that immediately returns one row. */
 const respond =
   (row: (mysqld: Mysqld) => Readonly<Record<string, unknown>>): Handler =>
   (mysqld, _, { done }) =>
     done({ rows: [row(mysqld)] });
 
-/** Waits for a hung disk. For a list of sessions, that is the worst case. */
+/**
+ * Makes a statement block while the disk hangs. For process list queries, that is the worst case.
+ */
 const afterDisk =
   (handler: Handler): Handler =>
   (mysqld, session, statement) =>
     whenAdmitted(mysqld, () => handler(mysqld, session, statement));
 
-/** The worst case: a primary needs the disk for its status, too. */
+/** Assumes the worst case, in which a primary's status query also blocks on a hung disk. */
 const status =
   (handler: Handler): Handler =>
   (mysqld, session, statement) =>
@@ -105,7 +107,7 @@ const kill: Handler = (mysqld, session, { sql, values, done }) => {
   }
 };
 
-/** Sessions of clients, as `demote.ts` asks. */
+/** Lists the client sessions, for the SHOW PROCESSLIST in `demote.ts`. */
 const clients: Handler = ({ sessions }, _, { done }) => {
   const found = [...sessions.values()].filter(
     ({ user, killed }) => user === USERS.service && !killed,
@@ -113,7 +115,9 @@ const clients: Handler = ({ sessions }, _, { done }) => {
   done({ rows: found.map(({ id, user }) => ({ Id: id, User: user, Command: 'Query' })) });
 };
 
-/** As `half-received.ts` asks. A transaction without a row has not reached any worker. */
+/**
+ * Handles the query in `half-received.ts`. A transaction without row events has reached no worker.
+ */
 const leftOver: Handler = ({ member }, _, { sql, done }) => {
   const isSeen = member.disk.endsIncomplete && /(?:QUEUEING|PROCESSING)_TRANSACTION/.test(sql);
   done({ rows: [{ left_over: Number(isSeen) }] });
@@ -138,7 +142,7 @@ const binlogStatus = respond(({ member: { disk } }) => ({
   Position: (disk.log.length - disk.lastLogFrom) * 1e6,
 }));
 
-/** Waits for the commits in flight. */
+/** Rotates the binary log after the commits in flight have completed. */
 const flushBinlog: Handler = (mysqld, _, { done }) =>
   mysqld.when(
     () => mysqld.hung.length === 0,
@@ -154,10 +158,10 @@ const restart: Handler = (mysqld, _, { done }) => {
   mysqld.stop();
 };
 
-/** Statements that are answered at once, whoever holds the locks. */
-const REQUESTS: readonly (readonly [beginning: string, Handler])[] = [
+/** Statements that run without a simulated delay, and do not require the member's lock. */
+const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [STATUS_STATEMENT, status(wholeStatus)],
-  // No data is older than the place of the epoch row.
+  // Simulated members never have the epoch row in its legacy location.
   [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
   [
     STATUS_STATEMENT_WITHOUT_ROW,
@@ -227,9 +231,7 @@ const REQUESTS: readonly (readonly [beginning: string, Handler])[] = [
   ['FIND', find],
 ];
 
-/**
- * What changes something; the session must hold the member's lock, but where it says otherwise.
- */
+/** State-changing statements that require the member's lock. Those in `UNLOCKED` do not. */
 const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
   [ORDER_STATEMENT, setOrder],
   [KILL_STATEMENT, requestKill],
@@ -254,13 +256,13 @@ const UNLOCKED: readonly (readonly [beginning: string, Handler])[] = [
 
 type Known = readonly ['query' | 'change' | 'unlocked', Handler];
 
-/** What each statement is, by its text: the same ones are sent again and again. */
+/** Caches the handler lookup by SQL text, because the same statements are sent repeatedly. */
 const known = new Map<string, Known>();
 
 function knownAs(sql: string): Known {
   const isIt = ([beginning]: readonly [string, Handler]): boolean => sql.startsWith(beginning);
-  const [request, change, unlocked] = [REQUESTS, CHANGES, UNLOCKED].map((all) => all.find(isIt));
-  if (request !== undefined) return ['query', request[1]];
+  const [query, change, unlocked] = [QUERIES, CHANGES, UNLOCKED].map((all) => all.find(isIt));
+  if (query !== undefined) return ['query', query[1]];
   if (change !== undefined) return ['change', change[1]];
   if (unlocked !== undefined) return ['unlocked', unlocked[1]];
   throw new ModelError(
@@ -269,7 +271,7 @@ function knownAs(sql: string): Known {
   );
 }
 
-/** Runs a statement; `done` is called once, maybe never. */
+/** Runs a statement. Its `done` callback is called at most once. */
 export function execute(mysqld: Mysqld, session: ServerSession, statement: Statement): void {
   const found = known.get(statement.sql) ?? knownAs(statement.sql);
   known.set(statement.sql, found);

@@ -20,7 +20,7 @@ const STATES = { on: 'ON', connecting: 'CONNECTING', off: 'OFF' } as const;
 /** Sessions in the middle of a commit, including the applier's and those that were killed. */
 const waiting = ({ hung, waitingForDisk }: Mysqld): number => waitingForDisk.size + hung.length;
 
-/** What the status statement shows of a member whose mysqld runs. */
+/** Builds the result of the operator's status query for a running member. */
 export function statusOf(member: ModelMember): RawStatus {
   const { disk, mysqld } = member;
   if (mysqld === undefined) throw new Error(`${member.name} does not run: it has no status.`);
@@ -41,7 +41,7 @@ export function statusOf(member: ModelMember): RawStatus {
     source: Number(mysqld.source),
     trace: mysqld.trace,
     sourceTrace: replication.durability === 'received' ? RECEIVED_TRACE_LEVEL : 32,
-    // Its transactions are small: none is seen on its way.
+    // Simulated transactions are small, so a poll never sees one partly sent.
     sessions: mysqld.source
       ? { waiting: waiting(mysqld), unacknowledged: mysqld.hung.length, sending: 0 }
       : null,

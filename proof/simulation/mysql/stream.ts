@@ -3,7 +3,10 @@ import type { Stream, ReceiverError } from '../model.ts';
 /** SOURCE_HEARTBEAT_PERIOD as the operator sets it, ms. */
 const HEARTBEAT_MS = 500;
 
-/** When the last heartbeat came: they come as long as the source runs and nothing is cut. */
+/**
+ * Computes the time of the last heartbeat. Heartbeats stop when the source freezes or is
+ * partitioned.
+ */
 export function lastHeartbeat({ source, replica, connectedAt }: Stream, now: number): number {
   const stops = [
     source.process.pausedAt,

@@ -1,7 +1,7 @@
 import type { Mysqld, Handler } from '../model.ts';
 import { ER_LOCK_WAIT_TIMEOUT, ModelError, OK, type Done } from './protocol.ts';
 
-/** What nothing in the model depends on: its members have them as they should be. */
+/** Variables that have no effect in the model, which assumes that they are set correctly. */
 const IGNORED = new Set([
   'clone_valid_donor_list',
   'sync_binlog',
@@ -15,8 +15,8 @@ const IGNORED = new Set([
 ]);
 
 /**
- * SET GLOBAL of one variable or several. super_read_only waits for commits that hang, and reads 1
- * meanwhile.
+ * Models SET GLOBAL for one or more variables. Enabling super_read_only waits for hung commits,
+ * although the variable already reads as 1 during that wait.
  */
 export const setGlobal: Handler = (mysqld, session, { sql, done }) => {
   if (/super_read_only = ON/.test(sql)) {
@@ -24,7 +24,7 @@ export const setGlobal: Handler = (mysqld, session, { sql, done }) => {
     return;
   }
   if (/GLOBAL read_only = ON/.test(sql) && !mysqld.readOnly && mysqld.hung.length > 0) {
-    // It waits as super_read_only does, and a KILL ends it.
+    // read_only waits for hung commits like super_read_only, but KILL can interrupt it.
     const { running } = session;
     let over = false;
     if (running !== undefined)

@@ -10,10 +10,10 @@ const ER_READ_ONLY = {
 };
 /** innodb_lock_wait_timeout of the operator's sessions, ms. */
 const ROW_LOCK_MS = 2000;
-/** No client's key. */
+/** The lock key of the epoch row. The leading space keeps it distinct from all client keys. */
 const EPOCH_KEY = ' epoch';
 
-/** What a new transaction changes. */
+/** The payload of a new transaction. */
 type Change = Pick<Transaction, 'kind' | 'key' | 'row'>;
 const MARK: Change = { kind: 'mark', key: undefined, row: undefined };
 
@@ -24,7 +24,7 @@ function newTransaction(mysqld: Mysqld, change: Change): Transaction {
   return { uuid, number, loggedAt, holders: 0, receivers: 0, kept: false, ...change };
 }
 
-/** Commits a transaction that locks a row, unless another one has the lock. */
+/** Commits a transaction under a row lock. Fails with a lock wait timeout if the row is locked. */
 function commitLocked(
   mysqld: Mysqld,
   session: ServerSession,
@@ -44,8 +44,8 @@ function commitLocked(
 }
 
 /**
- * Asks for the epoch of a member that is an open primary, as the service does; no row from any
- * other.
+ * Models the service's primary discovery query. A writable primary returns its epoch, and any other
+ * member returns no row.
  */
 export const find: Handler = (mysqld, _, { done }) => {
   const { row, uuid } = mysqld.member.disk;
@@ -53,8 +53,8 @@ export const find: Handler = (mysqld, _, { done }) => {
 };
 
 /**
- * A client's write under a key. A retry that finds its key commits something all the same before
- * it answers.
+ * Models a client's write with an idempotency key. A retry that finds its key still commits an
+ * empty transaction before it responds.
  */
 export const write: Handler = (mysqld, session, { values, done }) => {
   const { world, member } = mysqld;
@@ -72,7 +72,7 @@ export const write: Handler = (mysqld, session, { values, done }) => {
   });
 };
 
-/** The operator's epoch row: never to a lower number. */
+/** Writes the operator's epoch row. The epoch never decreases. */
 export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
   const { world, member } = mysqld;
   const epoch = Number(values[0]);
@@ -89,13 +89,13 @@ export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
   });
 };
 
-/** A transaction that changes nothing, and locks nothing. */
+/** Commits an empty transaction that takes no locks. */
 export const commitNothing: Handler = (mysqld, session, { done }) => {
   if (mysqld.superReadOnly) done(ER_READ_ONLY);
   else mysqld.commit(session, () => newTransaction(mysqld, MARK), done);
 };
 
-/** The epoch row's table. */
+/** Models the DDL that creates the epoch row's schema and table. */
 export const writeSchema: Handler = (mysqld, session, { done }) => {
   const change: Change = { kind: 'schema', key: undefined, row: undefined };
   if (mysqld.superReadOnly) done(ER_READ_ONLY);

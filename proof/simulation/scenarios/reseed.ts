@@ -1,6 +1,8 @@
 import { fault, scenario, type Scenario } from './scenario.ts';
 
-/** A full disk is modeled only as far as these need it, so they are no patterns for other schedules. */
+/**
+ * Full disks are modeled only as far as these scenarios need, so random schedules do not vary them.
+ */
 export const RESEEDS: readonly Scenario[] = [
   scenario('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [
     fault(5000, 'disk-full', 1, 12_000),

@@ -1,7 +1,7 @@
 import { fault, scenario, type Scenario } from './scenario.ts';
 
 const REQUIRED = { rewind: 'required' } as const;
-/** P's commits hang. */
+/** Partitions the primary (P) from its replicas, so that its commits hang. */
 const CUT_OFF = fault(5000, 'isolate-from-members', 0, 900);
 
 export const REWINDS: readonly Scenario[] = [
@@ -25,7 +25,8 @@ export const REWINDS: readonly Scenario[] = [
   ),
   scenario(
     'no-rewind-behind-a-backlog',
-    'P dies while R1 and R2 lag. It starts without waiting for an order, and wins the election.',
+    'P dies while R1 and R2 lag. It starts without waiting for a rewind command, and wins the ' +
+      'election.',
     [fault(3000, 'lag', 1, 18_000), fault(3000, 'lag', 2, 18_000), fault(12_000, 'kill', 0, 100)],
     { load: { writers: 2, pauseMs: 30 }, gapMs: 5000 },
   ),

@@ -1,14 +1,14 @@
 import type { Fault, FaultKind, Schedule, Target } from '../schedule.ts';
 
-/** How such systems lose data: one fixed schedule each. */
+/** A scripted fault schedule that reproduces one way in which replicated databases lose data. */
 export interface Scenario {
   readonly name: string;
-  /** What happens; P is the primary, R1 and R2 its replicas. */
+  /** The description, in which P is the primary, and R1 and R2 are its replicas. */
   readonly text: string;
   readonly schedule: Schedule;
   /**
-   * How the scenario may end, if not with writes that go on. `refused`: it is right that the operator
-   * asks a person.
+   * The expected outcome. By default, writes must resume. `refused` means that the operator must
+   * wait for an administrator.
    */
   readonly ends?: 'refused' | 'healed or refused';
 }
@@ -26,7 +26,7 @@ export const at = (
   [kind, target, forMs]: readonly [FaultKind, Target, number],
 ): Fault => ({ at: from, on: { statement, nth: 1, when }, kind, target, operator: 'there', forMs });
 
-/** By default one operator, and a write about every tenth of a second. */
+/** Builds a schedule that defaults to one operator and about ten writes per second. */
 export function scheduleOf(faults: readonly Fault[], rest: Partial<Schedule> = {}): Schedule {
   const load = { writers: 2, pauseMs: 150 };
   return { seed: 1, operators: 1, lease: false, load, faults, ...rest };

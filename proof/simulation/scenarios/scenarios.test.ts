@@ -7,7 +7,7 @@ import { SCENARIOS } from './scenarios.ts';
 
 Error.stackTraceLimit = 5;
 
-/** Seeds of the times, so that a scenario does not hang on one order of events. */
+/** Each scenario runs with several timing seeds, so that it does not depend on one event order. */
 const SEEDS = [1, 2, 3, 4, 5];
 
 for (const { name, text, schedule, ends } of SCENARIOS) {
@@ -27,7 +27,7 @@ for (const { name, text, schedule, ends } of SCENARIOS) {
   );
 }
 
-test('two-broken-appliers heals without an administrator at the times of seed 5055195', async () => {
+test('two-broken-appliers recovers without an administrator with seed 5055195', async () => {
   const { schedule } =
     SCENARIOS.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
   const { violation, refused } = await outside(() => run(schedule));
@@ -43,7 +43,7 @@ test('waits for an administrator when only the relay log of an errant member has
   const load = { writers: 1, pauseMs: 408, retries: true };
   const schedule = scheduleOf(faults, { operators: 2, lease: true, load, rewind: 'unsupported' });
   const refusals: string[] = [];
-  // Only some orders of events leave the writes there.
+  // Only some event orders leave the last writes in that relay log, so try several seeds.
   for (let seed = 1; seed <= 12; seed += 1) {
     const lines: string[] = [];
     const { violation, refused } = await outside(() =>
@@ -57,7 +57,7 @@ test('waits for an administrator when only the relay log of an errant member has
     assert.match(history, /epoch 3 is lost or unapplied in the relay log of mysql-0/);
 });
 
-test('a failover that comes first does what a person asked for: no second one follows', async () => {
+test('a failover satisfies a pending switchover request, so the primary changes only once', async () => {
   const opened: string[] = [];
   const faults = [fault(5000, 'freeze', 'primary', 6000), fault(5800, 'switchover', 'primary', 1)];
   await outside(() =>

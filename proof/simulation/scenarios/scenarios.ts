@@ -10,14 +10,15 @@ const PRIMARY_DIES: readonly Scenario[] = [
   scenario('crashed', 'P dies.', [fault(5000, 'kill', 0, 4000)], { gapMs: 1500 }),
   scenario(
     'accepting-corpse',
-    'P freezes; its kernel still completes handshakes. Thawed, it is a primary that nobody ' +
-      'follows.',
+    'P freezes, but its kernel still accepts connections. It resumes as a primary without replicas.',
     [fault(5000, 'freeze', 0, 8000)],
     { gapMs: 4000 },
   ),
-  scenario('dying-slowly', 'After SIGTERM P refuses writes at once, and heartbeats go on.', [
-    fault(5000, 'stop', 0, 3000),
-  ]),
+  scenario(
+    'dying-slowly',
+    'After SIGTERM, P refuses writes immediately but keeps sending heartbeats.',
+    [fault(5000, 'stop', 0, 3000)],
+  ),
   scenario(
     'isolated-primary',
     'P is cut off from R1 and R2 but not from the operator.',
@@ -37,8 +38,8 @@ const PRIMARY_DIES: readonly Scenario[] = [
   ),
   scenario(
     'replay-acks',
-    'P commits with a key and without an acknowledgement, dies and is promoted again; the retry ' +
-      'finds its key; P dies before anybody fetched it.',
+    "P dies with an unacknowledged write and is promoted again. The client's retry finds its " +
+      'idempotency key, and P dies before the write has replicated.',
     [
       fault(5000, 'isolate-from-members', 0, 3000),
       fault(5300, 'kill', 0, 300),
@@ -62,8 +63,8 @@ const PRIMARY_DIES: readonly Scenario[] = [
 const GONE: readonly Scenario[] = [
   scenario(
     'gone-while-frozen',
-    'P freezes, and its machine loses power before it thaws: R1, which hears nothing more and is ' +
-      'told nothing, follows again.',
+    'P freezes and then loses power. R1 must resume replication although its connection is ' +
+      'never reset.',
     [fault(3000, 'power', 1, 189), fault(3606, 'freeze', 0, 122), fault(3650, 'power', 0, 123)],
     { operators: 2 },
   ),
@@ -85,8 +86,8 @@ const RELAY_LOGS: readonly Scenario[] = [
   LATE_APPLIERS,
   scenario(
     'recovered-away-by-setting',
-    'R1 alone has acknowledged and not applied; its settings throw that away at its restart; P ' +
-      'dies.',
+    'Only R1 has acknowledged some writes, and relay_log_recovery discards them unapplied when ' +
+      'it restarts. P dies.',
     [
       fault(4000, 'isolate-from-members', 2, 4000),
       fault(4000, 'lag', 1, 9000),
@@ -97,7 +98,7 @@ const RELAY_LOGS: readonly Scenario[] = [
   ),
   scenario(
     'blackout-and-a-slow-primary',
-    'All machines lose power; P, which is back, answers late while R1 and R2 are fenced.',
+    'All machines lose power. P restarts, but responds late while R1 and R2 are being fenced.',
     [
       fault(4000, 'lag', 1, 6000),
       fault(4000, 'lag', 2, 6000),
@@ -114,8 +115,8 @@ const RELAY_LOGS: readonly Scenario[] = [
 const HALF_DONE: readonly Scenario[] = [
   scenario(
     'row-that-hides',
-    'P freezes; R1 writes its epoch row, which nobody fetches, and dies; P thaws and works; R1 ' +
-      'comes back with the highest epoch.',
+    'P freezes. R1 writes its epoch row and dies before it replicates. P resumes, and R1 ' +
+      'returns with the highest epoch.',
     [
       fault(5000, 'freeze', 0, 4000),
       at(5000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 9000]),
@@ -180,10 +181,11 @@ const DEMOTED: readonly Scenario[] = [
       at(5000, ['after', 'CLONE'], ['isolate-from-operators', 0, 4000]),
     ],
   ),
-  scenario('no-quorum', 'P and R2 are gone: R1 alone is not fenced.', [
-    fault(5000, 'power', 2, 9000),
-    fault(7000, 'isolate-from-operators', 0, 6000),
-  ]),
+  scenario(
+    'no-quorum',
+    'P and R2 are unreachable, so there is no quorum and R1 must not be fenced.',
+    [fault(5000, 'power', 2, 9000), fault(7000, 'isolate-from-operators', 0, 6000)],
+  ),
 ];
 
 const WIPED: readonly Scenario[] = [
@@ -194,8 +196,8 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'errant-donor',
-    'R1 comes back with an epoch row that nobody acknowledged, and follows meanwhile; R2, which ' +
-      'has lost its disk and whose first copy was broken off, gets no copy of it.',
+    'R1 returns with an unacknowledged epoch row and replicates temporarily. R2 has lost its ' +
+      'disk and its first CLONE was interrupted. It must not be cloned from R1.',
     [
       fault(5000, 'kill', 0, 300),
       at(5000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 2500]),
@@ -208,8 +210,8 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'errant-acknowledger',
-    'P dies with an unacknowledged transaction, and follows meanwhile, since R2 has lost its ' +
-      'disk: R2 gets no copy of it.',
+    'P dies with an unacknowledged transaction, and replicates temporarily because R2 has lost ' +
+      'its disk. R2 must not be cloned from P.',
     [
       fault(5000, 'isolate-from-members', 0, 2500),
       fault(5300, 'kill', 0, 2600),
@@ -218,8 +220,7 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'both-appliers-broken',
-    'A member that was just re-seeded cannot apply again, nor can the other: both go on ' +
-      'acknowledging.',
+    'Both appliers fail, one of them right after a re-seed. Both replicas must keep acknowledging.',
     [
       fault(3600, 'applier-breaks', 1, 1),
       at(4000, ['before', 'SOURCE_HOST = ?'], ['applier-breaks', 'there', 1]),
@@ -228,8 +229,8 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'neither-counts',
-    'Both appliers break, one again as soon as it was re-seeded, and the other loses its disk: ' +
-      'neither has all that P has, nor ever will, but both have received it.',
+    'Both appliers fail, one again right after its re-seed, and the other replica loses its ' +
+      "disk. Both receive all of P's transactions, but neither can apply them.",
     [
       fault(3000, 'applier-breaks', 1, 1),
       at(3000, ['before', 'SOURCE_HOST = ?'], ['applier-breaks', 'there', 1]),
@@ -240,9 +241,9 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'copy-on-the-way-out',
-    'R1 and R2 have lost their disks and catch up slowly. While the operator is away neither can ' +
-      'apply any more, so it compares both in the same moment: neither relies on the copy of one ' +
-      'that is given up.',
+    'R1 and R2 lose their disks and catch up slowly. Both appliers fail while the operator is ' +
+      'down, so both repairs start together. Neither may count on the copy of a member that is ' +
+      'about to be wiped.',
     [
       fault(5000, 'lag', 1, 3000),
       fault(5000, 'lag', 2, 3000),
@@ -265,8 +266,8 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario(
     'last-epoch-lost',
-    'R1 freezes just before it lets clients in, and R2 takes its place. Then P and R2 lose their ' +
-      'disks: R1, which is back, does not go on with older data by itself.',
+    'R1 freezes just before it opens to clients, and R2 is promoted instead. Then P and R2 ' +
+      'lose their disks. R1 must not automatically continue with its older data.',
     [
       fault(3000, 'freeze', 'primary', 951),
       at(3000, ['before', 'read_only = OFF, GLOBAL offline'], ['freeze', 'there', 1544]),
@@ -280,8 +281,8 @@ const WIPED: readonly Scenario[] = [
   ]),
   scenario(
     'donor-killed',
-    'R2 is re-seeded, and its donor dies in the middle of the copy: R2 runs on without data, and ' +
-      'says that it has received everything.',
+    "R2's donor dies during a CLONE. R2 keeps running without data, but still reports its " +
+      'received GTIDs.',
     [
       fault(3900, 'kill', 2, 3300),
       fault(6000, 'purge', 0, 1),
@@ -299,17 +300,17 @@ const WIPED: readonly Scenario[] = [
       ...[7000, 9000, 11_000, 13_000, 15_000].map((time) => fault(time, 'kill', 2, 100)),
     ],
   ),
-  scenario('fourth-voice', 'A member that was wiped acknowledges before it counts.', [
+  scenario('fourth-voice', 'A wiped member acknowledges writes before it counts toward a quorum.', [
     fault(5000, 'lose-disk', 2, 300),
     at(5000, ['after', 'SOURCE_HOST = ?'], ['kill', 1, 6000]),
     fault(7500, 'kill', 0, 5000),
   ]),
-  scenario('purged-needed', 'R2 lacks what no binlog has any more, and P dies.', [
+  scenario('purged-needed', 'R2 lacks transactions that all binary logs have purged, and P dies.', [
     fault(4000, 'kill', 2, 3000),
     fault(6000, 'purge', 0, 1),
     at(6500, ['after', 'CLONE'], ['kill', 0, 4000]),
   ]),
-  scenario('wiped-twice', 'A wiped member is promoted later, and its old GTIDs are given anew.', [
+  scenario('wiped-twice', 'A wiped member is promoted later, which risks reusing its old GTIDs.', [
     fault(5000, 'lose-disk', 0, 300),
     fault(12_000, 'kill', 'primary', 3000),
   ]),
@@ -325,7 +326,7 @@ const ONE_COPY_LEFT: readonly Scenario[] = [
   ),
   scenario(
     'both-replicas-wiped-and-primary-killed',
-    'The same, and P is killed in the middle of the copy, and comes back with its data.',
+    'R1 and R2 lose their disks. P is killed during the CLONE, and returns with its data.',
     [fault(5000, 'lose-replicas', 0, 300), at(5000, ['after', 'CLONE'], ['kill', 0, 1000])],
   ),
   scenario(
@@ -341,14 +342,15 @@ const ONE_COPY_LEFT: readonly Scenario[] = [
   ),
   scenario(
     'newer-data-lost',
-    'P freezes and R1 is promoted. R1 and R2 lose their disks before the operator has looked at ' +
-      'them again. P thaws, and lacks what R1 has acknowledged.',
+    "P freezes and R1 is promoted. R1 and R2 lose their disks before the operator's next poll. " +
+      'P resumes without the writes that R1 acknowledged.',
     [fault(5000, 'freeze', 0, 5000), fault(6500, 'lose-replicas', 0, 70)],
     { ends: 'refused' },
   ),
   scenario(
     'lost-as-it-opens',
-    'The same, in the moment in which R1 lets clients in: nobody can know whether one has written.',
+    'R1 and R2 lose their disks just as R1 opens to clients, so it is unknown whether any ' +
+      'client has written.',
     [
       fault(6000, 'mute', 'primary', 1100),
       at(6000, ['before', 'read_only = OFF, GLOBAL offline'], ['lose-replicas', 'primary', 120]),
@@ -371,8 +373,8 @@ const BROKEN: readonly Scenario[] = [
   ),
   scenario(
     'broken-applier-alone-knows',
-    'R1 cannot apply what it alone received, R2 lacks it, and P, which has it, thaws after it ' +
-      'was deposed: P is fenced as well.',
+    'R1 cannot apply transactions that R2 lacks. The deposed P has them, and is fenced too ' +
+      'when it resumes.',
     [
       fault(6816, 'disk-hangs', 2, 1762),
       fault(7000, 'applier-breaks', 1, 36),
@@ -381,8 +383,8 @@ const BROKEN: readonly Scenario[] = [
   ),
   scenario(
     'fenced-with-a-broken-applier',
-    'R1 is being copied from P when P dies; R2 cannot apply what it alone received: a fence ' +
-      'keeps it, and once P is back R2 acknowledges its epoch row.',
+    'P dies while R1 is cloned from it, and R2 cannot apply transactions that only it ' +
+      'received. Fencing keeps its relay log, and R2 acknowledges the epoch row when P returns.',
     [
       fault(3456, 'applier-breaks', 1, 1),
       at(3000, ['before', 'SOURCE_HOST = ?'], ['applier-breaks', 'there', 1]),
@@ -392,7 +394,10 @@ const BROKEN: readonly Scenario[] = [
   ),
 ];
 
-/** P freezes, and R1 gets an epoch row onto its own disk only; then P thaws. */
+/**
+ * The primary freezes, a replica writes an epoch row that never replicates, and the primary
+ * resumes.
+ */
 const hiddenRow = (frozenMs: number, awayMs: number): readonly Fault[] => [
   fault(4900, 'freeze', 0, frozenMs),
   at(4000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 125]),
@@ -408,7 +413,10 @@ const CHAIN: readonly Fault[] = [
     on: { statement: 'START REPLICA', nth: 2, when: 'before' },
   },
 ];
-/** Few seeds give this order. If `unmarked-errant-wins` survives, find one that catches it. */
+/**
+ * Few seeds produce the required event order. If the mutant `unmarked-errant-wins` survives, search
+ * for a new seed that catches it.
+ */
 const CHAIN_TIMES: Partial<Schedule> = {
   seed: 88,
   rewind: 'unsupported',
@@ -420,28 +428,29 @@ const CHAIN_TIMES: Partial<Schedule> = {
 const FOLLOWERS: readonly Scenario[] = [
   scenario(
     'forgotten-promise',
-    "R1's epoch row hides on its disk, R2 loses its own, and the promise of that epoch with it: " +
-      'P, deposed, gets no acknowledger before R1 is back.',
+    "R1's epoch row never replicates, and R2 loses its disk with the promise of that epoch. No " +
+      "member may acknowledge the deposed P's writes before R1 returns.",
     [...hiddenRow(1694, 7000), fault(7500, 'lose-disk', 2, 59)],
     { seed: 6, load: { writers: 1, pauseMs: 400 } },
   ),
   scenario(
     'errant-through-a-chain',
-    "R1's epoch row hides. P is elected, R2 gets its hung commits, and P is cut off. R1 wins, P " +
-      "follows it, and R2 gets R1's writes through P. R2 has everything, but must not win.",
+    "R1's epoch row never replicates. P is elected, R2 gets its hung commits, and P is " +
+      "partitioned. R1 wins, P follows it, and R2 gets R1's writes through P. R2 has every " +
+      'transaction, but must not be elected.',
     CHAIN,
     CHAIN_TIMES,
   ),
   scenario(
     'chain-without-its-primary',
-    'The same, and R1 dies: only the mark of P shows that R2 is errant.',
+    "R1 dies after errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
     [...CHAIN, fault(15_750, 'kill', 2, 9000)],
     CHAIN_TIMES,
   ),
   scenario(
     'deposed-and-open',
-    "R1's epoch row hides while R1 restarts; P, deposed, still has clients, and is fenced and " +
-      'elected without R1: it is closed before R2 follows it.',
+    'R1 restarts with an unreplicated epoch row. The deposed P still has clients when it is ' +
+      'fenced and elected without R1, so it must be closed before R2 follows it.',
     [
       ...hiddenRow(2519, 2771),
       {
@@ -465,8 +474,8 @@ const FOLLOWERS: readonly Scenario[] = [
   ),
   scenario(
     'errant-and-purged',
-    'R1 is P, and is cut off; the old P has something of its own, and R2 has purged what that ' +
-      'one lacks: R1 is drained and fenced as well, else nobody could follow R2.',
+    'R1 replaces P and is partitioned. P is errant and lacks transactions that R2 has purged. ' +
+      'R1 must be drained and fenced too, or no member could follow R2.',
     [
       fault(5980, 'freeze', 0, 3328),
       fault(7000, 'purge', 'replica', 133),
@@ -494,15 +503,15 @@ const FOLLOWERS: readonly Scenario[] = [
   ),
   scenario(
     'unheard-acknowledgement',
-    'R2 is away; R1 has received a commit, and loses power before P hears of that. It follows ' +
-      'again, so that the next write ends the commit that hangs.',
+    'R2 is down. R1 receives a commit, and loses power before its acknowledgment reaches P. ' +
+      'After R1 reconnects, the next write releases the hung commit.',
     [fault(4000, 'power', 2, 24_000), fault(5000, 'mute', 1, 700), fault(5500, 'power', 1, 300)],
     { gapMs: 13_000 },
   ),
   scenario(
     'nobody-else-writes',
-    'Both replicas have received the only commit, and lose power before P hears of that. They ' +
-      'follow again, but MySQL does not ask them for it again, and nobody writes anything else.',
+    'Both replicas lose power before their acknowledgments of the only commit reach P. MySQL ' +
+      'does not request them again, and no other client writes.',
     [
       fault(5000, 'mute', 1, 600),
       fault(5000, 'mute', 2, 600),
@@ -513,8 +522,8 @@ const FOLLOWERS: readonly Scenario[] = [
   ),
   scenario(
     'errant-follower',
-    'P freezes and thaws with a commit of its own; R2 restarts, so that P, which has to be ' +
-      're-seeded, follows closed and has the new epoch row; all three are fenced.',
+    'P resumes from a freeze with an errant commit. R2 restarts, so P replicates the new epoch ' +
+      'row while it awaits its re-seed. Then all three members are fenced.',
     [
       fault(5000, 'freeze', 0, 1450),
       fault(6200, 'kill', 'replica', 1000),
@@ -523,8 +532,8 @@ const FOLLOWERS: readonly Scenario[] = [
   ),
   scenario(
     'hand-over-with-a-late-replica',
-    'P hands over since its machine is to be stopped, and is gone before the new epoch row is ' +
-      'acknowledged; R2 answers late, and is needed.',
+    "P's machine shuts down during a switchover, before the new epoch row is acknowledged. R2 " +
+      'is needed, but responds late.',
     [
       fault(5000, 'switchover', 'primary', 100),
       at(5000, ['before', "SOURCE_HOST = 'fenced.invalid'"], ['freeze', 'there', 400]),
@@ -596,7 +605,7 @@ const OLD_COMMITS: readonly Scenario[] = [
   ),
 ];
 
-/** Enough writes for a backlog that is received without syncs. */
+/** Enough writes that a lagging replica disables relay log syncs to catch up. */
 const BUSY = { writers: 2, pauseMs: 40 };
 
 const BACKLOGS: readonly Scenario[] = [
@@ -654,17 +663,19 @@ const BACKLOGS: readonly Scenario[] = [
 const OBSERVERS: readonly Scenario[] = [
   scenario(
     'sleeping-laptop',
-    "The operator's machine sleeps: everybody looks silent when it wakes.",
+    "The operator's machine is suspended, so all members appear unresponsive when it wakes.",
     [{ ...fault(5000, 'operator-pause', 0, 4000), operator: 0 }],
   ),
   scenario('wrong-clock', "A replica's clock is an hour off, and P freezes.", [
     fault(4000, 'clock-jump', 1, 1),
     fault(5000, 'freeze', 0, 6000),
   ]),
-  scenario('one-way', 'P hears everybody, and nobody hears P.', [fault(5000, 'mute', 0, 7000)]),
+  scenario('one-way', "A one-way partition blocks all of P's outgoing packets.", [
+    fault(5000, 'mute', 0, 7000),
+  ]),
 ];
 
-/** What root does beside replication. */
+/** Scenarios in which root bypasses replication. */
 export const BYPASSES: readonly Scenario[] = [
   scenario(
     'unlogged-and-errant',
@@ -747,7 +758,7 @@ export const BYPASSES: readonly Scenario[] = [
   ]),
 ];
 
-/** All of them. */
+/** All scripted scenarios. */
 export const SCENARIOS: readonly Scenario[] = [
   ...PRIMARY_DIES,
   ...OVERLOADS,

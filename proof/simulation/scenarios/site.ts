@@ -1,6 +1,8 @@
 import { at, fault, scenario, type Scenario } from './scenario.ts';
 
-/* The scenarios that the site tells. They are apart, so that its bundle has no others. */
+/*
+ * The scenarios that the demo website narrates. A separate file keeps the others out of its bundle.
+ */
 
 export const LATE_APPLIERS: Scenario = scenario(
   'late-appliers',

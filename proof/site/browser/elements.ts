@@ -43,7 +43,9 @@ const PLAYER = `<section class="player" aria-label="Time">
   <p id="line"></p>
 </section>`;
 
-/** Makes the page of a real stack that of a simulation: what is not simulated goes. */
+/**
+ * Adapts the dashboard's HTML: removes components that are not simulated, and adds the controls.
+ */
 export function arrangePage(): void {
   const gone = '.redis, .layer, [data-story=master-kill], [data-story=one-of-everything]';
   for (const element of all(gone)) (element.closest('li') ?? element).remove();

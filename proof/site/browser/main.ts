@@ -1,3 +1,8 @@
+/*
+ * The demo website's browser entry point. It drives the simulation in a web worker (`worker.ts`),
+ * draws its events with the code in `dashboard/browser/`, and handles the playback controls.
+ */
+
 import { offer } from '../../../dashboard/browser/actions.ts';
 import { all, byId, write } from '../../../dashboard/browser/elements.ts';
 import { draw, refuse } from '../../../dashboard/browser/picture.ts';
@@ -13,32 +18,32 @@ import type { WorkerResponse, WorkerRequest } from './messages.ts';
 import { ask, load } from './simulation.ts';
 
 const FRAME_MS = 75;
-/** Longer than this nobody wants to watch a failover in slow motion, ms. */
-const PATIENCE_MS = 12_000;
-/** What there is to see of its last step, simulated ms. */
+/** The maximum real time for which a failover plays in slow motion. */
+const MAX_SLOW_MOTION_MS = 12_000;
+/** How long slow motion continues after a failover's last step, in simulated time. */
 const AFTERMATH_MS = 40;
 
 arrangePage();
 
 let world = new World();
 let traffic = new TrafficMemory();
-/** All news since the beginning: so that the page can go back. */
-let heard: News[] = [];
+/** All events so far, kept to rebuild the view model when the user seeks backward. */
+let events: News[] = [];
 let latest: WorkerResponse | undefined;
-/** The furthest moment that was seen, simulated ms. */
+/** The latest simulated time that playback has reached, in milliseconds. */
 let furthest = 0;
 let isPaused = false;
 let speed: 'slow' | '1' | '5' = '1';
-/** How long the failover that began then was watched in slow motion, ms. */
+/** The start time of the current failover, and how long it has played in slow motion. */
 let watched = { beganAt: 0, ms: 0 };
 
 let last: Promise<unknown> = Promise.resolve();
-/** How many tasks wait or run. */
+/** The number of queued or running tasks. */
 let tasks = 0;
 
 /**
- * Does one thing after the other: the simulation is at one moment at a time.
- * @returns undefined when it failed; the page says why
+ * Runs tasks one at a time, because they all move the same simulated clock.
+ * @returns undefined if the task failed, in which case its error is displayed
  */
 function queue<T>(task: () => Promise<T>): Promise<T | undefined> {
   tasks += 1;
@@ -55,31 +60,33 @@ function queue<T>(task: () => Promise<T>): Promise<T | undefined> {
   return done;
 }
 
-/** A failover is shown slowly, since nobody can see 0.2 s. */
+/** Whether to play in slow motion. A failover takes about 0.2 s, which is too fast to follow. */
 function isSlow(): boolean {
   const { failover: run } = world;
   if (speed !== '1' || run === null) return speed === 'slow';
   const isNoticed = run.how === 'kill' || run.times.notice !== undefined;
   const isOver =
     run.tookMs !== null && MIDNIGHT + (latest?.now ?? 0) > run.beganAt + run.tookMs + AFTERMATH_MS;
-  return isNoticed && !isOver && (watched.beganAt !== run.beganAt || watched.ms < PATIENCE_MS);
+  return (
+    isNoticed && !isOver && (watched.beganAt !== run.beganAt || watched.ms < MAX_SLOW_MOTION_MS)
+  );
 }
 
-/** Takes in what the simulation answers. */
+/** Applies a response from the simulation worker to the view model. */
 function take(response: WorkerResponse): void {
   const at = MIDNIGHT + response.now;
   if (response.now < (latest?.now ?? 0)) {
     const before = world.failover;
     watched = { beganAt: 0, ms: 0 };
     world = new World();
-    heard = heard.filter((news) => news.at <= at);
-    for (const news of heard) world.apply(news);
+    events = events.filter((news) => news.at <= at);
+    for (const news of events) world.apply(news);
     if (world.failover !== null && world.failover.beganAt === before?.beganAt) {
       world.failover.waited = before.waited;
     }
   }
   for (const news of response.news) {
-    heard.push(news);
+    events.push(news);
     world.apply(news);
     markNews(news);
     if (news.kind === 'traffic') traffic.add(news.at, news.moments);
@@ -130,7 +137,7 @@ function show(): void {
   all('.picture')[0]?.classList.toggle('paused', isPaused);
 }
 
-/** Asks, takes the answer in, and shows it. */
+/** Sends a request to the worker, applies its response, and redraws. */
 async function does(request: WorkerRequest): Promise<void> {
   const response = await ask(request);
   take(response);
@@ -138,7 +145,7 @@ async function does(request: WorkerRequest): Promise<void> {
   show();
 }
 
-/** Runs to a moment, frame by frame, so that the timeline has it all. */
+/** Seeks to a simulated time. Advances frame by frame, so that the timeline has no gaps. */
 async function goTo(to: number): Promise<void> {
   if (to < (latest?.now ?? 0)) take(await ask({ do: 'go', to }));
   while ((latest?.now ?? to) < to && latest?.broken === undefined) {
@@ -147,11 +154,11 @@ async function goTo(to: number): Promise<void> {
   show();
 }
 
-/** Forgets everything, and begins with a start or with the scenario of a name. */
+/** Resets all state, and starts a simulation from a `Start` or a scenario name. */
 async function begin(start: Start | string): Promise<void> {
   const isUnfenced = typeof start === 'string' ? start === 'no-fence' : start.isUnfenced;
   await load(isUnfenced === true ? 'unfenced' : 'fenced');
-  [world, traffic, heard, latest, furthest] = [new World(), new TrafficMemory(), [], undefined, 0];
+  [world, traffic, events, latest, furthest] = [new World(), new TrafficMemory(), [], undefined, 0];
   const log = [{ at: MIDNIGHT, sign: 'yes', text: 'Three members start', more: '' }] as const;
   const hello = {
     kind: 'hello',
@@ -161,7 +168,7 @@ async function begin(start: Start | string): Promise<void> {
     hint: '',
     log,
   } as const;
-  heard.push(hello);
+  events.push(hello);
   world.apply(hello);
   const response = await ask({ do: 'begin', start });
   take(response);
@@ -201,7 +208,7 @@ const TIME: Readonly<Record<string, () => Promise<void> | void>> = {
   },
 };
 
-/** What a button outside of the time bar does. */
+/** Handles a click on any button other than the playback controls. */
 function press({
   do: action,
   part = '',
@@ -211,9 +218,9 @@ function press({
   if (tell !== undefined) return begin(tell);
   if (action === 'leave') return begin(CALM);
   isPaused = false;
-  if (action === 'live') watched.ms = PATIENCE_MS;
+  if (action === 'live') watched.ms = MAX_SLOW_MOTION_MS;
   if (action === 'live' || action === 'on') return show();
-  // What came later will not come.
+  // A new action invalidates everything that was played beyond the current time.
   furthest = latest?.now ?? 0;
   const order =
     scenario === undefined
@@ -244,7 +251,7 @@ for (const input of document.querySelectorAll<HTMLInputElement>('[name=speed]'))
   });
 }
 
-/** Begins with what the address carries. */
+/** Starts the simulation that is encoded in the URL fragment, or the default one. */
 async function open(): Promise<void> {
   let start: Start | undefined;
   try {

@@ -1,33 +1,33 @@
 import type { Details, News, Order } from '../../../dashboard/protocol.ts';
 import type { Start } from '../start.ts';
 
-/** What the page asks of the simulation. Each question gets one answer. */
+/** A request from the page to the simulation worker. Each gets exactly one response. */
 export type WorkerRequest =
-  /** Begins anew; a string is the name of a scenario. */
+  /** Starts a new simulation. A string selects a scenario by name. */
   | { readonly do: 'begin'; readonly start: Start | string }
-  /** To a simulated time, ms. */
+  /** Seeks to a simulated time in milliseconds. */
   | { readonly do: 'go'; readonly to: number }
   | { readonly do: 'step'; readonly way: 'on' | 'back' }
   | { readonly do: 'obey'; readonly order: Exclude<Order, { do: 'load' }> }
   | { readonly do: 'details'; readonly part: string };
 
-/** How things are after a question. */
+/** The simulation's state after a request. */
 export interface WorkerResponse {
   /** Simulated time, ms. */
   readonly now: number;
   readonly news: readonly News[];
-  /** Leads here again. */
+  /** The inputs that reproduce the current state. */
   readonly start: Start;
   /** The last line of the history. */
   readonly line: string;
-  /** What the scenario says now; null: nothing yet, or there is none. */
+  /** The current narration, or null before the first sentence and outside a narrated scenario. */
   readonly sentence: { readonly title: string; readonly text: string } | null;
-  /** How many sentences have come, and how many there are. */
+  /** The number of narration sentences shown so far. `toTell` is their total. */
   readonly told: number;
   readonly toTell: number;
-  /** Why the simulation has ended: a check has failed. */
+  /** The message of the invariant violation that ended the simulation. */
   readonly broken?: string;
-  /** Why an order was not carried out. */
+  /** The error message if the command was refused. */
   readonly why?: string;
   readonly details?: Details;
 }

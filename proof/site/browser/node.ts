@@ -1,10 +1,10 @@
-/** What the operator's code imports and a browser does not have. */
+/** Browser substitutes for the Node.js modules that the operator's code imports. */
 
-/** Also on pages that came without TLS, where `crypto.randomUUID` is missing. */
+/** Unlike `crypto.randomUUID`, this also works on pages that are served without TLS. */
 export const randomUUID = (): string =>
   [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16)).join('');
 
-/** The simulation has connections of its own. */
+/** A stub for mysql2. It is never called, because the simulation provides its own connections. */
 export function createConnection(): never {
   throw new Error('A browser cannot connect to MySQL.');
 }

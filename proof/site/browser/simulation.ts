@@ -1,20 +1,20 @@
 import type { WorkerResponse, WorkerRequest } from './messages.ts';
 
-/** The operator's code with its fence, and without. */
+/** The operator variant to run: with or without fencing. */
 type Program = 'fenced' | 'unfenced';
 
 let worker: Worker | undefined;
 let running: Program | undefined;
 
-/** Asks the simulation. One question must be answered before the next. */
+/** Sends a request to the simulation worker. Await the response before sending the next request. */
 export const ask = (request: WorkerRequest): Promise<WorkerResponse> =>
   new Promise((resolve) => {
-    const hear = ({ data }: MessageEvent<WorkerResponse>): void => resolve(data);
-    worker?.addEventListener('message', hear, { once: true });
+    const onMessage = ({ data }: MessageEvent<WorkerResponse>): void => resolve(data);
+    worker?.addEventListener('message', onMessage, { once: true });
     worker?.postMessage(request, []);
   });
 
-/** Sees that this program runs. */
+/** Starts the worker for an operator variant, unless that variant is already running. */
 export async function load(program: Program): Promise<void> {
   if (running === program) return;
   const text = (globalThis as { readonly workerSource?: string }).workerSource;

@@ -2,8 +2,8 @@ const { port1, port2 } = new MessageChannel();
 port1.start();
 
 /**
- * Ends after a turn of the event loop. A message is a task of its own: all promises that were due
- * are settled before it.
+ * Resolves after one turn of the event loop. A message is delivered as a separate task, so all
+ * pending promise callbacks have run by then.
  */
 export const turn = (): Promise<void> =>
   new Promise((resolve) => {

@@ -4,12 +4,12 @@ import { CALM, type Start } from '../start.ts';
 import type { WorkerResponse, WorkerRequest } from './messages.ts';
 import { turn } from './turn.ts';
 
-// Stack traces of the many errors that faults cause would cost more than all else.
+// Faults cause many errors, and capturing their stack traces would dominate the run time.
 Error.stackTraceLimit = 0;
 
 let live = new Live(CALM, turn);
 
-/** A scenario begins a second before its first sentence. */
+/** Builds a narrated scenario's start, one second before its first sentence. */
 function startOfScenario(name: string): Start {
   const scenario = NARRATED_SCENARIOS.find((one) => one.name === name);
   if (scenario === undefined) throw new Error(`There is no story ${name}.`);
@@ -53,7 +53,7 @@ onmessage = async ({ data }: MessageEvent<WorkerRequest>): Promise<void> => {
     told,
     toTell: sentences.length,
     sentence: sentences[told - 1] ?? null,
-    // Details are asked for beside the picture, which hears the news with its next question.
+    // A `details` response does not update the view, so keep the events for the next request.
     news: data.do === 'details' ? [] : live.news(),
     line: line === undefined ? '' : `${line.who}: ${line.what}`,
     ...(broken === undefined ? {} : { broken: broken.message }),

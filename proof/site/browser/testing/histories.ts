@@ -4,7 +4,9 @@ import { turn } from '../turn.ts';
 
 Error.stackTraceLimit = 0;
 
-/** For a test in a browser: the histories of the first seeds until a simulated time, ms. */
+/**
+ * Runs seeds 1 to `seeds` up to the simulated time `until` (ms), and returns their event histories.
+ */
 async function historiesOf(seeds: number, until: number): Promise<readonly string[]> {
   const histories: string[] = [];
   for (let seed = 1; seed <= seeds; seed += 1) {
