@@ -9,6 +9,10 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
+    # The tests are developed on Debian. The power loss tests mount file systems, and others create namespaces.
+    container:
+      image: node:24-bookworm
+      options: --privileged --volume /dev:/dev
     # .ci/run ends the tests after 57 minutes.
     timeout-minutes: 70
     steps:
@@ -16,11 +20,6 @@ jobs:
         with:
           # The compatibility tests check out earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends shellcheck
-      # Chromium's sandbox and the IPv6 test need user namespaces.
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: ./.github/actions/debian
       # cluster.yml runs the cluster tests.
       - run: .ci/run --no-cluster

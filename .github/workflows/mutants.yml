@@ -1,6 +1,7 @@
 # Removes one safety rule of the operator at a time, and expects the simulation to notice.
 name: mutants
 on:
+  workflow_call:
   push:
     branches: [main]
   pull_request:

@@ -1,4 +1,4 @@
-# For a tag vX.Y.Z: runs the tests, then attaches the package to a GitHub release. Further targets are opt-in:
+# For a tag vX.Y.Z: runs every check, then attaches the package to a GitHub release. Further targets are opt-in:
 #   images   variable IMAGE (REGISTRY/OWNER/NAME; the second image is NAME-keepalived), secrets IMAGE_USERNAME and IMAGE_PASSWORD
 #   npm      variable PUBLISH_TO_NPM=true, and this workflow as the package's trusted publisher
 name: release
@@ -21,8 +21,17 @@ jobs:
   cluster:
     needs: version
     uses: ./.github/workflows/cluster.yml
+  release-check:
+    needs: version
+    uses: ./.github/workflows/release-check.yml
+  mutants:
+    needs: version
+    uses: ./.github/workflows/mutants.yml
+  audit:
+    needs: version
+    uses: ./.github/workflows/audit.yml
   image:
-    needs: [test, cluster]
+    needs: [test, cluster, release-check, mutants, audit]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     env:
