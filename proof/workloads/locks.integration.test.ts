@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeInto } from '../harness/cluster.ts';
-import { sharedCluster } from './test-bed.ts';
+import { sharedCluster } from './testing/test-bed.ts';
 
 const test = sharedCluster();
 

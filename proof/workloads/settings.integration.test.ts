@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { USERS } from '../../common/names.ts';
 import { anotherPrimary, eventually, takeDown } from '../harness/cluster.ts';
 import { startMembers } from '../harness/servers.ts';
-import { sharedCluster, type TestBed } from './test-bed.ts';
+import { sharedCluster, type TestBed } from './testing/test-bed.ts';
 
 const test = sharedCluster();
 

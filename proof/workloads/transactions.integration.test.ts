@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually, purgeBinlogs, takeDown, textsOf } from '../harness/cluster.ts';
-import { sharedCluster } from './test-bed.ts';
+import { sharedCluster } from './testing/test-bed.ts';
 
 const test = sharedCluster();
 

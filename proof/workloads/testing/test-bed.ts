@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import { highestRow } from '../../operator/decide/epoch.ts';
-import type { Operator } from '../../operator/operator.ts';
-import { ordersOf } from '../../operator/orders.ts';
+import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
+import { highestRow } from '../../../operator/decide/epoch.ts';
+import type { Operator } from '../../../operator/operator.ts';
+import { ordersOf } from '../../../operator/orders.ts';
 import {
   checkNothingLost,
   makeTable,
   sameEverywhere,
   startLoad,
   type Load,
-} from '../../operator/testing/load.ts';
+} from '../../../operator/testing/load.ts';
 import {
   anotherPrimary,
   eventually,
@@ -22,9 +22,9 @@ import {
   takeDown,
   type TestCluster,
   waitUntilHealthy,
-} from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { waitFor } from '../harness/wait.ts';
+} from '../../harness/cluster.ts';
+import type { TestMember } from '../../harness/servers.ts';
+import { waitFor } from '../../harness/wait.ts';
 
 const TIMEOUT = { timeout: 170_000 };
 const RECOVERY_MS = 60_000;
