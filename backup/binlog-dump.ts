@@ -11,7 +11,7 @@ import {
   startDump,
 } from '../common/binlog/dump-packets.ts';
 import { dumpRequest } from '../common/binlog/dump-request.ts';
-import { CHECKSUM, EVENT, HEADER } from '../common/binlog/events.ts';
+import { CHECKSUM, EVENT, HEADER } from '../common/binlog/format.ts';
 import type { GtidSet } from '../common/gtid/set.ts';
 import { USERS } from '../common/names.ts';
 import type { Member } from '../mysql-client/connections.ts';

@@ -1,4 +1,5 @@
-import { EVENT, eventsIn } from '../common/binlog/events.ts';
+import { eventsIn } from '../common/binlog/file-events.ts';
+import { EVENT } from '../common/binlog/format.ts';
 import type { Transaction } from '../common/binlog/reader.ts';
 import { tableIdIn, tableNameIn } from '../common/binlog/table-map.ts';
 

@@ -1,12 +1,11 @@
 import { lineageOf } from '../common/mysql/lineage.ts';
-import { FOREIGN_ROWS } from '../operator/decide/unlogged.ts';
-import { readMark } from '../operator/mysql/unlogged-mark.ts';
+import { readMark, FOREIGN_ROWS } from '../common/mysql/unlogged-mark.ts';
 
 /**
  * Returns a member's data variant: an identifier of the changes that it may have received outside
  * the binary log, or an empty string if there are none. A transaction that one member applied is
  * only known to apply cleanly to data of the same variant.
- * @param storedMark see operator/mysql/unlogged-mark.ts
+ * @param storedMark see common/mysql/unlogged-mark.ts
  */
 export function variantOf(storedMark: string, serverUuid: string): string {
   const { state, generation, origin, cause } = readMark(storedMark, serverUuid);

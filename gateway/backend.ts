@@ -1,7 +1,8 @@
 import { publicEncrypt } from 'node:crypto';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
+import { ProtocolError } from '../common/errors/protocol-error.ts';
 import type { Member } from '../mysql-client/connections.ts';
-import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
+import { ConnectionLost, ServerError } from './errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, ERRNO, HEADER } from './protocol/constants.ts';
 import { AUTH, AUTH_PLUGIN, parseGreeting, scramble, xor } from './protocol/handshake.ts';
 import { errorPacket, integer, join, lengthEncoded, queryPacket } from './protocol/packets.ts';

@@ -9,7 +9,7 @@ import {
   type Variables,
 } from '../config/environment.ts';
 
-/* `service/shards/config.ts` reads the members, password and CA of each shard. */
+/* `config/shard-access.ts` reads the members, password and CA of each shard. */
 
 const SHARED = {
   logLevel: {

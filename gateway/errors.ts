@@ -5,11 +5,6 @@ export class ConnectionLost extends Error {
   override name = 'ConnectionLost';
 }
 
-/** The peer violated the protocol. The message never quotes the peer's data. */
-export class ProtocolError extends Error {
-  override name = 'ProtocolError';
-}
-
 /** The session cannot continue transparently, so its connection is closed. The message says why. */
 export class SessionEnded extends Error {
   override name = 'SessionEnded';

@@ -4,7 +4,7 @@
  */
 
 import { createLog } from '../common/log.ts';
-import { readShards } from '../service/shards/config.ts';
+import { readShards } from '../config/shard-access.ts';
 import { installerConfig } from './config.ts';
 import { installProcedures } from './install.ts';
 import { LiveSettings, shardsIn } from './settings.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
+import type { ShardAccess } from '../config/shard-access.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import { WatchedTopology } from '../mysql-client/topology.ts';
-import type { ShardAccess } from '../service/shards/config.ts';
 
 interface WatchedShard {
   readonly ca: string;

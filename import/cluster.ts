@@ -1,8 +1,8 @@
 import type { Endpoint } from '../common/mysql/members.ts';
+import { literal } from '../common/sql/quote.ts';
 import { RunError } from '../common/system/run.ts';
 import type { TlsPeer } from '../mysql-client/encryption.ts';
 import { failure, Refusal } from './errors.ts';
-import { literal } from './names.ts';
 
 /** The platform adapter through which an import reaches the cluster. */
 export interface Cluster {

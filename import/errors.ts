@@ -1,8 +1,6 @@
 import { Problem } from '../common/errors/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 
-const EXCERPT_LENGTH = 70;
-
 /**
  * The remedy for a statement that an import cannot run. It involves the whole file, because running
  * that statement separately could change the result.
@@ -17,15 +15,6 @@ export const CLIENT_COMMAND = 'Replace it with SQL, or remove it if it has no ef
 export const IN_PLACE =
   'To change existing data in place, check which databases the file names, and run all of it with the mysql client ' +
   '(npx holdfast database url NAME --for mysql); that is not atomic';
-
-/**
- * Returns the beginning of a statement on one line, for error messages.
- * @param bytes the statement as latin1, one character per byte
- */
-export function excerpt(bytes: string): string {
-  const text = Buffer.from(bytes.slice(0, 400), 'latin1').toString().replaceAll(/\s+/g, ' ').trim();
-  return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text;
-}
 
 /** The dump cannot be imported as it is. A retry would fail in the same way. */
 export class Refusal extends Problem {

@@ -1,8 +1,8 @@
 import { DATABASE, TABLES } from '../common/names.ts';
+import { literal, literals, qualified } from '../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
 import { IN_PLACE, Refusal } from './errors.ts';
 import { refuseCopies } from './migrating.ts';
-import { literal, literals, qualified } from './names.ts';
 import { Notes } from './notes.ts';
 import { type DatabasePlan, isReplaceable, keepsRows, keyOf, type Plan } from './plan.ts';
 

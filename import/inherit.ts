@@ -1,11 +1,12 @@
 import { DATABASE } from '../common/names.ts';
 import { removal } from '../common/sql/dump-tokens.ts';
+import { bytesOf } from '../common/sql/latin1.ts';
+import { qualified } from '../common/sql/quote.ts';
 import { Cursor } from './dump/cursor.ts';
 import { readObject, tablesWrittenBy, type StoredObject } from './dump/objects.ts';
 import { DEFAULT_SETTINGS } from './dump/settings.ts';
 import type { Existing } from './existing.ts';
 import type { Loader } from './load.ts';
-import { bytesOf, qualified } from './names.ts';
 import { newTable, type DatabasePlan } from './plan.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';

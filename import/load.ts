@@ -1,12 +1,14 @@
 import { type Edit, edited } from '../common/sql/dump-tokens.ts';
-import { Cursor, type Named } from './dump/cursor.ts';
+import { bytesOf, excerpt } from '../common/sql/latin1.ts';
+import { qualified, quoted } from '../common/sql/quote.ts';
+import type { Named } from '../common/sql/token-cursor.ts';
+import { Cursor } from './dump/cursor.ts';
 import type { DumpFile } from './dump/file.ts';
 import { readObject, type StoredObject } from './dump/objects.ts';
 import { DEFAULT_SETTINGS } from './dump/settings.ts';
 import { mayHaveQuery, type Step, StepReader, type TableStep } from './dump/steps.ts';
 import { readAlter, readCreate, type Reference } from './dump/tables.ts';
-import { excerpt, IN_PLACE, Refusal, SqlError } from './errors.ts';
-import { bytesOf, qualified, quoted } from './names.ts';
+import { IN_PLACE, Refusal, SqlError } from './errors.ts';
 import type { DumpSession } from './session.ts';
 import { queryEdits, stagedDefinition } from './staged.ts';
 import { checkWarnings, NO_PARENT, WRONG_ENCODING } from './warnings.ts';

@@ -1,7 +1,7 @@
 import { Problem } from '../common/errors/problem.ts';
 import { FOLLOW_DATABASE } from '../common/names.ts';
+import { literals } from '../common/sql/quote.ts';
 import { printable } from '../common/terminal/printable.ts';
-import { literals } from './names.ts';
 
 /**
  * Keeps holdfast's other commands from writing to a database that is being migrated.

@@ -1,5 +1,7 @@
+import { isProtected, storedName } from '../common/mysql/stored-names.ts';
 import { DATABASE } from '../common/names.ts';
-import type { Cursor, Named } from './dump/cursor.ts';
+import type { Named } from '../common/sql/token-cursor.ts';
+import type { Cursor } from './dump/cursor.ts';
 import type { DumpFile } from './dump/file.ts';
 import {
   hasUnqualifiedTable,
@@ -18,7 +20,6 @@ import {
 } from './dump/steps.ts';
 import { readAlter, readCreate, type Reference } from './dump/tables.ts';
 import { IN_PLACE, Refusal, SCRATCH_SERVER } from './errors.ts';
-import { isProtected, storedName } from './names.ts';
 import { Notes } from './notes.ts';
 
 export interface TablePlan {

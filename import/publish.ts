@@ -1,7 +1,7 @@
+import { literal, qualified, quoted } from '../common/sql/quote.ts';
 import { requalified, type StoredObject } from './dump/objects.ts';
 import { Refusal } from './errors.ts';
 import { isBookkeeping, refuseCollisions } from './existing.ts';
-import { literal, qualified, quoted } from './names.ts';
 import { isReplaceable } from './plan.ts';
 import { databaseOf } from './rehearse.ts';
 import type { DumpSession } from './session.ts';

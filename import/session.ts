@@ -1,10 +1,11 @@
 import { connect, type Socket } from 'node:net';
 import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import { bytesOf, textOf } from '../common/sql/latin1.ts';
+import { quoted } from '../common/sql/quote.ts';
 import { streamOptions } from '../mysql-client/encryption.ts';
 import type { MemberEndpoint } from './cluster.ts';
 import { DEFAULT_SETTINGS, type Settings, settingsSql } from './dump/settings.ts';
 import { failure } from './errors.ts';
-import { bytesOf, quoted, textOf } from './names.ts';
 
 export interface Login {
   readonly user: string;

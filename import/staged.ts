@@ -1,8 +1,8 @@
 import { type Edit, edited, findWords, type Token } from '../common/sql/dump-tokens.ts';
+import { literal } from '../common/sql/quote.ts';
 import { Cursor } from './dump/cursor.ts';
 import { namesIn, type StoredObject } from './dump/objects.ts';
 import { SCRATCH_SERVER } from './errors.ts';
-import { literal } from './names.ts';
 import { databaseOf } from './rehearse.ts';
 import type { Workspace } from './workspace.ts';
 

@@ -1,6 +1,6 @@
+import { literal, literals, qualified, quoted } from '../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
 import { Refusal } from './errors.ts';
-import { literal, literals, qualified, quoted } from './names.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 

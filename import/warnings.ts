@@ -1,6 +1,6 @@
-import type { Named } from './dump/cursor.ts';
+import { literal } from '../common/sql/quote.ts';
+import type { Named } from '../common/sql/token-cursor.ts';
 import type { TableStep } from './dump/steps.ts';
-import { literal } from './names.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 

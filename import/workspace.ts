@@ -1,9 +1,10 @@
 import { hash, randomBytes } from 'node:crypto';
+import { STAGING_DATABASE } from '../common/mysql/stored-names.ts';
 import { DATABASE, OPERATOR_DATABASE, USERS } from '../common/names.ts';
 import { newSecret } from '../common/security/secrets.ts';
+import { quoted } from '../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
 import type { Existing } from './existing.ts';
-import { quoted, STAGING_DATABASE } from './names.ts';
 import type { DatabasePlan, Plan } from './plan.ts';
 import type { Login } from './session.ts';
 

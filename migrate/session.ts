@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
-import { bytesOf, textOf } from '../import/names.ts';
+import { bytesOf, textOf } from '../common/sql/latin1.ts';
 import { driverOptions, NO_TLS } from '../mysql-client/encryption.ts';
 import type { DriverError } from '../mysql-client/errors.ts';
 import { Rejected, Unavailable } from './errors.ts';

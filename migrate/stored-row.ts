@@ -1,5 +1,5 @@
 import { FOLLOW_DATABASE } from '../common/names.ts';
-import { literal } from '../import/names.ts';
+import { literal } from '../common/sql/quote.ts';
 import { Rejected, Unavailable } from './errors.ts';
 import type { MigrationSession } from './session.ts';
 

@@ -1,11 +1,11 @@
+import { RequestError } from '../common/errors/api-error.ts';
+import type { JsonResponse } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { adoptData, checkNoUnloggedSession, discardData, keepData } from './act/resolve-hold.ts';
-import { RequestError } from './api-error.ts';
 import { remedyFor } from './decide/findings.ts';
 import { responding, type ReachableMember } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { isHeld } from './decide/unlogged.ts';
-import type { JsonResponse } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 
 /** An administrator's decision about a member's unlogged data. */

@@ -1,9 +1,9 @@
+import { RequestError } from '../common/errors/api-error.ts';
 import { AbandonedError, forTask, RefusedError, type Context } from './act/context.ts';
 import { failover } from './act/failover.ts';
 import { firstStart } from './act/first-start.ts';
 import { Repairs } from './act/repairs.ts';
 import { Rewinds } from './act/rewind.ts';
-import { RequestError } from './api-error.ts';
 import { decide } from './decide/decide.ts';
 import type { Decision, Failover } from './decide/decision.ts';
 import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';

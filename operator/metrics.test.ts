@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { NO_MARK } from '../common/mysql/unlogged-mark.ts';
 import { closed, cluster, gone, LOST, member, primary } from './decide/fixtures.ts';
 import type { MemberObservation } from './decide/observation.ts';
-import { NO_MARK } from './decide/unlogged.ts';
 import { createMetrics } from './metrics.ts';
 
 async function samples(name: string, members: readonly MemberObservation[]): Promise<string[]> {

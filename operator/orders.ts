@@ -1,9 +1,9 @@
 import { OPERATOR_API } from '../common/deployment/operator-api.ts';
+import { RequestError } from '../common/errors/api-error.ts';
 import { count, formatGtidSet } from '../common/gtid/set.ts';
+import type { JsonResponse, Order } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
-import { RequestError } from './api-error.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';
-import type { JsonResponse, Order } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 import { switchover } from './switchover.ts';
 

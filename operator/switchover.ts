@@ -1,8 +1,8 @@
+import { RequestError } from '../common/errors/api-error.ts';
+import type { JsonResponse } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
-import { RequestError } from './api-error.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { whyNotSwitchTo } from './decide/series.ts';
-import type { JsonResponse } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 
 const TIMEOUT_MS = 30_000;

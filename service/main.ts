@@ -14,6 +14,7 @@ import { createServer } from 'node:http';
 import { createLog } from '../common/log.ts';
 import { acknowledgments } from '../common/mysql/members.ts';
 import { environment } from '../config/environment.ts';
+import { readShards } from '../config/shard-access.ts';
 import { type ClientOptions, connect, systemClock } from '../mysql-client/index.ts';
 import { createAccess } from './access/access.ts';
 import { Feed } from './cache/feed.ts';
@@ -33,7 +34,6 @@ import {
 import { MIGRATIONS } from './migrations.ts';
 import * as resources from './resources.ts';
 import { type Shard, createShardedApp } from './shards/app.ts';
-import { readShards } from './shards/config.ts';
 import { checkPlacements, homeOf, resourcesOn } from './shards/placement.ts';
 import { announcedShards } from './shards/routing-row.ts';
 

@@ -6,11 +6,11 @@
  */
 import { createLog } from '../common/log.ts';
 import { DATABASE, USERS } from '../common/names.ts';
+import { readShardNumber } from '../config/shard-access.ts';
 import { connect } from '../mysql-client/index.ts';
 import { WRONG_SETTINGS, orExit, readMigrationConfig } from './config.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { triggerRepairs } from './repair-triggers.ts';
-import { readShardNumber } from './shards/config.ts';
 import { NotThisShard, shardMigrations } from './shards/prepare.ts';
 
 // Exit when the parent process is gone, because nothing else would stop this one.

@@ -1,4 +1,4 @@
-import { EVENT } from './events.ts';
+import { EVENT } from './format.ts';
 import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 
 /** The first event of a transaction. Times are milliseconds since 1970. */

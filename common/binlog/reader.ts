@@ -1,17 +1,15 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { type GtidSet, union } from '../gtid/set.ts';
 import {
-  EVENT,
   type Event,
-  HEADER,
-  MAGIC,
   type Payload,
   type ReadAt,
   buffered,
   eventAt,
   isIntact,
   payloadOf,
-} from './events.ts';
+} from './file-events.ts';
+import { EVENT, HEADER, MAGIC } from './format.ts';
 import { decodeGtidEvent } from './gtid-event.ts';
 
 /* Reads compressed and uncompressed transactions from a binlog, even while it is being written. */

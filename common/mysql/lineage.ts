@@ -1,4 +1,4 @@
-/* Conventions shared by the operator and servers/mysql/rewind.sh. */
+/* Conventions shared by the operator, restores and servers/mysql/rewind.sh. */
 
 /** The process that supervises mysqld kills it when this file appears in the data directory. */
 export const KILL_REQUEST_FILE = 'kill.requested';
@@ -16,3 +16,10 @@ export function lineageOf(serverUuid: string): string {
 /** Whether two UUIDs are equal, or belong to the same data before and after rewinds. */
 export const isSameLineage = (one: string, other: string): boolean =>
   one === other || lineageOf(one) === lineageOf(other);
+
+/**
+ * SOURCE_USER of the epoch channel for a member that counts toward the quorum: its server_uuid,
+ * without dashes to fit the column's 32 characters.
+ */
+export const promiserOf = (serverUuid: string): string =>
+  serverUuid.replaceAll('-', '').toLowerCase();

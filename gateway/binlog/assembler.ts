@@ -1,6 +1,12 @@
-import { CHECKSUM } from '../../common/binlog/events.ts';
-import { ProtocolError } from '../errors.ts';
-import { bodyOf, gtidIn, statementIn, TYPE, typeOf, type Gtid } from './events.ts';
+import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
+import {
+  bodyOf,
+  gtidIn,
+  statementIn,
+  typeOf,
+  type Gtid,
+} from '../../common/binlog/stream-events.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 
 /** A transaction up to this size is held back until it is complete. */
 const PART_BYTES = 1024 * 1024;
@@ -8,8 +14,13 @@ const PART_BYTES = 1024 * 1024;
 const CRC32 = 1;
 
 /** These events describe the files of a single member, so they are not forwarded. */
-const DROPPED = new Set<number>([TYPE.previousGtids, TYPE.stop, TYPE.heartbeat, TYPE.heartbeatV2]);
-const ENDINGS = new Set<number>([TYPE.xid, TYPE.xaPrepare, TYPE.incident]);
+const DROPPED = new Set<number>([
+  EVENT.previousGtids,
+  EVENT.stop,
+  EVENT.heartbeat,
+  EVENT.heartbeatV2,
+]);
+const ENDINGS = new Set<number>([EVENT.xid, EVENT.xaPrepare, EVENT.incident]);
 
 /** One binary log of a member. */
 export interface LogFile {
@@ -48,8 +59,8 @@ export class Assembler {
   /** @returns the part that this event completes. @throws ProtocolError */
   add(event: Buffer): Part | undefined {
     const type = typeOf(event);
-    if (type === TYPE.rotate) this.#nextName = bodyOf(event).toString('utf8', 8);
-    else if (type === TYPE.formatDescription) this.#beginFile(Buffer.from(event));
+    if (type === EVENT.rotate) this.#nextName = bodyOf(event).toString('utf8', 8);
+    else if (type === EVENT.formatDescription) this.#beginFile(Buffer.from(event));
     else if (!DROPPED.has(type)) return this.#addToTransaction(event);
     return undefined;
   }
@@ -78,14 +89,14 @@ export class Assembler {
     this.#bytes += event.length;
     const isLast = this.#ends(event);
     if (isLast) this.#gtid = undefined;
-    else if (this.#bytes < PART_BYTES || typeOf(event) === TYPE.tableMap) return undefined;
+    else if (this.#bytes < PART_BYTES || typeOf(event) === EVENT.tableMap) return undefined;
     this.#isFirst = false;
     this.#bytes = 0;
     return { gtid, file, events: this.#events.splice(0), isFirst, isLast };
   }
 
   #ends(event: Buffer): boolean {
-    if (typeOf(event) !== TYPE.query) return ENDINGS.has(typeOf(event));
+    if (typeOf(event) !== EVENT.query) return ENDINGS.has(typeOf(event));
     const text = statementIn(event).toString('latin1', 0, 16);
     if (this.#hasBegun) return /^(COMMIT$|ROLLBACK$|XA ROLLBACK)/.test(text);
     this.#hasBegun = /^(BEGIN$|XA START)/.test(text);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { before, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
+import { EVENT } from '../../common/binlog/format.ts';
 import { USERS } from '../../common/names.ts';
 import { argvOf, run as runProgram } from '../../common/system/run.ts';
 import { anotherPrimary } from '../../proof/harness/cluster.ts';
@@ -13,7 +14,6 @@ import { integer, join } from '../protocol/packets.ts';
 import { BinlogClient, CDC } from '../testing/binlog-client.ts';
 import { outcomeOf, rows, run, value } from '../testing/queries.ts';
 import { bed } from '../testing/shared-bed.ts';
-import { TYPE } from './events.ts';
 import { REPLICATION } from './request.ts';
 
 const OPTIONS = { timeout: 180_000 };
@@ -216,7 +216,7 @@ test(
     await shop.query(insert('after'));
     for (const client of [byGtid, byFile])
       assert.deepEqual(await client.untilCommitOf('after'), ['before', 'after']);
-    assert.ok(byGtid.types.includes(TYPE.heartbeat));
+    assert.ok(byGtid.types.includes(EVENT.heartbeat));
     await shop.query(insert('later'));
     assert.deepEqual(await (await connect(t)).from(byFile.position, 0).until(), ['later']);
   },

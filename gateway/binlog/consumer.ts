@@ -1,18 +1,16 @@
-import { CHECKSUM, HEADER, MAGIC } from '../../common/binlog/events.ts';
-import { MAX_PAYLOAD } from '../protocol/constants.ts';
-import { join } from '../protocol/packets.ts';
-import type { Wire } from '../protocol/wire.ts';
-import type { LogFile } from './assembler.ts';
+import { CHECKSUM, HEADER, MAGIC, AT } from '../../common/binlog/format.ts';
 import {
-  AT,
   endOf,
   gtidIn,
-  heartbeat,
-  rotation,
   seal,
   startOf,
   type BinlogPosition,
-} from './events.ts';
+} from '../../common/binlog/stream-events.ts';
+import { MAX_PAYLOAD } from '../protocol/constants.ts';
+import { join } from '../protocol/packets.ts';
+import type { Wire } from '../protocol/wire.ts';
+import { heartbeat, rotation } from './artificial-events.ts';
+import type { LogFile } from './assembler.ts';
 import { qualify } from './positions.ts';
 import type { Preferences } from './preferences.ts';
 import type { Request } from './request.ts';

@@ -1,8 +1,14 @@
-import { MAGIC } from '../../common/binlog/events.ts';
+import { MAGIC, EVENT } from '../../common/binlog/format.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
+import {
+  bodyOf,
+  endOf,
+  gtidIn,
+  typeOf,
+  type BinlogPosition,
+} from '../../common/binlog/stream-events.ts';
 import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Wire } from '../protocol/wire.ts';
-import { bodyOf, endOf, gtidIn, TYPE, typeOf, type BinlogPosition } from './events.ts';
 import { valuesIn } from './preferences.ts';
 import { chunksOf, eventIn } from './reader.ts';
 import { refusal } from './refusal.ts';
@@ -18,7 +24,13 @@ const SHOW_STATUS = /^\s*SHOW\s+BINARY\s+LOG\s+STATUS[\s;]*$/i;
 const SHOW_STATUS_BYTES = 32;
 
 /** A stream may start at these event types, because no transaction's rows are split there. */
-const BOUNDARIES = new Set<number>([TYPE.gtid, TYPE.taggedGtid, TYPE.xid, TYPE.rotate, TYPE.stop]);
+const BOUNDARIES = new Set<number>([
+  EVENT.gtid,
+  EVENT.taggedGtid,
+  EVENT.xid,
+  EVENT.rotate,
+  EVENT.stop,
+]);
 
 export const qualify = (serverUuid: string, name: string): string => `${serverUuid}-${name}`;
 
@@ -72,15 +84,15 @@ export async function gtidsBefore(dump: Wire, offset: number): Promise<GtidSet> 
   let target = offset;
   for (;;) {
     const head = eventIn(await dump.read());
-    const type = head === undefined ? TYPE.stop : typeOf(head);
+    const type = head === undefined ? EVENT.stop : typeOf(head);
     if (tally !== undefined && reached === target && BOUNDARIES.has(type)) return tally.set;
-    if (head === undefined || (tally !== undefined && (reached >= target || type === TYPE.rotate)))
+    if (head === undefined || (tally !== undefined && (reached >= target || type === EVENT.rotate)))
       throw refusal(
         `The position ${offset} is not the end of a transaction. ` +
           'Store positions only after a commit event, or use GTID auto-positioning',
       );
     reached = endOf(head);
-    if (type === TYPE.previousGtids) {
+    if (type === EVENT.previousGtids) {
       tally = new GtidTally(decodeGtidSet(bodyOf(head)));
       if (offset === MAGIC) target = reached;
     }

@@ -1,12 +1,12 @@
 import { createHash, type Hash } from 'node:crypto';
-import { HEADER } from '../../common/binlog/events.ts';
+import { HEADER, EVENT } from '../../common/binlog/format.ts';
 import { gtidOf, GtidTally } from '../../common/binlog/reader.ts';
+import { bodyOf, endOf, seal, statementIn, typeOf } from '../../common/binlog/stream-events.ts';
 import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Part } from './assembler.ts';
-import { bodyOf, endOf, seal, statementIn, TYPE, typeOf } from './events.ts';
 import { refusal } from './refusal.ts';
 
-const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.delete, TYPE.partialUpdate]);
+const ROWS = new Set<number>([EVENT.write, EVENT.update, EVENT.delete, EVENT.partialUpdate]);
 /** The body of a Table_map or rows event begins with the member's ID for the table, and flags. */
 const TABLE_ID = 6;
 const FLAGS = 2;
@@ -23,13 +23,13 @@ class Prefix {
 
   add(event: Buffer): void {
     const type = typeOf(event);
-    if (type === TYPE.tableMap && this.#lastType !== type) this.tableIds = [];
-    if (type === TYPE.tableMap) this.tableIds.push(tableIdOf(event));
+    if (type === EVENT.tableMap && this.#lastType !== type) this.tableIds = [];
+    if (type === EVENT.tableMap) this.tableIds.push(tableIdOf(event));
     this.#lastType = type;
     this.count += 1;
     this.#hash.update(Buffer.of(type));
-    if (type === TYPE.query) this.#hash.update(statementIn(event));
-    else if (type === TYPE.tableMap || ROWS.has(type))
+    if (type === EVENT.query) this.#hash.update(statementIn(event));
+    else if (type === EVENT.tableMap || ROWS.has(type))
       this.#hash.update(bodyOf(event).subarray(TABLE_ID + FLAGS));
   }
 
@@ -81,7 +81,7 @@ class Unfinished {
       this.#end = endOf(event);
       return event;
     }
-    if (typeOf(event) === TYPE.tableMap) this.#tableIds.clear();
+    if (typeOf(event) === EVENT.tableMap) this.#tableIds.clear();
     const id = ROWS.has(typeOf(event)) ? this.#tableIds.get(tableIdOf(event)) : undefined;
     if (id !== undefined) event.writeUIntLE(id, HEADER, TABLE_ID);
     // Keep the old offset: the client would misread this member's offsets as offsets in the

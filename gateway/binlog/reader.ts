@@ -1,8 +1,10 @@
-import { ProtocolError, ServerError } from '../errors.ts';
+import { decompressed } from '../../common/binlog/decompress.ts';
+import { EVENT } from '../../common/binlog/format.ts';
+import { lengthOf, typeOf } from '../../common/binlog/stream-events.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import { ServerError } from '../errors.ts';
 import { HEADER, MAX_PAYLOAD } from '../protocol/constants.ts';
 import type { Wire } from '../protocol/wire.ts';
-import { decompressed } from './decompress.ts';
-import { lengthOf, TYPE, typeOf } from './events.ts';
 
 const BATCH_BYTES = 256 * 1024;
 
@@ -55,7 +57,7 @@ export async function* batchesOf(source: Wire): AsyncGenerator<readonly Buffer[]
     if (packet === undefined || bytes > BATCH_BYTES) yield flush();
     const head = eventIn(packet ?? (await source.read()));
     if (head === undefined) break;
-    if (typeOf(head) !== TYPE.payload) {
+    if (typeOf(head) !== EVENT.payload) {
       add(1 + head.length < MAX_PAYLOAD ? head : await whole(source, head));
       continue;
     }

@@ -1,4 +1,5 @@
-import { ProtocolError, ServerError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import { ServerError } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
 import { eofPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';

@@ -1,7 +1,7 @@
+import { uuidOf, type BinlogPosition } from '../../common/binlog/stream-events.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { EMPTY_GTID_SET, union, type GtidSet, type Interval } from '../../common/gtid/set.ts';
-import { ProtocolError } from '../errors.ts';
 import { Fields } from '../protocol/packets.ts';
-import { uuidOf, type BinlogPosition } from './events.ts';
 
 export const REPLICATION = { dump: 18, registerReplica: 21, dumpGtid: 30 } as const;
 

@@ -1,6 +1,7 @@
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
-import { MAGIC } from '../../common/binlog/events.ts';
+import { MAGIC } from '../../common/binlog/format.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
+import type { Gtid } from '../../common/binlog/stream-events.ts';
 import { formatGtidSet, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Member } from '../../mysql-client/connections.ts';
 import type { Primary } from '../../mysql-client/topology.ts';
@@ -12,7 +13,6 @@ import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import { integer, join } from '../protocol/packets.ts';
 import { firstRow } from '../protocol/response.ts';
 import type { Connector } from '../session/connection/connector.ts';
-import type { Gtid } from './events.ts';
 import { NON_BLOCKING, REPLICATION } from './request.ts';
 
 /** The login timeout. A frozen member accepts connections but never responds. */

@@ -7,10 +7,11 @@ import {
 } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { FOLLOWER_USER, USERS } from '../../common/names.ts';
 import type { Account } from '../backend.ts';
 import type { ServedCertificate } from '../certificate.ts';
-import { ProtocolError, ServerError } from '../errors.ts';
+import { ServerError } from '../errors.ts';
 import { CAPABILITY, ERRNO, HEADER } from '../protocol/constants.ts';
 import {
   AUTH,

@@ -1,6 +1,7 @@
 import { pipeline, Readable, type Transform } from 'node:stream';
 import * as zlib from 'node:zlib';
-import { ConnectionLost, ProtocolError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import { ConnectionLost } from '../errors.ts';
 import { CAPABILITY } from './constants.ts';
 
 /*

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { ProtocolError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { BASE_CAPABILITIES, CAPABILITY, CLIENT_CHOICES, STATUS } from './constants.ts';
 import { Fields, integer, join } from './packets.ts';
 

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { ProtocolError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { COM, HEADER, MAX_PAYLOAD } from './constants.ts';
 
 /** Reads the fields of a payload in order. Every method throws ProtocolError past its end. */

@@ -1,4 +1,4 @@
-import { ProtocolError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { COM } from './constants.ts';
 import { skipStart } from './large-command.ts';
 import { Fields } from './packets.ts';

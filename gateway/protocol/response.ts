@@ -1,4 +1,4 @@
-import { ProtocolError } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { Fields, statusOffset, type Packets } from './packets.ts';
 import { Scanner, type Request, type Response } from './scanner.ts';
 import type { Report } from './trackers.ts';

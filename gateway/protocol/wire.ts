@@ -1,8 +1,9 @@
 import { connect, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { between } from '../../mysql-client/async.ts';
-import { ConnectionLost, ProtocolError } from '../errors.ts';
+import { ConnectionLost } from '../errors.ts';
 import { algorithmOf, Compression, FRAME_BYTES } from './compression.ts';
 import { ERRNO, MAX_PAYLOAD } from './constants.ts';
 import { Inbox } from './inbox.ts';

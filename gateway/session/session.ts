@@ -1,4 +1,5 @@
-import { ConnectionLost, ProtocolError, ServerError, SessionEnded } from '../errors.ts';
+import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { Handshake } from '../login/authenticator.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
 import { parseChangeUser } from '../protocol/handshake.ts';

@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
+import { EVENT } from '../../common/binlog/format.ts';
+import {
+  bodyOf,
+  endOf,
+  lengthOf,
+  typeOf,
+  type BinlogPosition,
+} from '../../common/binlog/stream-events.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { Backend } from '../backend.ts';
-import { bodyOf, endOf, lengthOf, TYPE, typeOf, type BinlogPosition } from '../binlog/events.ts';
 import { valuesIn } from '../binlog/preferences.ts';
 import { REPLICATION } from '../binlog/request.ts';
 import { ServerError } from '../errors.ts';
@@ -72,7 +79,7 @@ export class BinlogClient extends Backend {
   }
 
   untilCommitOf(token: string): Promise<readonly string[]> {
-    return this.until(() => this.types.at(-1) === TYPE.xid && this.tokens.includes(token));
+    return this.until(() => this.types.at(-1) === EVENT.xid && this.tokens.includes(token));
   }
 
   #take(event: Buffer): void {
@@ -81,12 +88,12 @@ export class BinlogClient extends Backend {
     const type = typeOf(event);
     const body = bodyOf(event);
     this.types.push(type);
-    if (type === TYPE.rotate)
+    if (type === EVENT.rotate)
       this.position = { file: body.toString('utf8', 8), offset: body.readUInt32LE() };
     else if (endOf(event) !== 0) this.position = { ...this.position, offset: endOf(event) };
-    if (type === TYPE.rotate || type === TYPE.xid) this.#tableIds.clear();
-    if (type === TYPE.tableMap) this.#tableIds.add(body.readUIntLE(0, 6));
-    if (type !== TYPE.write) return;
+    if (type === EVENT.rotate || type === EVENT.xid) this.#tableIds.clear();
+    if (type === EVENT.tableMap) this.#tableIds.add(body.readUIntLE(0, 6));
+    if (type !== EVENT.write) return;
     assert.ok(this.#tableIds.has(body.readUIntLE(0, 6)), 'rows of an unknown table');
     for (const [, token = ''] of body.toString('latin1').matchAll(/<<(\w+)>>/g))
       this.tokens.push(token);

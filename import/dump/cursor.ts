@@ -1,23 +1,13 @@
-import {
-  type Edit,
-  removal,
-  type Token,
-  tokenize,
-  unquoted,
-} from '../../common/sql/dump-tokens.ts';
-import { excerpt, Refusal } from '../errors.ts';
-import { storedName, textOf } from '../names.ts';
+import { storedName } from '../../common/mysql/stored-names.ts';
+import { type Edit, removal, type Token, unquoted } from '../../common/sql/dump-tokens.ts';
+import { textOf, excerpt } from '../../common/sql/latin1.ts';
+import { type Named, TokenCursor } from '../../common/sql/token-cursor.ts';
+import { Refusal } from '../errors.ts';
 import { quotingOf, type Settings } from './settings.ts';
 import type { Statement } from './split.ts';
 
-/** Identifies a table or a stored object, using the names in the dump. */
-export interface Named {
-  readonly database: string;
-  readonly name: string;
-}
-
-/** Reads the tokens of a statement on demand, so that the values of an INSERT are never parsed. */
-export class Cursor {
+/** Reads a statement of a dump. */
+export class Cursor extends TokenCursor {
   readonly statement: Statement;
   readonly settings: Settings;
   /** The current database, as named in the dump. */
@@ -28,47 +18,12 @@ export class Cursor {
    * Text edits that must always be applied to the statement, regardless of the database it runs in.
    */
   readonly edits: Edit[] = [];
-  readonly #source: Generator<Token>;
-  readonly #ahead: Token[] = [];
 
   constructor(statement: Statement, settings: Settings, database = '') {
+    super(statement.sql, quotingOf(settings));
     this.database = database;
     this.statement = statement;
     this.settings = settings;
-    this.#source = tokenize(statement.sql, quotingOf(settings));
-  }
-
-  peek(offset = 0): Token | undefined {
-    while (this.#ahead.length <= offset) {
-      const next = this.#source.next();
-      if (next.done === true) return undefined;
-      this.#ahead.push(next.value);
-    }
-    return this.#ahead[offset];
-  }
-
-  /**
-   * Consumes the next token.
-   * @throws Refusal at the end of the statement
-   */
-  next(): Token {
-    this.peek();
-    return this.#ahead.shift() ?? this.refuse('is incomplete. Correct it');
-  }
-
-  /**
-   * Consumes the first of the given keyword sequences that matches the next tokens.
-   * @returns the consumed tokens, or undefined if none matches
-   */
-  take(...choices: readonly string[]): readonly Token[] | undefined {
-    const found = choices
-      .map((choice) => choice.split(' '))
-      .find((words) => words.every((word, offset) => this.peek(offset)?.word === word));
-    return found && this.#ahead.splice(0, found.length);
-  }
-
-  rest(): readonly Token[] {
-    return [...this.#ahead.splice(0), ...this.#source];
   }
 
   /** Reads `name` or `database.name`, and removes the qualifier from the statement. */

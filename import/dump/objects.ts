@@ -1,6 +1,8 @@
 import { edited, findWords, removal, type Token } from '../../common/sql/dump-tokens.ts';
-import { bytesOf, quoted } from '../names.ts';
-import { Cursor, type Named } from './cursor.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { quoted } from '../../common/sql/quote.ts';
+import type { Named } from '../../common/sql/token-cursor.ts';
+import { Cursor } from './cursor.ts';
 import type { Settings } from './settings.ts';
 import type { ObjectStep, ObjectType } from './steps.ts';
 

@@ -1,6 +1,7 @@
 import { findWords, splitList, type Token, unquoted } from '../../common/sql/dump-tokens.ts';
+import { excerpt } from '../../common/sql/latin1.ts';
 import type { Quoting } from '../../common/sql/spans.ts';
-import { excerpt, Refusal, SCRATCH_SERVER } from '../errors.ts';
+import { Refusal, SCRATCH_SERVER } from '../errors.ts';
 import type { Statement } from './split.ts';
 
 /** The session variables that change the meaning of a statement. */

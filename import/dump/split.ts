@@ -1,3 +1,4 @@
+import { excerpt } from '../../common/sql/latin1.ts';
 import {
   blockCommentEnd,
   BYTE,
@@ -12,7 +13,7 @@ import {
   type Quoting,
 } from '../../common/sql/spans.ts';
 import { DEFAULT_DIALECT } from '../../common/sql/tokenizer.ts';
-import { CLIENT_COMMAND, excerpt, Refusal } from '../errors.ts';
+import { CLIENT_COMMAND, Refusal } from '../errors.ts';
 
 /** One statement, without its delimiter and the comments before it. */
 export interface Statement {

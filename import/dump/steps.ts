@@ -1,8 +1,10 @@
+import { isProtected, storedName } from '../../common/mysql/stored-names.ts';
 import { DATABASE } from '../../common/names.ts';
 import { removal, unquoted } from '../../common/sql/dump-tokens.ts';
+import { textOf } from '../../common/sql/latin1.ts';
+import type { Named } from '../../common/sql/token-cursor.ts';
 import { CLIENT_COMMAND, Refusal, SCRATCH_SERVER } from '../errors.ts';
-import { isProtected, storedName, textOf } from '../names.ts';
-import { Cursor, type Named } from './cursor.ts';
+import { Cursor } from './cursor.ts';
 import type { DumpFile } from './file.ts';
 import { quotingOf, SettingsTracker } from './settings.ts';
 import { Splitter } from './split.ts';

@@ -5,9 +5,9 @@ import {
   splitList,
   type Token,
 } from '../../common/sql/dump-tokens.ts';
+import type { Named } from '../../common/sql/token-cursor.ts';
 import { SCRATCH_SERVER } from '../errors.ts';
 import type { Notes } from '../notes.ts';
-import type { Named } from './cursor.ts';
 import type { TableStep } from './steps.ts';
 
 /*

@@ -1,5 +1,6 @@
+import { isProtected } from '../../common/mysql/stored-names.ts';
 import { FOLLOW_DATABASE } from '../../common/names.ts';
-import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
+import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import type { MigrationSession } from '../session.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from './privileges.ts';
 

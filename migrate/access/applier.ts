@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { FOLLOW_DATABASE, FOLLOWER_USER } from '../../common/names.ts';
-import { quoted } from '../../import/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { Unavailable } from '../errors.ts';
 import { clusterServer, type Server } from '../server.ts';
 import { lockAccounts, openBounded } from './ledger.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { literals } from '../../import/names.ts';
+import { literals } from '../../common/sql/quote.ts';
 import { refuse } from '../check/finding.ts';
 import { Unavailable } from '../errors.ts';
 import {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { literals, qualified, quoted } from '../../import/names.ts';
+import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { Refused } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import { nameOf, parseName } from './accounts.ts';

@@ -1,5 +1,5 @@
 import { PROGRAMS } from '../../common/sql/incompatible.ts';
-import { literals } from '../../import/names.ts';
+import { literals } from '../../common/sql/quote.ts';
 import { blocker, type Finding } from '../check/finding.ts';
 import { databasesOn, isReserved } from '../check/schema.ts';
 import type { MigrationSession } from '../session.ts';

@@ -1,4 +1,4 @@
-import { quoted } from '../../import/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 
 /** The database-level privileges, keyed by their column name prefix in the grant tables. */
 export const PRIVILEGES: Readonly<Record<string, string>> = {

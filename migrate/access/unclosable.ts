@@ -1,4 +1,4 @@
-import { literals } from '../../import/names.ts';
+import { literals } from '../../common/sql/quote.ts';
 import { blocker, found, type Finding } from '../check/finding.ts';
 import { OWN_SESSION_LOCK, type MigrationSession } from '../session.ts';
 import { nameOf, type Account, type Catalog } from './accounts.ts';

@@ -1,4 +1,4 @@
-import { literal, literals, qualified, quoted } from '../../import/names.ts';
+import { literal, literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { Refused, Rejected } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
 import type { Subject } from './subject.ts';

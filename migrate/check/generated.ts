@@ -1,4 +1,5 @@
-import { bytesOf, literals, qualified, quoted } from '../../import/names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { blocker, type Finding } from './finding.ts';
 import type { Schema } from './subject.ts';
 

@@ -1,4 +1,4 @@
-import { literals, qualified, quoted } from '../../import/names.ts';
+import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { Rejected } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
 import type { Schema } from './subject.ts';

@@ -1,6 +1,7 @@
+import { isProtected } from '../../common/mysql/stored-names.ts';
 import { incompatibleObjects, PROGRAMS } from '../../common/sql/incompatible.ts';
 import { qualifiersIn } from '../../common/sql/qualifiers.ts';
-import { isProtected, literals } from '../../import/names.ts';
+import { literals } from '../../common/sql/quote.ts';
 import { readEvents } from '../access/events.ts';
 import { blocker, type Finding, found, warning } from './finding.ts';
 import { databasesOn } from './schema.ts';

@@ -1,5 +1,6 @@
 import { isReservedDatabase } from '../../common/mysql/database-names.ts';
-import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
+import { isProtected } from '../../common/mysql/stored-names.ts';
+import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { MigrationSession } from '../session.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';
 import type { Inspection } from './subject.ts';

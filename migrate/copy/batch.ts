@@ -1,4 +1,5 @@
-import { bytesOf, quoted } from '../../import/names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Column, Table } from '../snapshot/tables.ts';

@@ -1,4 +1,4 @@
-import { literal, quoted } from '../../import/names.ts';
+import { literal, quoted } from '../../common/sql/quote.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from '../snapshot/definitions.ts';

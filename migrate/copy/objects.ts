@@ -1,5 +1,6 @@
 import { edited, removal, tokenize } from '../../common/sql/dump-tokens.ts';
-import { bytesOf, literal, literals, qualified, quoted } from '../../import/names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { literal, literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { disabledEvent } from '../ddl/scheduled-event.ts';
 import { Broken } from '../errors.ts';
 import { type MigrationSession, translated } from '../session.ts';

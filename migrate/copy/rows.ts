@@ -1,6 +1,6 @@
 import { type Duplex, Readable } from 'node:stream';
 import type { Connection } from 'mysql2';
-import { bytesOf } from '../../import/names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
 import { Broken } from '../errors.ts';
 import { type MigrationSession, translated } from '../session.ts';
 import { columnsOf, type Table } from '../snapshot/tables.ts';

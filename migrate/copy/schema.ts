@@ -1,4 +1,4 @@
-import { literals } from '../../import/names.ts';
+import { literals } from '../../common/sql/quote.ts';
 import { listed } from '../../servers/mysql/fingerprints.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';

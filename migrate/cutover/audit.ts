@@ -1,10 +1,10 @@
-import { CHECKSUM } from '../../common/binlog/events.ts';
+import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
+import { parseQueryEvent } from '../../common/binlog/query-event.ts';
+import { typeOf } from '../../common/binlog/stream-events.ts';
 import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { CURSOR } from '../cursor.ts';
 import { classify } from '../ddl/classify.ts';
-import { parseQueryEvent } from '../ddl/query-event.ts';
 import type { Scope } from '../ddl/statement.ts';
 import { Broken, Rejected } from '../errors.ts';
 import { currentPosition, type MigrationPosition } from '../position.ts';
@@ -35,7 +35,7 @@ export const AUDIT = new StoredRow<{
   readonly warnings: Readonly<Record<string, string>>;
 }>('audit');
 
-const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.delete]);
+const ROWS = new Set<number>([EVENT.write, EVENT.update, EVENT.partialUpdate, EVENT.delete]);
 /** The follower runs DDL under thread IDs of at least this value: see ddl/attempt.ts. */
 const FIRST_OWN_THREAD = 2 ** 31;
 
@@ -125,14 +125,14 @@ async function* foreignWrites(
   const changed = new Map<string, Buffer>();
   for await (const event of events) {
     const type = typeOf(event);
-    if (type === TYPE.formatDescription) scope.version = versionIn(event);
-    if (type === TYPE.tableMap) filter.addTableMap(event);
-    const object = type === TYPE.query ? changedBy(event, scope) : undefined;
+    if (type === EVENT.formatDescription) scope.version = versionIn(event);
+    if (type === EVENT.tableMap) filter.addTableMap(event);
+    const object = type === EVENT.query ? changedBy(event, scope) : undefined;
     if (object !== undefined) yield [object, event];
     const table = ROWS.has(type) ? filter.select(event)?.table : undefined;
     if (table?.startsWith(`${FOLLOW_DATABASE}.`)) changed.clear();
     else if (table !== undefined) changed.set(table, event);
-    if (type !== TYPE.xid && type !== TYPE.xaPrepare) continue;
+    if (type !== EVENT.xid && type !== EVENT.xaPrepare) continue;
     yield* changed;
     changed.clear();
   }

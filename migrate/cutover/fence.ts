@@ -1,4 +1,4 @@
-import { literal, literals, quoted } from '../../import/names.ts';
+import { literal, literals, quoted } from '../../common/sql/quote.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 

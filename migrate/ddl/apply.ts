@@ -1,5 +1,5 @@
 import { FOLLOW_DATABASE } from '../../common/names.ts';
-import { literal, quoted } from '../../import/names.ts';
+import { literal, quoted } from '../../common/sql/quote.ts';
 import type { Cursor } from '../cursor.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';

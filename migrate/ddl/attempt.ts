@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto';
-import { CHECKSUM } from '../../common/binlog/events.ts';
-import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
+import { parseQueryEvent } from '../../common/binlog/query-event.ts';
+import { typeOf } from '../../common/binlog/stream-events.ts';
 import { CURSOR, type Cursor } from '../cursor.ts';
 import { currentPosition, type MigrationPosition } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
 import { loggedSince } from '../stream/logged.ts';
 import type { Ddl } from './classify.ts';
-import { parseQueryEvent } from './query-event.ts';
 import { wordsOf } from './statement.ts';
 
 /*
@@ -57,7 +57,7 @@ export async function hasCommitted(
   const attempt = JSON.parse(pendingDdl ?? 'null') as Attempt | null;
   if (attempt?.transaction !== transaction) return false;
   for await (const event of loggedSince(session.server, attempt.position, signal)) {
-    if (typeOf(event) !== TYPE.query) continue;
+    if (typeOf(event) !== EVENT.query) continue;
     if (parseQueryEvent(event.subarray(0, -CHECKSUM)).threadId === attempt.threadId) return true;
   }
   return false;

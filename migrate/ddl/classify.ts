@@ -1,7 +1,7 @@
+import type { QueryEvent } from '../../common/binlog/query-event.ts';
 import { findWords, splitList, type Token, unquoted } from '../../common/sql/dump-tokens.ts';
-import type { Named } from '../../import/dump/cursor.ts';
-import { quoted } from '../../import/names.ts';
-import type { QueryEvent } from './query-event.ts';
+import { quoted } from '../../common/sql/quote.ts';
+import type { Named } from '../../common/sql/token-cursor.ts';
 import { type Scope, Statement, wordsOf } from './statement.ts';
 
 /** A statement that changes definitions in the selected databases, and in no other. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
-import { CHECKSUM } from '../../common/binlog/events.ts';
-import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
+import { parseQueryEvent } from '../../common/binlog/query-event.ts';
+import { typeOf } from '../../common/binlog/stream-events.ts';
 import {
   type PlainServer,
   skipWithout,
@@ -16,7 +17,6 @@ import { MigrationSession } from '../session.ts';
 import { loggedSince } from '../stream/logged.ts';
 import { applyDdl } from './apply.ts';
 import { classify } from './classify.ts';
-import { parseQueryEvent } from './query-event.ts';
 import { APPLIED, STOPPED } from './testing/cases.ts';
 import { contentOf } from './testing/content.ts';
 import { catchUp, followFromNow } from './testing/following.ts';
@@ -140,7 +140,7 @@ test('restores session settings after DDL, and ignores name case if the origin u
   await current.sql(`SET NAMES latin1, sql_mode = ANSI, foreign_key_checks = 0, timestamp = 1,
     auto_increment_increment = 3; DROP TABLE IF EXISTS "App".missing`);
   const events = await Array.fromAsync(loggedSince(session.server, cursor.value.position, signal));
-  const event = events.findLast((one) => typeOf(one) === TYPE.query) ?? assert.fail();
+  const event = events.findLast((one) => typeOf(one) === EVENT.query) ?? assert.fail();
   const query = parseQueryEvent(event.subarray(0, -CHECKSUM));
   const ddl = classify(query, { databases: ['app'], version: 90_700, lowerCaseNames: true });
   assert.equal(ddl.kind, 'ddl');

@@ -1,5 +1,5 @@
 import { findWords } from '../../common/sql/dump-tokens.ts';
-import { literal } from '../../import/names.ts';
+import { literal } from '../../common/sql/quote.ts';
 import { definersIn, parseName } from '../access/accounts.ts';
 import { INTERNAL } from '../access/applications.ts';
 import { ACCESS } from '../access/ledger.ts';

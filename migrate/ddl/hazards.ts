@@ -1,5 +1,6 @@
 import { refusedIn } from '../../common/sql/incompatible.ts';
-import { literal, qualified, quoted, textOf } from '../../import/names.ts';
+import { textOf } from '../../common/sql/latin1.ts';
+import { literal, qualified, quoted } from '../../common/sql/quote.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';

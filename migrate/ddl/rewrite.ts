@@ -8,8 +8,8 @@ import {
   tokenize,
 } from '../../common/sql/dump-tokens.ts';
 import { RESERVED } from '../../common/sql/incompatible.ts';
-import { quotingOf } from '../../import/dump/settings.ts';
-import { bytesOf, quoted } from '../../import/names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';
 import { hasImplicitDefiner } from './definer.ts';
@@ -103,15 +103,13 @@ function editsOf(ddl: Ddl): readonly Edit[] {
  * Pure function.
  */
 export function rewritten(ddl: Ddl): string {
-  const { statement, settings } = ddl.statement;
+  const { statement } = ddl;
   const sql = edited(statement.sql, editsOf(ddl));
-  if (/^(?:CREATE|ALTER) EVENT$/.test(ddl.action)) return disabledEvent(sql, quotingOf(settings));
+  if (/^(?:CREATE|ALTER) EVENT$/.test(ddl.action)) return disabledEvent(sql, statement.quoting);
   // Do not quote words in stored programs: their text is their definition, and must match on both
   // sides.
   if (!/(?:DATABASE|TABLE|INDEX|VIEW)$/.test(ddl.action)) return sql;
-  const names = [...tokenize(sql, quotingOf(settings))].filter(({ word }) =>
-    NEW_KEYWORDS.has(word),
-  );
+  const names = [...tokenize(sql, statement.quoting)].filter(({ word }) => NEW_KEYWORDS.has(word));
   return edited(
     sql,
     names.map(({ start, end, text }) => ({ start, end, text: quoted(text) })),

@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import mysql from 'mysql2';
+import type { QueryEvent } from '../../common/binlog/query-event.ts';
+import { storedName } from '../../common/mysql/stored-names.ts';
 import { type Token, unquoted } from '../../common/sql/dump-tokens.ts';
+import { excerpt } from '../../common/sql/latin1.ts';
+import type { Quoting } from '../../common/sql/spans.ts';
+import { type Named, TokenCursor } from '../../common/sql/token-cursor.ts';
 import { Tokenizer } from '../../common/sql/tokenizer.ts';
-import { Cursor, type Named } from '../../import/dump/cursor.ts';
-import { DEFAULT_SETTINGS, quotingOf, type Settings } from '../../import/dump/settings.ts';
-import { excerpt } from '../../import/errors.ts';
-import { storedName } from '../../import/names.ts';
 import { Broken } from '../errors.ts';
-import type { QueryEvent } from './query-event.ts';
 
 /** The migrated databases, and the origin's properties that affect how a statement is parsed. */
 export interface Scope {
@@ -24,20 +24,20 @@ const { CharsetToEncoding } = mysql as unknown as { CharsetToEncoding: readonly 
  * name.
  */
 const LOGGED_MODIFIERS = /(?:ALGORITHM=\w+ )?DEFINER=\S+ (?:SQL SECURITY \w+ )?/;
-const MODES = Object.entries({ ANSI_QUOTES: 1 << 2, NO_BACKSLASH_ESCAPES: 1 << 20 });
+const MODE = { ansiQuotes: 1 << 2, noBackslashEscapes: 1 << 20 };
 /** Encodings in which the second byte of a character can look like ASCII. */
 const AMBIGUOUS_ENCODINGS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const OLDEST_VERSION = 80_000;
 const UTF8MB4 = { character_set_client: 255, collation_connection: 255 };
 
 /** Rewrites version comments so that any server executes exactly those that the origin executed. */
-function settleComments(sql: string, settings: Settings, version: number): string {
+function settleComments(sql: string, quoting: Quoting, version: number): string {
   if (!sql.includes('/*!')) return sql;
   const settle = (digits: string): string =>
     Number(digits) > version
       ? '99999'
       : String(Math.min(Number(digits), OLDEST_VERSION)).padStart(5, '0');
-  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), { ...quotingOf(settings), version });
+  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), { ...quoting, version });
   let settled = '';
   for (let at = 0; at < sql.length; at = tokens.end) {
     tokens.next();
@@ -61,7 +61,12 @@ function withTrueCharacterSet(query: QueryEvent): QueryEvent {
 }
 
 /** Tokenizes a logged statement the way the origin parsed it. */
-export class Statement extends Cursor {
+export class Statement extends TokenCursor {
+  /** The text that the tokens refer to, in which version comments have been rewritten. */
+  readonly sql: string;
+  readonly quoting: Quoting;
+  /** The default database, or ''. */
+  readonly database: string;
   readonly query: QueryEvent;
   readonly scope: Scope;
   readonly #encoding: string;
@@ -69,13 +74,15 @@ export class Statement extends Cursor {
   constructor(logged: QueryEvent, scope: Scope) {
     const query = withTrueCharacterSet(logged);
     const { sql_mode: mode = 0, character_set_client: characterSet = 0 } = query.variables;
-    const modes = MODES.flatMap(([name, bit]) => (mode & bit ? name : []));
-    const settings = { ...DEFAULT_SETTINGS, sql_mode: modes.join() };
-    super(
-      { sql: settleComments(query.sql, settings, scope.version), line: 1 },
-      settings,
-      query.database,
-    );
+    const quoting = {
+      hasEscapes: (mode & MODE.noBackslashEscapes) === 0,
+      hasAnsiQuotes: (mode & MODE.ansiQuotes) !== 0,
+    };
+    const sql = settleComments(query.sql, quoting, scope.version);
+    super(sql, quoting);
+    this.sql = sql;
+    this.quoting = quoting;
+    this.database = query.database;
     this.query = query;
     this.scope = scope;
     this.#encoding = (CharsetToEncoding[characterSet] ?? 'utf8').replace(/cesu8|binary/, 'utf8');
@@ -102,7 +109,7 @@ export class Statement extends Cursor {
       : { database, name: this.nameOf(first) };
   }
 
-  override nameOf(token: Token | undefined): string {
+  nameOf(token: Token | undefined): string {
     const bytes = unquoted(token ?? this.refuse('a name is missing'));
     if (!/[\x80-\xff]/.test(bytes)) return bytes;
     try {
@@ -116,7 +123,7 @@ export class Statement extends Cursor {
    * Throws Broken. The quoted SQL ends before its first string literal, which may be a password or
    * personal data.
    */
-  override refuse(reason: string): never {
+  refuse(reason: string): never {
     const sql = this.query.sql.replace(LOGGED_MODIFIERS, '');
     const start = excerpt(sql.replace(/['"].*/s, '...'));
     throw new Broken(`Cannot apply "${start}": ${reason.replace(/\.$/, '')}.`);

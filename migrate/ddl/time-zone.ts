@@ -1,4 +1,4 @@
-import { literal } from '../../import/names.ts';
+import { literal } from '../../common/sql/quote.ts';
 import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';

@@ -1,5 +1,5 @@
 import { FOLLOW_DATABASE } from '../../common/names.ts';
-import { literal, literals, qualified } from '../../import/names.ts';
+import { literal, literals, qualified } from '../../common/sql/quote.ts';
 import { differences } from '../../servers/mysql/fingerprints.ts';
 import { Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';

@@ -1,4 +1,4 @@
-import { literal, literals, qualified, quoted } from '../../import/names.ts';
+import { literal, literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { type Fingerprints, OBJECTS } from '../../servers/mysql/fingerprints.ts';
 import type { MigrationSession } from '../session.ts';
 

@@ -1,4 +1,4 @@
-import { literal, literals, qualified } from '../../import/names.ts';
+import { literal, literals, qualified } from '../../common/sql/quote.ts';
 import type { MigrationSession } from '../session.ts';
 
 export interface Table {

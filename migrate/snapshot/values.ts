@@ -1,4 +1,4 @@
-import { quoted } from '../../import/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Column } from './tables.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { CHECKSUM } from '../../common/binlog/events.ts';
+import { CHECKSUM, AT, EVENT } from '../../common/binlog/format.ts';
 import { decodeGtidEvent, type GtidEvent } from '../../common/binlog/gtid-event.ts';
-import { AT, bodyOf, TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { parseQueryEvent } from '../../common/binlog/query-event.ts';
+import { bodyOf, typeOf } from '../../common/binlog/stream-events.ts';
 import { type Classified, classify } from '../ddl/classify.ts';
-import { parseQueryEvent } from '../ddl/query-event.ts';
 import type { Scope } from '../ddl/statement.ts';
 import { Broken } from '../errors.ts';
 import { isHeartbeat, versionIn } from './dump.ts';
@@ -13,8 +13,8 @@ import { RowFilter, type Rows } from './rows.ts';
  */
 const PART_BYTES = 256 * 1024;
 
-const BEGINNINGS = new Set<number>([TYPE.gtid, TYPE.anonymousGtid, TYPE.taggedGtid]);
-const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.delete]);
+const BEGINNINGS = new Set<number>([EVENT.gtid, EVENT.anonymousGtid, EVENT.taggedGtid]);
+const ROWS = new Set<number>([EVENT.write, EVENT.update, EVENT.partialUpdate, EVENT.delete]);
 /**
  * Event types to skip. Intvar, Rand and User_var only give context to the next Query event, and
  * View_change has no data.
@@ -24,9 +24,9 @@ const WITHOUT_CHANGES = new Set<number>([
   13,
   14,
   37,
-  TYPE.stop,
-  TYPE.rotate,
-  TYPE.previousGtids,
+  EVENT.stop,
+  EVENT.rotate,
+  EVENT.previousGtids,
 ]);
 /** The header flag of events that are safe to ignore, such as Rows_query. */
 const IGNORABLE = 0x80;
@@ -84,14 +84,14 @@ export class Assembler {
   /** @returns whether the event ends its transaction */
   #take(event: Buffer): boolean {
     const type = typeOf(event);
-    if (type === TYPE.xid || type === TYPE.xaPrepare) return true;
-    if (type === TYPE.query)
+    if (type === EVENT.xid || type === EVENT.xaPrepare) return true;
+    if (type === EVENT.query)
       return this.#takeStatement(
         classify(parseQueryEvent(event.subarray(0, -CHECKSUM)), this.#scope),
       );
     if (BEGINNINGS.has(type)) this.#begin(decodeGtidEvent(type, bodyOf(event)));
-    else if (type === TYPE.formatDescription) this.#beginFile(event);
-    else if (type === TYPE.tableMap) this.#filter.addTableMap(event);
+    else if (type === EVENT.formatDescription) this.#beginFile(event);
+    else if (type === EVENT.tableMap) this.#filter.addTableMap(event);
     else if (ROWS.has(type)) this.#takeRows(this.#filter.select(event));
     else if (!isHarmless(event)) throw unsupported(event);
     return false;
@@ -140,7 +140,7 @@ const isHarmless = (event: Buffer): boolean =>
 
 function unsupported(event: Buffer): Broken {
   const type = typeOf(event);
-  if (type === TYPE.incident)
+  if (type === EVENT.incident)
     return new Broken(
       `The binary log reports that it lacks changes: ${bodyOf(event).toString('utf8', 3)}`,
     );

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Connection } from 'mysql2';
+import { decompressed } from '../../common/binlog/decompress.ts';
 import {
   ERR,
   FULL_PACKET,
@@ -9,10 +10,9 @@ import {
   startDump,
 } from '../../common/binlog/dump-packets.ts';
 import { dumpRequest, fileDumpRequest } from '../../common/binlog/dump-request.ts';
-import { CHECKSUM } from '../../common/binlog/events.ts';
+import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
+import { bodyOf, endOf, seal, typeOf } from '../../common/binlog/stream-events.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
-import { decompressed } from '../../gateway/binlog/decompress.ts';
-import { bodyOf, endOf, seal, TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { Broken, Unavailable } from '../errors.ts';
 import type { MigrationPosition } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
@@ -54,7 +54,7 @@ export async function* dump(
   let hasChecksum = true;
   for (;;) {
     const head = eventIn((await packets.next()).value, kind);
-    if (typeOf(head) === TYPE.payload) {
+    if (typeOf(head) === EVENT.payload) {
       yield* decompressed(head, chunksOf(head, packets), hasChecksum);
       continue;
     }
@@ -62,7 +62,7 @@ export async function* dump(
       1 + head.length < FULL_PACKET
         ? head
         : Buffer.concat(await Array.fromAsync(chunksOf(head, packets)));
-    if (typeOf(event) === TYPE.formatDescription) {
+    if (typeOf(event) === EVENT.formatDescription) {
       hasChecksum = event.at(-CHECKSUM - 1) === CRC32;
       event[event.length - CHECKSUM - 1] = CRC32;
       yield seal(event, endOf(event));
@@ -74,7 +74,7 @@ export async function* dump(
 }
 
 export const isHeartbeat = (event: Buffer): boolean =>
-  typeOf(event) === TYPE.heartbeat || typeOf(event) === TYPE.heartbeatV2;
+  typeOf(event) === EVENT.heartbeat || typeOf(event) === EVENT.heartbeatV2;
 
 /** Reads the server version, such as 80033, from a Format_description event. */
 export function versionIn(format: Buffer): number {

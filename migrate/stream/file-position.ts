@@ -1,4 +1,5 @@
-import { AT, bodyOf, endOf, TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { AT, EVENT } from '../../common/binlog/format.ts';
+import { bodyOf, endOf, typeOf } from '../../common/binlog/stream-events.ts';
 import { Broken } from '../errors.ts';
 import type { FilePosition } from '../position.ts';
 import { isHeartbeat } from './dump.ts';
@@ -9,13 +10,13 @@ import { isHeartbeat } from './dump.ts';
  */
 export function positionAfter(position: FilePosition, event: Buffer): FilePosition {
   const { kind, uuid, file, offset, existedAt = Infinity } = position;
-  if (typeOf(event) === TYPE.rotate) {
+  if (typeOf(event) === EVENT.rotate) {
     const next = bodyOf(event).toString('utf8', 8);
     return next === file
       ? position
       : { kind, uuid, file: next, offset: bodyOf(event).readUInt32LE() };
   }
-  if (typeOf(event) === TYPE.formatDescription) {
+  if (typeOf(event) === EVENT.formatDescription) {
     const createdAt = event.readUInt32LE(AT.timestamp);
     if (createdAt > existedAt)
       throw new Broken(`The binary log of the source was reset: ${file} is now another file.`);

@@ -1,8 +1,8 @@
 import { decodeGtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf } from '../../common/binlog/reader.ts';
+import { bodyOf, gtidIn, typeOf } from '../../common/binlog/stream-events.ts';
 import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
-import { bodyOf, gtidIn, typeOf } from '../../gateway/binlog/events.ts';
-import { literal } from '../../import/names.ts';
+import { literal } from '../../common/sql/quote.ts';
 import { Broken, Unavailable } from '../errors.ts';
 import {
   currentPosition,

@@ -1,6 +1,6 @@
 import { GtidTally } from '../../common/binlog/reader.ts';
+import { gtidIn } from '../../common/binlog/stream-events.ts';
 import { contains, parseGtidSet } from '../../common/gtid/set.ts';
-import { gtidIn } from '../../gateway/binlog/events.ts';
 import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';

@@ -1,6 +1,6 @@
-import { HEADER } from '../../common/binlog/events.ts';
+import { HEADER } from '../../common/binlog/format.ts';
+import { bodyOf, seal } from '../../common/binlog/stream-events.ts';
 import { tableIdIn, tableNameIn } from '../../common/binlog/table-map.ts';
-import { bodyOf, seal } from '../../gateway/binlog/events.ts';
 import { Broken } from '../errors.ts';
 
 const FLAGS_AT = HEADER + 6;

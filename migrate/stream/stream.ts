@@ -1,8 +1,9 @@
+import { EVENT } from '../../common/binlog/format.ts';
 import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf, holds } from '../../common/binlog/reader.ts';
+import { typeOf } from '../../common/binlog/stream-events.ts';
 import { EMPTY_GTID_SET, type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
-import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
-import { literal } from '../../import/names.ts';
+import { literal } from '../../common/sql/quote.ts';
 import { Unavailable } from '../errors.ts';
 import { type FilePosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
@@ -44,7 +45,7 @@ export async function* stream(
   let end = from.kind === 'file' ? from : undefined;
   let committed = EMPTY_GTID_SET;
   for await (const event of dump(reader, from)) {
-    if (typeOf(event) === TYPE.formatDescription) format = event;
+    if (typeOf(event) === EVENT.formatDescription) format = event;
     end &&= positionAfter(end, event);
     const part = assembler.add(event);
     if (part === undefined || format === undefined) continue;

@@ -1,11 +1,10 @@
 import { abbreviateGtidSet, formatGtidSet, intersection } from '../../common/gtid/set.ts';
+import { writeMark, type UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
 import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
-import type { UnloggedMark } from '../decide/inspection.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
 import { withoutRewound } from '../decide/rewind.ts';
 import { declaredOnly, isHeld, isProtected, markFor } from '../decide/unlogged.ts';
-import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf, type Context } from './context.ts';
 import { readPrimary } from './read-primary.ts';
 

@@ -1,3 +1,4 @@
+import { RequestError } from '../../common/errors/api-error.ts';
 import {
   formatGtidSet,
   parseGtidSet,
@@ -5,13 +6,12 @@ import {
   union,
   type GtidSet,
 } from '../../common/gtid/set.ts';
-import { RequestError } from '../api-error.ts';
+import { writeMark } from '../../common/mysql/unlogged-mark.ts';
 import { epochAfterLoss } from '../decide/epoch.ts';
 import { everything } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { isHeld } from '../decide/unlogged.ts';
 import { unloggedSessions } from '../mysql/inspection.ts';
-import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import { holdIfNeeded } from './hold.ts';

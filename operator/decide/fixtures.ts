@@ -1,4 +1,5 @@
 import { parseGtidSet } from '../../common/gtid/set.ts';
+import { NO_MARK } from '../../common/mysql/unlogged-mark.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import type {
   ReachableMember,
@@ -7,7 +8,6 @@ import type {
   MemberObservation,
   MemberStatus,
 } from './observation.ts';
-import { NO_MARK } from './unlogged.ts';
 
 /** server_uuid of `mysql-N` in tests. */
 export const uuidOf = (index: number): string => `00000000-0000-0000-0000-00000000000${index}`;

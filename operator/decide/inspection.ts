@@ -8,31 +8,6 @@ export interface KeylessTable {
   readonly statement: string;
 }
 
-/**
- * A member's durable record that it may have data that is in no binary log. CLONE copies the mark
- * along with that data.
- */
-export interface UnloggedMark {
-  /**
-   * - `held`: the member is not re-seeded until an administrator decides about its data.
-   * - `keep`: an administrator chose to keep the data, and not all members have it yet.
-   * - `discard`: an administrator allows the re-seed.
-   * - `none`: there is nothing to resolve.
-   */
-  readonly state: 'none' | 'held' | 'keep' | 'discard';
-  /** Completes the sentence "It may have data that the other members lack: …". */
-  readonly cause: string;
-  /** server_uuid of the member on which the data was written. */
-  readonly origin: string;
-  /** {@link Bypass.at} of the last bypass that this mark accounts for. */
-  readonly seen: string;
-  /**
-   * Changes whenever an administrator keeps unlogged data; '' before the first time. Binary logs
-   * cannot bring a member from one generation to another.
-   */
-  readonly generation: string;
-}
-
 /** An account has set a variable that lets writes bypass row-based replication. */
 export interface Bypass {
   readonly variable: string;

@@ -1,7 +1,8 @@
 import { contains, EMPTY_GTID_SET, union, type GtidSet } from '../../common/gtid/set.ts';
 import type { Durability } from '../../common/mysql/durability.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
-import type { Inspection, UnloggedMark } from './inspection.ts';
+import type { UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
+import type { Inspection } from './inspection.ts';
 
 /** The only row of `holdfast_operator.epoch`: the last promotion that this member has applied. */
 export interface EpochRow {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { NO_MARK } from '../../common/mysql/unlogged-mark.ts';
 import { member, primary, uuidOf } from './fixtures.ts';
-import { markFor, NO_MARK } from './unlogged.ts';
+import { markFor } from './unlogged.ts';
 
 const mark = { ...NO_MARK, state: 'discard', origin: uuidOf(0) } as const;
 

@@ -1,20 +1,12 @@
 import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/gtid/set.ts';
-import type { UnloggedMark, Inspection } from './inspection.ts';
+import { type UnloggedMark, FOREIGN_ROWS } from '../../common/mysql/unlogged-mark.ts';
+import type { Inspection } from './inspection.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /*
  * Unlogged data is data that is in no binary log, or that CLONE does not copy. GTID sets cannot
  * show it, so a member that may have some carries a mark. See docs/reference/replication-limits.md.
  */
-
-/** The mark of a member that never had unlogged data. */
-export const NO_MARK: UnloggedMark = {
-  state: 'none',
-  cause: '',
-  origin: '',
-  seen: '',
-  generation: '',
-};
 
 /** Whether the member may have unlogged data that no administrator has agreed to discard. */
 export const isHeld = ({ mark }: MemberStatus): boolean =>
@@ -64,9 +56,6 @@ export function markFor(
   const hasRows = foreignTables.some((table) => table.hasRows);
   return hasRows && mark.state === 'none' ? { ...held, cause: FOREIGN_ROWS } : undefined;
 }
-
-/** The only cause of a mark that a clone does not inherit, since CLONE skips those rows. */
-export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
 
 /**
  * GTIDs that were added to the primary's `gtid_purged` manually, and that the replica lacks. With

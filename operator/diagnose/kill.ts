@@ -1,6 +1,6 @@
+import { RequestError } from '../../common/errors/api-error.ts';
+import type { Order } from '../../common/system/status-server.ts';
 import type { Context } from '../act/context.ts';
-import { RequestError } from '../api-error.ts';
-import type { Order } from '../http.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import { CLUSTER_USERS } from './sample.ts';
 import { printable } from './text.ts';

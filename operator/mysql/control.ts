@@ -1,4 +1,5 @@
 import { contains } from '../../common/gtid/set.ts';
+import { promiserOf } from '../../common/mysql/lineage.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import {
   EPOCH_CHANNEL,
@@ -19,7 +20,7 @@ import {
   type Row,
   type AdminSession,
 } from './session.ts';
-import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
+import { askStatus, errantPromiserOf, GIVEN_UP, WROTE } from './status.ts';
 
 /**
  * Statement timeouts: QUICK_MS for setting variables, and SLOW_MS for statements that stop threads

@@ -1,5 +1,6 @@
 import { parseGtidSet } from '../../common/gtid/set.ts';
-import { isSameLineage, lineageOf } from '../../common/mysql/lineage.ts';
+import { isSameLineage, lineageOf, promiserOf } from '../../common/mysql/lineage.ts';
+import { readMark } from '../../common/mysql/unlogged-mark.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
 import { readDurability } from './durability.ts';
@@ -8,7 +9,6 @@ import { FILTERS, gapIn } from './gap.ts';
 import type { RawReceiver, RawStatus } from './raw-status.ts';
 import type { Row } from './session.ts';
 import { DURABLE, unsafeSettings } from './settings.ts';
-import { readMark } from './unlogged-mark.ts';
 
 const STATUS = 'performance_schema.replication_connection_status';
 const CONFIGURATION = 'performance_schema.replication_connection_configuration';
@@ -163,13 +163,6 @@ const NO_RECEIVER: RawReceiver = {
   writing: false,
 };
 const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
-
-/**
- * SOURCE_USER of the epoch channel for a member that counts toward the quorum: its server_uuid,
- * without dashes to fit the column's 32 characters.
- */
-export const promiserOf = (serverUuid: string): string =>
-  serverUuid.replaceAll('-', '').toLowerCase();
 
 /** SOURCE_USER of an errant member. Seven UUID digits are dropped to stay within 32 characters. */
 export const errantPromiserOf = (serverUuid: string): string => ERRANT + lineageOf(serverUuid);

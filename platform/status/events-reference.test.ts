@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { BACKUP_EVENTS } from '../../backup/events.ts';
-import { API_ERRORS } from '../../operator/api-error.ts';
+import { API_ERRORS } from '../../common/errors/api-error.ts';
 import { EVENT_CODES } from '../../operator/event-codes.ts';
 import { CODE_LABEL } from '../../operator/kubernetes/events.ts';
 import { VIRTUAL_IP_EVENTS } from '../../servers/keepalived/status.ts';

@@ -3,9 +3,9 @@
  * (grow.ts), prints one line per change, and exits.
  */
 import { createLog } from '../../common/log.ts';
+import { readShards } from '../../config/shard-access.ts';
 import { connect } from '../../mysql-client/index.ts';
 import { orExit } from '../config.ts';
-import { readShards } from './config.ts';
 import { grow } from './grow.ts';
 
 // Exit when the parent process is gone, because nothing else would stop this one.

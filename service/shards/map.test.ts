@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readShards } from './config.ts';
+import { readShards, MAX_ADDRESSABLE_SHARDS } from '../../config/shard-access.ts';
 import { hasLostRows } from './grow.ts';
-import { MAX_SHARDS, generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.ts';
+import { generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.ts';
 
 const KEYS = Array.from({ length: 6000 }, (_, index) => `key ${index}`);
 
@@ -36,7 +36,7 @@ test('three shards get equal shares of the keys', () => {
 test('id ranges belong to their shards, and are exact in JSON', () => {
   assert.deepEqual(idRange(1), { first: 17_592_186_044_417, last: 35_184_372_088_831 });
   assert.deepEqual([1, 17_592_186_044_415, 17_592_186_044_417].map(shardOfId), [0, 0, 1]);
-  assert.equal(idRange(MAX_SHARDS - 1).last, Number.MAX_SAFE_INTEGER);
+  assert.equal(idRange(MAX_ADDRESSABLE_SHARDS - 1).last, Number.MAX_SAFE_INTEGER);
 });
 
 test('a shard needs its own variables, and does not fall back to plaintext', () => {

@@ -10,8 +10,6 @@ import { shardOf } from '../cache/shards.ts';
 /** The size of each shard's id range. With 512 shards, all ids stay below 2^53. */
 const IDS = 2 ** 44;
 
-export const MAX_SHARDS = 512;
-
 export const shardOfId = (id: number): number => Math.floor(id / IDS);
 
 /** The inclusive range of ids that belong to a shard. */

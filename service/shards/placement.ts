@@ -1,15 +1,15 @@
 import { Router } from '@koa/router';
 import { ConfigError, type Variables, integer, readConfig } from '../../config/environment.ts';
+import { MAX_ADDRESSABLE_SHARDS } from '../../config/shard-access.ts';
 import type { Api, Routes } from '../http/app.ts';
 import { resource as property } from '../property/fields-and-order.ts';
 import type { Resource } from '../resource/resource.ts';
-import { MAX_SHARDS } from './map.ts';
 
 /* The `property` resource spans all shards. Every other resource is placed on a single shard. */
 
 const WANTED = {
   variable: 'MYSQL_SHARDS_WANTED',
-  parse: integer({ min: 1, max: MAX_SHARDS }),
+  parse: integer({ min: 1, max: MAX_ADDRESSABLE_SHARDS }),
   fallback: 1,
   meaning: 'number of shards once those that are being added have joined',
 } as const;

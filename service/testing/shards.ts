@@ -1,11 +1,11 @@
 import { after, type TestContext } from 'node:test';
 import { membersText } from '../../common/mysql/members.ts';
 import { DATABASE } from '../../common/names.ts';
+import { readShards } from '../../config/shard-access.ts';
 import { type Client, connect } from '../../mysql-client/index.ts';
 import { openReplication } from '../../proof/harness/replication.ts';
 import { type TestMember, startMembers } from '../../proof/harness/servers.ts';
 import type { SqlSession } from '../../proof/harness/sql.ts';
-import { readShards } from '../shards/config.ts';
 import { startStack } from './stack.ts';
 
 /* Shard 0 has three members. The other clusters have one each, which keeps the tests light. */

@@ -1,8 +1,9 @@
+import { ProtocolError } from '../../../common/errors/protocol-error.ts';
 import { PROCESS_MARK, USERS } from '../../../common/names.ts';
 import type { Primary } from '../../../mysql-client/topology.ts';
 import type { Account, Backend } from '../../backend.ts';
 import type { Source } from '../../decide/commits.ts';
-import { ConnectionLost, ProtocolError, ServerError } from '../../errors.ts';
+import { ConnectionLost, ServerError } from '../../errors.ts';
 import { accessDenied } from '../../login/authenticator.ts';
 import { SESSION_MARK, TAG_MARK } from '../../procedures/marks.ts';
 import { CHECK_ACCOUNT, ENTER, REFUSED } from '../../procedures/sessions.ts';

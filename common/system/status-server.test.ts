@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
-import { RequestError } from './api-error.ts';
-import { statusServer } from './http.ts';
+import { RequestError } from '../errors/api-error.ts';
+import { statusServer } from './status-server.ts';
 
 const received: unknown[] = [];
 const server = statusServer({

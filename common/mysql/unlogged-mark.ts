@@ -1,11 +1,46 @@
-import { isSameLineage } from '../../common/mysql/lineage.ts';
-import type { UnloggedMark } from '../decide/inspection.ts';
-import { FOREIGN_ROWS, NO_MARK } from '../decide/unlogged.ts';
+import { isSameLineage } from './lineage.ts';
 
 /*
  * The mark is kept in SOURCE_SSL_CAPATH of the epoch channel, which never connects. That setting
  * is durable, is not replicated, can be written under super_read_only, and holds 511 characters.
  */
+
+/**
+ * A member's durable record that it may have data that is in no binary log. CLONE copies the mark
+ * along with that data.
+ */
+export interface UnloggedMark {
+  /**
+   * - `held`: the member is not re-seeded until an administrator decides about its data.
+   * - `keep`: an administrator chose to keep the data, and not all members have it yet.
+   * - `discard`: an administrator allows the re-seed.
+   * - `none`: there is nothing to resolve.
+   */
+  readonly state: 'none' | 'held' | 'keep' | 'discard';
+  /** Completes the sentence "It may have data that the other members lack: …". */
+  readonly cause: string;
+  /** server_uuid of the member on which the data was written. */
+  readonly origin: string;
+  /** The time of the last replication bypass that this mark accounts for. */
+  readonly seen: string;
+  /**
+   * Changes whenever an administrator keeps unlogged data; '' before the first time. Binary logs
+   * cannot bring a member from one generation to another.
+   */
+  readonly generation: string;
+}
+
+/** The mark of a member that never had unlogged data. */
+export const NO_MARK: UnloggedMark = {
+  state: 'none',
+  cause: '',
+  origin: '',
+  seen: '',
+  generation: '',
+};
+
+/** The only cause of a mark that a clone does not inherit, since CLONE skips those rows. */
+export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
 
 const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard'];
 const SEPARATOR = '|';

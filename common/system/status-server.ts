@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { API_ERRORS, RequestError } from './api-error.ts';
+import { API_ERRORS, RequestError } from '../errors/api-error.ts';
 
 /** The handler of a GET endpoint. */
 export interface Page {

@@ -1,32 +1,9 @@
 import { createReadStream, readSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { crc32, createZstdDecompress } from 'node:zlib';
+import { CHECKSUM, HEADER } from './format.ts';
 
-/* The binary log's event format. Memory use does not depend on the size of an event. */
-
-/** The sizes in bytes of the file's magic number, an event header and an event checksum. */
-export const MAGIC = 4;
-export const HEADER = 19;
-export const CHECKSUM = 4;
-
-/** The event types that are used here. */
-export const EVENT = {
-  query: 2,
-  rotate: 4,
-  formatDescription: 15,
-  xid: 16,
-  tableMap: 19,
-  heartbeat: 27,
-  update: 31,
-  delete: 32,
-  gtid: 33,
-  anonymousGtid: 34,
-  xaPrepare: 38,
-  partialUpdate: 39,
-  payload: 40,
-  heartbeatV2: 41,
-  taggedGtid: 42,
-} as const;
+/* Reads events from a binary log file. Memory use does not depend on the size of an event. */
 
 /** An event in a file. */
 export interface Event {

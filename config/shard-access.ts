@@ -1,20 +1,20 @@
-import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
-import { DATABASE, USERS } from '../../common/names.ts';
-import { type Variables, integer, readConfig, text } from '../../config/environment.ts';
-import type { Member } from '../../mysql-client/connections.ts';
-import type { ClientOptions } from '../../mysql-client/index.ts';
-import { MAX_SHARDS } from './map.ts';
+import { MEMBERS_SETTING, type MemberAddress } from '../common/mysql/members.ts';
+import { DATABASE, USERS } from '../common/names.ts';
+import { type Variables, integer, readConfig, text } from './environment.ts';
+
+/** The number of shards whose ID ranges fit below 2^53. See service/shards/map.ts. */
+export const MAX_ADDRESSABLE_SHARDS = 512;
 
 const COUNT = {
   variable: 'MYSQL_SHARDS',
-  parse: integer({ min: 1, max: MAX_SHARDS }),
+  parse: integer({ min: 1, max: MAX_ADDRESSABLE_SHARDS }),
   fallback: 1,
   meaning: 'number of shards',
 } as const;
 
 const SHARD = {
   variable: 'SHARD',
-  parse: integer({ min: 0, max: MAX_SHARDS - 1 }),
+  parse: integer({ min: 0, max: MAX_ADDRESSABLE_SHARDS - 1 }),
   fallback: -1,
   meaning: 'the shard that MYSQL_MEMBERS is prepared as',
 } as const;
@@ -26,8 +26,11 @@ export function readShardNumber(env: Variables): number | undefined {
 }
 
 /** The options of a client for one shard. */
-export interface ShardAccess extends ClientOptions {
-  readonly members: readonly Member[];
+export interface ShardAccess {
+  readonly members: readonly Omit<MemberAddress, 'adminPort'>[];
+  readonly user: string;
+  readonly password: string;
+  readonly database: string;
   readonly ca: string;
 }
 

@@ -1,5 +1,4 @@
-import { HEADER } from '../../common/binlog/events.ts';
-import { AT } from '../../gateway/binlog/events.ts';
+import { HEADER, AT } from './format.ts';
 
 /** A statement in a binary log, and the session that ran it. */
 export interface QueryEvent {

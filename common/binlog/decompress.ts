@@ -1,8 +1,9 @@
 import { pipeline } from 'node:stream';
 import { crc32, createZstdDecompress, zstdDecompressSync } from 'node:zlib';
-import { CHECKSUM, HEADER, payloadOf, type Payload } from '../../common/binlog/events.ts';
-import { ProtocolError } from '../errors.ts';
-import { endOf, lengthOf, seal, startOf, TYPE } from './events.ts';
+import { ProtocolError } from '../errors/protocol-error.ts';
+import { payloadOf, type Payload } from './file-events.ts';
+import { CHECKSUM, HEADER, EVENT } from './format.ts';
+import { endOf, lengthOf, seal, startOf } from './stream-events.ts';
 
 /** Payloads up to this size are decompressed in one call, because a stream would cost more. */
 const SMALL_BYTES = 256 * 1024;
@@ -55,7 +56,7 @@ export async function* decompressed(
 ): AsyncGenerator<Buffer> {
   const body = (): Buffer => head.subarray(HEADER);
   const length = lengthOf(head) + (hasChecksum ? 0 : CHECKSUM);
-  const payload = payloadOf({ type: TYPE.payload, at: 0, length, body });
+  const payload = payloadOf({ type: EVENT.payload, at: 0, length, body });
   const header = Buffer.alloc(HEADER + CHECKSUM);
   let event = header;
   let filled = 0;
