@@ -11,10 +11,11 @@ import type { StackStatus } from '../platform/status/view.ts';
 import { asEnvironment, freeConfig, startCli, stdoutOf } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { testPrograms } from '../proof/harness/servers.ts';
+import { killStack, connectAsRoot } from '../proof/harness/stack.ts';
 import { waitFor } from '../proof/harness/wait.ts';
 import { memberDirectory } from '../servers/mysql/files.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { killStack, startUntilReady, connectAsRoot } from '../testing/stack.ts';
+import { startUntilReady } from '../testing/stack.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
 import { startS3 } from './testing/s3.ts';
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   anotherPrimary,
-  eventually,
   primaryOf,
   takeDown,
   textsOf,
@@ -10,6 +9,7 @@ import {
 } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
 import {
   cluster,
@@ -84,10 +84,14 @@ test(
     const heard = `SELECT CAST(LAST_HEARTBEAT_TIMESTAMP AS CHAR) FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = ''`;
     const earlier = await value(connection, heard);
-    await eventually('a heartbeat', async () => (await value(connection, heard)) !== earlier);
+    await waitFor('a heartbeat', async () => (await value(connection, heard)) !== earlier, STRICT);
     const detach = await traceSyncs(first, 'relay');
     replaceOperator();
-    await eventually('acknowledgements', async () => (await value(connection, MODE)) === '1 ON');
+    await waitFor(
+      'acknowledgements',
+      async () => (await value(connection, MODE)) === '1 ON',
+      STRICT,
+    );
     assert.notEqual(await detach(), 0);
   },
 );

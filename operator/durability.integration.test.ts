@@ -6,7 +6,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { count, subtract } from '../common/gtid/set.ts';
 import {
   anotherPrimary,
-  eventually,
   startCluster,
   stateOf,
   takeDown,
@@ -14,6 +13,7 @@ import {
   waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
 
@@ -28,7 +28,7 @@ const INSERTS = Array<string>(40).fill('INSERT INTO holdfast.probe (value) VALUE
 let rows = 0;
 
 const within = (what: string, holds: () => boolean): Promise<void> =>
-  eventually(what, holds, { why: () => stateOf(operator) });
+  waitFor(what, holds, { ...STRICT, why: () => stateOf(operator) });
 
 function unapplied({ name }: TestMember): number {
   const { status } = operator.loop.observe().members.find((one) => one.name === name) ?? {};

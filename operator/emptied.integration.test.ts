@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   anotherPrimary,
-  eventually,
   primaryOf,
   purgeBinlogs,
   takeDown,
@@ -12,6 +11,7 @@ import {
   waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import {
@@ -32,13 +32,13 @@ const LIMIT = { timeout: 150_000 };
  * the operator, which must then poll again.
  */
 const primary = async (): Promise<TestMember> => {
-  await eventually('a primary', () => primaryOf(operator) !== undefined);
+  await waitFor('a primary', () => primaryOf(operator) !== undefined, STRICT);
   return cluster.member(primaryOf(operator) ?? '');
 };
 const texts = (): string => textsOf(operator);
 const decision = (): string => JSON.stringify(operator.loop.decided);
 /** A member without data takes longer to start. */
-const PATIENT = { deadlineMs: 60_000, why: decision };
+const PATIENT = { timeoutMs: 60_000, why: decision };
 
 /** Kills a member and deletes its data directory. Its next start creates an empty one. */
 async function wipe(member: TestMember): Promise<void> {
@@ -76,13 +76,13 @@ test('two wiped members and a slow third do not become a new cluster', LIMIT, as
   await sleep(1000);
   assert.equal(primaryOf(operator), undefined);
   bringBack(slow);
-  await eventually(
+  await waitFor(
     'a refusal',
     () =>
       /2 of 3 members must be fenced for a failover, but only 1 can be \(mysql-0\)/.test(
         decision(),
       ),
-    PATIENT,
+    { ...STRICT, ...PATIENT },
   );
   assert.match(decision(), /If it is permanently lost, run npx holdfast failover --accept-loss/);
   const plan = operator.loop.planLoss();

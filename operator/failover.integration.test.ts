@@ -4,14 +4,13 @@ import { test } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import {
   anotherPrimary,
-  eventually,
   primaryOf,
   takeDown,
   textsOf,
   waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
-import { waitFor } from '../proof/harness/wait.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { clientOf, rowsOn, write } from './testing/load.ts';
 import {
   cluster,
@@ -38,8 +37,10 @@ async function slowDown(member: TestMember, signal: AbortSignal): Promise<void> 
 test('three empty members become a primary and two replicas', LIMIT, async () => {
   assert.equal(await waitUntilHealthy(operator), 'mysql-0');
   assert.equal(existsSync(cluster.mark), true);
-  await eventually('all to know epoch 1', () =>
-    operator.loop.observe().members.every(({ status }) => status?.row?.epoch === 1),
+  await waitFor(
+    'all to know epoch 1',
+    () => operator.loop.observe().members.every(({ status }) => status?.row?.epoch === 1),
+    STRICT,
   );
 });
 
@@ -53,7 +54,7 @@ test(
     const load = await runningLoad();
     cluster.notices.set('mysql-1', OUTDATED).set('mysql-0', LEAVING);
     operator.loop.nudge();
-    await eventually('a hand-over that is owed', () => operator.loop.isChangePending);
+    await waitFor('a hand-over that is owed', () => operator.loop.isChangePending, STRICT);
     await operator.settle(10_000);
     assert.equal(operator.loop.isChangePending, false);
     assert.equal(primaryOf(operator), 'mysql-2');
@@ -106,7 +107,7 @@ test(
     const first = primary();
     await first.kill('SIGKILL');
     await cluster.member(await anotherPrimary(operator, first.name)).kill('SIGKILL');
-    await load.more(50, { deadlineMs: 40_000, why: () => textsOf(operator) });
+    await load.more(50, { timeoutMs: 40_000, why: () => textsOf(operator) });
     await nothingLost(load);
   },
 );
@@ -124,7 +125,7 @@ test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
 test('recovers automatically after all members are killed at once', LIMIT, async () => {
   const load = await runningLoad();
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
-  await load.more(20, { deadlineMs: 40_000, why: () => textsOf(operator) });
+  await load.more(20, { timeoutMs: 40_000, why: () => textsOf(operator) });
   await nothingLost(load);
 });
 
@@ -164,8 +165,10 @@ test(
     await left.run("START REPLICA IO_THREAD FOR CHANNEL ''");
     const client = await clientOf(source);
     const hung = write(client, 'received-and-not-acknowledged');
-    await eventually('the replica to have it', async () =>
-      (await rowsOn(left)).has('received-and-not-acknowledged'),
+    await waitFor(
+      'the replica to have it',
+      async () => (await rowsOn(left)).has('received-and-not-acknowledged'),
+      STRICT,
     );
     // Lock the epoch row, as a hung commit of the operator would.
     const other = await source.connect('operator');
@@ -194,9 +197,12 @@ test('a failover releases the row locks of a partially received transaction', LI
     const all = await Promise.all(readers.map((reader) => reader.query(sql)));
     return all.every(([rows]) => Number((rows as { yes: number }[])[0]?.yes) === 1);
   };
-  await eventually('the replicas to have all rows', () =>
-    // The table itself may not be there yet.
-    allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
+  await waitFor(
+    'the replicas to have all rows',
+    () =>
+      // The table itself may not be there yet.
+      allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
+    STRICT,
   );
   // MySQL sends a transaction in many events if it is not compressed.
   await writer.query('SET SESSION binlog_transaction_compression = OFF');

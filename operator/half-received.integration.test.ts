@@ -3,16 +3,11 @@ import { connect, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import {
-  eventually,
-  startCluster,
-  takeDown,
-  textsOf,
-  waitUntilHealthy,
-} from '../proof/harness/cluster.ts';
+import { startCluster, takeDown, textsOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { freePorts } from '../proof/harness/ports.ts';
 import { follow, openReplication, value, untilCommitHangs } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { promote } from '../service/testing/promote.ts';
 
 const LIMIT = { timeout: 120_000 };
@@ -57,7 +52,11 @@ async function createTable([primary, ...replicas]: Three<TestMember>): Promise<v
   const sql = 'CREATE TABLE letter (text CHAR(20) PRIMARY KEY, note CHAR(20))';
   await (await open(primary)).query(sql);
   for (const replica of await Promise.all(replicas.map(open))) {
-    await eventually('the table', () => replica.query('TABLE letter').then(Boolean, () => false));
+    await waitFor(
+      'the table',
+      () => replica.query('TABLE letter').then(Boolean, () => false),
+      STRICT,
+    );
   }
 }
 
@@ -71,7 +70,7 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   // incompressible transactions uncompressed.
   await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query("INSERT INTO letter (text) VALUES ('sent')").catch(() => undefined);
-  await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
+  await waitFor('the first part', async () => (await value(replica, IS_HALF)) === 1, STRICT);
 }
 
 /**
@@ -80,7 +79,7 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
  */
 async function restart(member: TestMember): Promise<void> {
   await member.kill('SIGTERM');
-  await eventually('its start', () => open(member).then(Boolean, () => false));
+  await waitFor('its start', () => open(member).then(Boolean, () => false), STRICT);
 }
 
 for (const { title, upTo, meanwhile } of [
@@ -148,7 +147,7 @@ async function deposeWithHungUpdate(t: TestContext, followers: readonly (0 | 2)[
   const deposed = await open(first);
   await deposed.query("INSERT INTO letter VALUES ('shared', 'original')");
   for (const replica of [second, third]) {
-    await eventually('the row', async () => (await noteOn(replica)) === 'original');
+    await waitFor('the row', async () => (await noteOn(replica)) === 'original', STRICT);
     await (await open(replica)).query('STOP REPLICA IO_THREAD');
   }
   void deposed.query("UPDATE letter SET note = 'hung'").catch(() => undefined);
@@ -160,7 +159,11 @@ async function deposeWithHungUpdate(t: TestContext, followers: readonly (0 | 2)[
   );
   await (await open(second)).query("UPDATE letter SET note = 'acknowledged'");
   for (const index of followers) {
-    await eventually('the update', async () => (await noteOn(members[index])) === 'acknowledged');
+    await waitFor(
+      'the update',
+      async () => (await noteOn(members[index])) === 'acknowledged',
+      STRICT,
+    );
   }
   return { cluster, members };
 }
@@ -189,7 +192,7 @@ test('an old primary that became a replica with a hung commit is not elected', L
   const { cluster, members } = await deposeWithHungUpdate(t, [0, 2]);
   await takeDown(cluster, members[1]);
   const operator = cluster.operate();
-  await eventually('a new primary', () => textsOf(operator).includes(' now accepts writes'));
+  await waitFor('a new primary', () => textsOf(operator).includes(' now accepts writes'), STRICT);
   cluster.down.delete('mysql-1');
   await waitUntilHealthy(operator, 60_000);
   for (const member of members) assert.equal(await noteOn(member), 'acknowledged', member.name);

@@ -6,13 +6,13 @@ import { outcomeOf } from '../gateway/testing/queries.ts';
 import {
   anotherPrimary,
   epochOf,
-  eventually,
   primaryOf,
   takeDown,
   waitUntilHealthy,
   writeInto,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { hangCommits } from './testing/hung-commits.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';
@@ -180,7 +180,7 @@ test('re-seeds a replica whose applier has failed', LIMIT, async () => {
   const [victim] = replicas();
   const writer = await clientOf(primary());
   await write(writer, 'to-be-deleted');
-  await eventually('the row there', async () => (await rowsOn(victim)).has('to-be-deleted'));
+  await waitFor('the row there', async () => (await rowsOn(victim)).has('to-be-deleted'), STRICT);
   const deletion = "DELETE FROM holdfast.probe WHERE value = 'to-be-deleted'";
   await writeInto(victim, 'SET SESSION sql_log_bin = 0', deletion);
   await writer.query(deletion);

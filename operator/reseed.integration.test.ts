@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
 import { Link } from '../platform/local/links/link.ts';
-import { eventually, primaryOf, waitUntilHealthy, writeInto } from '../proof/harness/cluster.ts';
+import { primaryOf, waitUntilHealthy, writeInto } from '../proof/harness/cluster.ts';
 import { freePorts } from '../proof/harness/ports.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { controlOf } from './act/context.ts';
 import { clone } from './mysql/clone.ts';
 import { CLOCK } from './operator.ts';
@@ -67,12 +68,16 @@ test('a re-seed clones the primary while the replica is serving another clone', 
   // Cut the link once the clone has started. Even at the lowest bandwidth, it could otherwise
   // finish before the re-seed begins.
   const progress = await primary.connect('operator');
-  await eventually('the first data of the clone', async () => {
-    const [rows] = await progress.query(
-      'SELECT 1 FROM performance_schema.clone_progress WHERE DATA',
-    );
-    return Array.isArray(rows) && rows.length > 0;
-  });
+  await waitFor(
+    'the first data of the clone',
+    async () => {
+      const [rows] = await progress.query(
+        'SELECT 1 FROM performance_schema.clone_progress WHERE DATA',
+      );
+      return Array.isArray(rows) && rows.length > 0;
+    },
+    STRICT,
+  );
   link.cut();
   assert.equal(await reseedVictim(), primary.name);
   await primary.run(`KILL ${backup.threadId}`);
@@ -103,7 +108,7 @@ test('a clone that makes no progress is killed', LIMIT, async () => {
   const reports: string[] = [];
   const reporting = { clock: CLOCK, report: (text: string) => reports.push(text), stalledMs: 3000 };
   const failed = assert.rejects(clone(control, other, reporting), /made no progress after \d+ MB/);
-  await eventually('some progress', () => reports.some((text) => /^[1-9]/.test(text)));
+  await waitFor('some progress', () => reports.some((text) => /^[1-9]/.test(text)), STRICT);
   await other.freeze();
   await failed;
   await other.thaw();

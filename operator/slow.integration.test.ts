@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  anotherPrimary,
-  eventually,
-  takeDown,
-  waitUntilHealthy,
-} from '../proof/harness/cluster.ts';
+import { anotherPrimary, takeDown, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
 import { cluster, observed, operator, primary, watchEvents } from './testing/shared-cluster.ts';
@@ -59,7 +55,7 @@ test('a prepared statement that waits in its commit is observed', TRACED, async 
   for (const replica of replicas) t.after(await traceSyncs(replica, 'relay', 2500));
   await Promise.all([
     connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
-    eventually('the waiting commit', () => observed(primary).status?.waiting === 1),
+    waitFor('the waiting commit', () => observed(primary).status?.waiting === 1, STRICT),
   ]);
 });
 
@@ -91,7 +87,7 @@ test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
     reader.pause();
   }
   const running = () => observed(primary).load?.running ?? 0;
-  await eventually('the readers to count', () => running() >= 40 && running() < 60);
+  await waitFor('the readers to count', () => running() >= 40 && running() < 60, STRICT);
   // 15 s is less than the timeout for a busy primary, so only detecting the hung disk can cause the
   // failover.
   t.after(await traceSyncs(primary, 'binlog', 15_000));
@@ -142,7 +138,7 @@ test(
       while (!state.isOver) await write().catch(() => sleep(5));
     });
     await primary.thaw();
-    await eventually('its demotion', () => observed(primary).status?.readOnly === true);
+    await waitFor('its demotion', () => observed(primary).status?.readOnly === true, STRICT);
     state.isOver = true;
     await Promise.all(writers);
     const count = "SELECT COUNT(*) FROM holdfast.slow WHERE data = 'root'";

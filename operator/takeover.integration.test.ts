@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { epochOf, eventually, textsOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
+import { epochOf, textsOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import type { MemberControl } from './mysql/control.ts';
 import { checkNothingLost, startLoad, type Load } from './testing/load.ts';
 import { spawnOperator, type OperatorProcess } from './testing/process.ts';
@@ -18,10 +19,10 @@ async function nothingLost(load: Load): Promise<void> {
 }
 
 const settled = async (operator: OperatorProcess): Promise<string> => {
-  await eventually(
+  await waitFor(
     'the cluster to be healthy',
     async () => (await operator.status())?.situation === 'healthy',
-    { deadlineMs: 60_000 },
+    { ...STRICT, timeoutMs: 60_000 },
   );
   return (await operator.status())?.primary ?? '';
 };
@@ -43,12 +44,13 @@ test('an operator dies during a failover, and the next one finishes it', LIMIT, 
       );
     }
     await cluster.member(old).kill('SIGKILL');
-    await eventually('it to die', () => left < 0, {
+    await waitFor('it to die', () => left < 0, {
+      ...STRICT,
       why: () => JSON.stringify(mortal.loop.decided),
     });
     await mortal.stop();
     const heir = cluster.operate('heir');
-    await load.more(10, { deadlineMs: 30_000, why: () => `${statements}: ${textsOf(heir)}` });
+    await load.more(10, { timeoutMs: 30_000, why: () => `${statements}: ${textsOf(heir)}` });
     await heir.stop();
   }
   await nothingLost(load);
@@ -71,13 +73,14 @@ test(
     await cluster.member(old).kill('SIGKILL');
     first.kill('SIGKILL');
     await first.ended;
-    await eventually('the second to act', async () => (await second.status())?.acting === true, {
-      deadlineMs: 10_000,
+    await waitFor('the second to act', async () => (await second.status())?.acting === true, {
+      ...STRICT,
+      timeoutMs: 10_000,
     });
-    await eventually(
+    await waitFor(
       'another primary',
       async () => ![old, null, undefined].includes((await second.status())?.primary),
-      { deadlineMs: 10_000 },
+      { ...STRICT, timeoutMs: 10_000 },
     );
     second.kill('SIGTERM');
     await second.ended;
@@ -96,13 +99,17 @@ test(
     await new Promise((resolve) => setTimeout(resolve, 30));
     sleeper.kill('SIGSTOP');
     const other = cluster.operate('other');
-    await eventually('the other to act', () => other.context.locks.leads, { deadlineMs: 40_000 });
+    await waitFor('the other to act', () => other.context.locks.leads, {
+      ...STRICT,
+      timeoutMs: 40_000,
+    });
     const primary = await waitUntilHealthy(other, 60_000);
     const epoch = epochOf(other);
     sleeper.kill('SIGCONT');
-    await eventually(
+    await waitFor(
       'the sleeper to stand by',
       async () => (await sleeper.status())?.acting === false,
+      STRICT,
     );
     await new Promise((resolve) => setTimeout(resolve, 1500));
     assert.equal(await waitUntilHealthy(other), primary);

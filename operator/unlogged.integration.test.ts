@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  eventually,
   primaryOf,
   purgeBinlogs,
   takeDown,
@@ -9,7 +8,7 @@ import {
   waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
-import { waitFor } from '../proof/harness/wait.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { lastPrimary } from './decide/roles.ts';
 import { ordersOf } from './orders.ts';
@@ -112,7 +111,11 @@ test('unlogged rows survive a restart, a new operator and a repair', LIMIT, asyn
     `SET ROLE ALL; SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0;
     INSERT INTO shop.item VALUES (3), (4); SET GLOBAL super_read_only = ON`,
   );
-  await eventually('the mark', () => textsOf(operator).includes(`${victim.name} may have data`));
+  await waitFor(
+    'the mark',
+    () => textsOf(operator).includes(`${victim.name} may have data`),
+    STRICT,
+  );
   await operator.stop();
   await victim.kill('SIGKILL');
   replaceOperator();

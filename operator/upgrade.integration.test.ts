@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../common/names.ts';
-import { epochOf, eventually, primaryOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
+import { epochOf, primaryOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { startLoad } from './testing/load.ts';
 import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
 
@@ -45,7 +46,7 @@ async function makeOld(): Promise<void> {
 async function switchTo(name: string): Promise<void> {
   await waitUntilHealthy(operator);
   operator.loop.requestSwitchover(name);
-  await eventually(`${name} to be the primary`, () => primaryOf(operator) === name);
+  await waitFor(`${name} to be the primary`, () => primaryOf(operator) === name, STRICT);
   await waitUntilHealthy(operator);
 }
 
@@ -80,7 +81,7 @@ test('the epoch row moves while clients of both versions write', LIMIT, async ()
 
   // A 0.1.0 operator must still be able to write the epoch row.
   await run('operator', OLD_WRITE);
-  await eventually('its epoch to be seen', () => epochOf(operator) === 100);
+  await waitFor('its epoch to be seen', () => epochOf(operator) === 100, STRICT);
 
   // A member that the new version never started has received the privileges through replication.
   await switchTo('mysql-2');

@@ -1,30 +1,26 @@
 import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ConnectionOptions } from 'mysql2/promise';
-import { isAlive, signalGroup } from '../common/system/processes.ts';
+import { until } from '../common/async/wait.ts';
 import { requireRunning, requireStatus } from '../platform/local/commands/running.ts';
 import { shardDirectory } from '../platform/local/shards/paths.ts';
 import type { LocalConfig } from '../platform/local/stack/config.ts';
 import { readSecrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
-import { readRecord, runningRecord } from '../platform/local/supervisor/record.ts';
 import type { ProcessView } from '../platform/status/process.ts';
 import type { StackStatus } from '../platform/status/view.ts';
 import {
+  untilPrinted,
   asEnvironment,
-  type Ended,
   freeConfig,
   type RunningCli,
   startCli,
-  stdoutOf,
 } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { connectSql, type SqlSession } from '../proof/harness/sql.ts';
-import { waitFor } from '../proof/harness/wait.ts';
-import { memberDirectory } from '../servers/mysql/files.ts';
-
-const WAIT_MS = 180_000;
-const POLL_MS = 200;
+import { CliStack, connectAsRoot } from '../proof/harness/stack.ts';
+import { SLOW } from '../proof/harness/wait.ts';
 
 /** The options that apply settings such as `mysql.shards=2`. */
 export const set = (...settings: readonly string[]): string[] =>
@@ -40,44 +36,8 @@ export async function startUntilReady(
   ready = /^ready in /m,
 ): Promise<RunningCli> {
   const cli = startCli(['start', ...args], env);
-  const isSettled = (): boolean => ready.test(cli.output()) || cli.child.exitCode !== null;
-  await waitFor('the stack', isSettled, WAIT_MS).catch(() => undefined);
-  if (ready.test(cli.output())) return cli;
-  cli.child.kill('SIGTERM');
-  const { stdout, stderr } = await cli.ended;
-  return assert.fail(`The stack did not start:\n${stdout}${stderr}`);
-}
-
-/**
- * Kills every process of an unsharded stack. In a teardown, this saves the seconds that a graceful
- * stop spends draining connections.
- */
-export async function killStack(dataDir: string): Promise<void> {
-  const { record } = pathsIn(dataDir);
-  const { supervisor } = runningRecord(record) ?? {};
-  if (supervisor === undefined) return;
-  process.kill(supervisor.pid, 'SIGKILL');
-  await waitFor('the supervisor to exit', () => !isAlive(supervisor));
-  const processes = readRecord(record)?.processes ?? [];
-  for (const { pid } of processes.filter(isAlive)) signalGroup(pid, 'SIGKILL');
-  await waitFor('its processes to exit', () => !processes.some(isAlive));
-}
-
-/** Opens a root session, with all roles active, on a member of a stack. */
-export async function connectAsRoot(
-  dataDir: string,
-  member: string,
-  options: ConnectionOptions = {},
-): Promise<SqlSession> {
-  const paths = pathsIn(dataDir);
-  const root = await connectSql({
-    socketPath: memberDirectory(paths.process(member)).socket,
-    user: 'root',
-    password: readSecrets(paths.secrets).mysql.root,
-    ...options,
-  });
-  await root.query('SET ROLE ALL');
-  return root;
+  await untilPrinted(cli, ready);
+  return cli;
 }
 
 interface StackOptions {
@@ -88,21 +48,16 @@ interface StackOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** A stack on free ports, operated as a user operates it. Stop or kill it in an `after` hook. */
-export class TestStack {
-  readonly dataDir: string;
+/** A stack on free ports, operated as a user operates it. Discard it in an `after` hook. */
+export class TestStack extends CliStack {
   readonly config: LocalConfig;
-  /** The environment for `holdfast start`. Other commands get only the data directory. */
-  readonly env: Record<string, string>;
   readonly url: string;
   readonly dashboardUrl: string;
   readonly #clients: SqlSession[] = [];
-  #cli: RunningCli | undefined;
 
   private constructor(dataDir: string, config: LocalConfig, env: StackOptions['env'] = {}) {
-    this.dataDir = dataDir;
+    super(dataDir, { ...asEnvironment(config), ...env });
     this.config = config;
-    this.env = { ...asEnvironment(config), ...env };
     this.url = `http://127.0.0.1:${config.httpPort}`;
     this.dashboardUrl = `http://127.0.0.1:${portsFrom(config.basePort).page}/`;
   }
@@ -121,17 +76,8 @@ export class TestStack {
    * Starts or restarts the stack. Resolves when it has accepted a write and serves the dashboard.
    */
   async start(...options: readonly string[]): Promise<this> {
-    this.#cli = await startUntilReady(
-      ['--data', this.dataDir, ...options],
-      this.env,
-      /^Dashboard/m,
-    );
+    await untilPrinted(this.launch(options), /^Dashboard/m);
     return this;
-  }
-
-  /** The most recent `holdfast start` process. */
-  get supervisor(): RunningCli {
-    return this.#cli ?? assert.fail('The stack has not been started');
   }
 
   /** Returns a handle for the members of an additional shard. */
@@ -143,34 +89,28 @@ export class TestStack {
 
   readonly stop = async (): Promise<void> => {
     this.disconnect();
-    this.#cli?.child.kill('SIGTERM');
-    await this.#cli?.ended;
+    await this.terminate();
   };
 
-  /** See {@link killStack}. */
-  readonly kill = (): Promise<void> => killStack(this.dataDir);
+  /** Closes the connections, kills the stack and deletes its data. */
+  readonly discard = async (): Promise<void> => {
+    this.disconnect();
+    await this.kill();
+    await rm(this.dataDir, { recursive: true, force: true, maxRetries: 5 });
+  };
 
   get passwords() {
     return readSecrets(pathsIn(this.dataDir).secrets).mysql;
   }
 
-  holdfast(...args: readonly string[]): RunningCli {
-    return startCli(['--data', this.dataDir, ...args], args[0] === 'start' ? this.env : {});
-  }
-
-  readonly run = (...args: readonly string[]): Promise<Ended> => this.holdfast(...args).ended;
-
-  /** Runs a command that must succeed. @returns its output, without the last newline */
-  readonly output = async (...args: readonly string[]): Promise<string> =>
-    (await stdoutOf(this.holdfast(...args))).trimEnd();
-
   readonly status = (): Promise<StackStatus> => requireStatus(this.dataDir);
 
   /** @returns the first status that meets the condition */
-  async until(what: string, isMet: (status: StackStatus) => boolean): Promise<StackStatus> {
-    let last: StackStatus | undefined;
-    await waitFor(what, async () => isMet((last = await this.status())), WAIT_MS, POLL_MS);
-    return last ?? assert.fail();
+  until(what: string, isMet: (status: StackStatus) => boolean): Promise<StackStatus> {
+    return until({ ...SLOW, what: `Waiting for ${what}` }, async () => {
+      const status = await this.status();
+      return isMet(status) ? status : null;
+    });
   }
 
   /** Waits until every process runs, and every member serves and counts toward the quorum. */
@@ -231,7 +171,10 @@ export class TestStack {
   async assertEverywhere(sql: string, expected: readonly string[]): Promise<void> {
     const [executed] = await this.query('SELECT @@global.gtid_executed');
     for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
-      await this.query(`DO WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${WAIT_MS / 1000})`, member);
+      await this.query(
+        `DO WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${SLOW.timeoutMs / 1000})`,
+        member,
+      );
       assert.deepEqual(await this.query(sql, member), expected, `${member}: ${sql}`);
     }
   }

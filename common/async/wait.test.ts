@@ -8,6 +8,21 @@ test('polls until the callback returns a value', async () => {
   assert.equal(await until(wait, () => ((polls += 1) < 3 ? null : polls)), 3);
 });
 
+test('polls again after null, undefined and false, but returns 0 and an empty string', async () => {
+  const results = [null, undefined, false, 0, ''];
+  const wait = { what: 'It', timeoutMs: 10_000, everyMs: 1 };
+  assert.equal(await until(wait, () => results.shift()), 0);
+  assert.equal(await until(wait, () => results.shift()), '');
+});
+
+test('rethrows the first error with failOnError', async () => {
+  const wait = { what: 'It', timeoutMs: 60_000, failOnError: true };
+  await assert.rejects(
+    until(wait, () => Promise.reject(new Error('refused'))),
+    { message: 'refused' },
+  );
+});
+
 test('a timeout names the operation and has the last rejection as its cause', async () => {
   const wait = { what: 'Restarting web-0', timeoutMs: 5, everyMs: 1 };
   await assert.rejects(

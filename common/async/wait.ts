@@ -11,16 +11,20 @@ export interface Wait {
   /** The polling interval. Default: 50. */
   readonly everyMs?: number;
   readonly signal?: AbortSignal;
+  /** Rethrows the first error of a poll. By default, polling continues after an error. */
+  readonly failOnError?: boolean;
 }
+
+type NotYet = null | undefined | false;
 
 /**
  * Polls until a value is available.
- * @param poll returns the value, or null to poll again; a rejection counts as null
+ * @param poll returns the value, or null, undefined or false to poll again
  * @throws TimeoutError with the last rejection as its cause
  */
-export async function until<T>(
-  { what, timeoutMs, everyMs = 50, signal }: Wait,
-  poll: () => Promise<T | null> | T | null,
+export async function until<T extends object | string | number | boolean>(
+  { what, timeoutMs, everyMs = 50, signal, failOnError = false }: Wait,
+  poll: () => Promise<T | NotYet> | T | NotYet,
 ): Promise<T> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
@@ -28,8 +32,9 @@ export async function until<T>(
     let cause: unknown;
     try {
       const seen = await poll();
-      if (seen !== null) return seen;
+      if (seen !== null && seen !== undefined && seen !== false) return seen;
     } catch (error) {
+      if (failOnError) throw error;
       cause = error;
     }
     if (performance.now() >= endMs) {

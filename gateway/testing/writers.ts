@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
+import { Clients } from '../../proof/harness/clients.ts';
 
 type Row = RowDataPacket & { id: number; token: string };
 type Write = (connection: Connection, table: string, token: string) => Promise<number>;
@@ -29,30 +30,25 @@ export async function startWriters(
   prefix: string,
   tableCount = Infinity,
 ): Promise<() => Promise<void>> {
-  const reportedIds = new Map<string, number>();
+  const clients = new Clients<readonly [token: string, id: number]>();
   const errors: string[] = [];
-  const stopping = new AbortController();
+  const onError = (error: unknown): void => void errors.push((error as Error).message);
   const writes = [insert, insert, insert, insert, inTransaction, inTransaction];
   const tables = writes.slice(0, tableCount).map((_, index) => `${prefix}${index}`);
-  const running: Promise<unknown>[] = [];
   for (const [index, write] of writes.entries()) {
     const table = `${prefix}${index % tableCount}`;
     const connection = await connect();
     await connection.query(
       `CREATE TABLE IF NOT EXISTS ${table} (id INT PRIMARY KEY AUTO_INCREMENT, token CHAR(36))`,
     );
-    const loop = async (): Promise<void> => {
-      while (!stopping.signal.aborted) {
-        const token = randomUUID();
-        reportedIds.set(token, await write(connection, table, token));
-        await sleep(5);
-      }
-    };
-    running.push(loop().catch((error: Error) => errors.push(error.message)));
+    clients.add({ pauseMs: 5, onError }, async () => {
+      const token = randomUUID();
+      return [token, await write(connection, table, token)] as const;
+    });
   }
   return async () => {
-    stopping.abort();
-    await Promise.all(running);
+    await clients.stop();
+    const reportedIds = new Map(clients.acknowledged);
     const all = tables.map((table) => `SELECT id, token FROM shop.${table}`).join(' UNION ALL ');
     const [rows] = await (await connect()).query<Row[]>(all);
     const tokens = new Set(rows.map(({ token }) => token));

@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { kubectl } from '../../charts-ts/testing/namespace.ts';
 import type { Api } from '../../common/kubernetes-client/api.ts';
 import { SECRET_KEYS } from '../../common/security/secrets.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { operatorConfig } from '../config.ts';
 import { type Host, CLOCK, startOperator, type Operator } from '../operator.ts';
 import { CertificateKeeper } from './certificate.ts';
@@ -154,36 +154,44 @@ test(
       'holdfast/in-service': 'yes',
     });
     const operator = await operate('operator-a');
-    await eventually(
+    await waitFor(
       'the first scale',
       async () => (await replicasOf('web')) === 3 && (await replicasOf('edge')) === 2,
+      STRICT,
     );
     await CLOCK.sleep(1000);
-    await eventually('it to be in service', inService('yes'));
+    await waitFor('it to be in service', inService('yes'), STRICT);
     const from = performance.now();
     webs[1]?.freeze();
-    await eventually('the withdrawal', inService('no'));
+    await waitFor('the withdrawal', inService('no'), STRICT);
     const took = performance.now() - from;
     t.diagnostic(`withdrawn after ${Math.round(took)} ms`);
     webs[2]?.freeze();
-    await eventually('all to be kept when more than half are silent', inService('yes'));
+    await waitFor('all to be kept when more than half are silent', inService('yes'), STRICT);
     webs[2]?.thaw();
-    await eventually('one to be withdrawn again', inService('no'));
+    await waitFor('one to be withdrawn again', inService('no'), STRICT);
     webs[1]?.thaw();
-    await eventually('it to be put back', inService('yes'));
+    await waitFor('it to be put back', inService('yes'), STRICT);
     operator.context.journal.note('REPLICATION_STARTED', 'mysql-0 was mentioned');
-    await eventually('the event', async () =>
-      (await namespace.list('events')).some(
-        ({ message, involvedObject }) =>
-          message === 'mysql-0 was mentioned' && involvedObject.name === 'mysql-0',
-      ),
+    await waitFor(
+      'the event',
+      async () =>
+        (await namespace.list('events')).some(
+          ({ message, involvedObject }) =>
+            message === 'mysql-0 was mentioned' && involvedObject.name === 'mysql-0',
+        ),
+      STRICT,
     );
     await namespace.patch('deployments', 'web', { spec: { replicas: 5 } });
     await CLOCK.sleep(5500);
     assert.equal(await replicasOf('web'), 5);
     await namespace.delete('deployments', 'web');
     await makeDeployment('web', '3');
-    await eventually('the first scale of a new one', async () => (await replicasOf('web')) === 3);
+    await waitFor(
+      'the first scale of a new one',
+      async () => (await replicasOf('web')) === 3,
+      STRICT,
+    );
     assert.deepEqual(
       warnings.filter((line) => line.includes('forbidden')),
       [],
@@ -198,10 +206,10 @@ test('a pause applies to all operators, including one that starts later', LIMIT,
     running.every(({ host }) => host.platform.paused() === paused);
   assert.equal(another.context.platform.paused(), false);
   await platforms[0]?.recordPause(true);
-  await eventually('both to be paused', arePaused(true));
+  await waitFor('both to be paused', arePaused(true), STRICT);
   assert.equal((await operate('operator-c')).context.platform.paused(), true);
   await platforms[1]?.recordPause(false);
-  await eventually('all to act again', arePaused(false));
+  await waitFor('all to act again', arePaused(false), STRICT);
 });
 
 test('a pod whose node never comes back is replaced with its claim', LIMIT, async () => {
@@ -210,8 +218,8 @@ test('a pod whose node never comes back is replaced with its claim', LIMIT, asyn
   const pod = await namespace.get('pods', 'redis-9');
   pod.spec.volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-redis-9' } }];
   await replacePod(account, namespace.paths, pod);
-  await eventually('no pod', async () => !(await namespace.find('pods', 'redis-9')));
-  await eventually('no claim', async () => !(await namespace.find('claims', 'data-redis-9')));
+  await waitFor('no pod', async () => !(await namespace.find('pods', 'redis-9')), STRICT);
+  await waitFor('no claim', async () => !(await namespace.find('claims', 'data-redis-9')), STRICT);
 });
 
 async function makeClaim(name: string, component: string): Promise<void> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Api } from '../../common/kubernetes-client/api.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { CLOCK } from '../operator.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { cuttableApi, makeNamespace, type TestNamespace } from './testing/cluster.ts';
@@ -48,14 +48,14 @@ test(
     const a = candidate('handed-over', 'a');
     const b = candidate('handed-over', 'b');
     t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
-    await eventually('a holder', () => a.keeper.held || b.keeper.held);
+    await waitFor('a holder', () => a.keeper.held || b.keeper.held, STRICT);
     const [first, second] = a.keeper.held ? [a, b] : [b, a];
     first.acts = true;
     assert.equal(held(first, second), 'yes,no');
-    await eventually('the other to know', () => second.keeper.heldByAnother);
+    await waitFor('the other to know', () => second.keeper.heldByAnother, STRICT);
     const from = performance.now();
     await first.keeper.release();
-    await eventually('the other to hold it', () => second.keeper.held);
+    await waitFor('the other to hold it', () => second.keeper.held, STRICT);
     t.diagnostic(`handed over after ${Math.round(performance.now() - from)} ms`);
   },
 );
@@ -65,14 +65,14 @@ test('the active operator takes a free lease before the standby', LIMIT, async (
   const b = candidate('acting', 'b');
   t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
   b.acts = true;
-  await eventually('its lease', () => b.keeper.held);
+  await waitFor('its lease', () => b.keeper.held, STRICT);
   assert.equal(held(a, b), 'no,yes');
 });
 
 test('a holder that is cut off gives up before another takes the lease', LIMIT, async (t) => {
   const proxy = await cuttableApi();
   const first = candidate('cut-off', 'a', proxy.api);
-  await eventually('the first to hold it', () => first.keeper.held);
+  await waitFor('the first to hold it', () => first.keeper.held, STRICT);
   first.acts = true;
   const second = candidate('cut-off', 'b');
   t.after(async () => {
@@ -80,14 +80,18 @@ test('a holder that is cut off gives up before another takes the lease', LIMIT, 
     await Promise.all([first.keeper.release(), second.keeper.release()]);
     await proxy.close();
   });
-  await eventually('the second to see it', () => second.keeper.heldByAnother);
+  await waitFor('the second to see it', () => second.keeper.heldByAnother, STRICT);
   proxy.silence();
   const from = performance.now();
   let bothHeld = false;
-  await eventually('the second to hold it', () => {
-    bothHeld ||= first.keeper.held && second.keeper.held;
-    return second.keeper.held;
-  });
+  await waitFor(
+    'the second to hold it',
+    () => {
+      bothHeld ||= first.keeper.held && second.keeper.held;
+      return second.keeper.held;
+    },
+    STRICT,
+  );
   const took = performance.now() - from;
   assert.equal(bothHeld, false);
   assert.ok(took > 2400, `${took} ms`);
@@ -97,9 +101,10 @@ test('a holder that is cut off gives up before another takes the lease', LIMIT, 
     [false, true],
   );
   second.acts = true;
-  await eventually(
+  await waitFor(
     'the right to end with the first act',
     async () => !(await second.keeper.mayTakeLocks()),
+    STRICT,
   );
 });
 
@@ -109,7 +114,7 @@ test(
   async (t) => {
     const only = candidate('changed', 'a');
     t.after(() => only.keeper.release());
-    await eventually('the lease', () => only.keeper.held);
+    await waitFor('the lease', () => only.keeper.held, STRICT);
     assert.equal(await only.keeper.mayTakeLocks(), true);
     await namespace.api.call({
       verb: 'patch',
@@ -117,6 +122,6 @@ test(
       body: { spec: { holderIdentity: 'b' } },
     });
     assert.equal(await only.keeper.mayTakeLocks(), false);
-    await eventually('the loss to be seen', () => !only.keeper.held);
+    await waitFor('the loss to be seen', () => !only.keeper.held, STRICT);
   },
 );

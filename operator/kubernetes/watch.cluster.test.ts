@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Api } from '../../common/kubernetes-client/api.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { CLOCK } from '../operator.ts';
 import { Pods } from './pods.ts';
 import { cuttableApi, makeNamespace, type CutApi, type TestNamespace } from './testing/cluster.ts';
@@ -65,28 +65,28 @@ test('sees a pod being created, started and deleted', LIMIT, async (t) => {
   const { pods, watch } = watchThrough(namespace.api);
   t.after(() => watch.stop());
   await namespace.pod('mysql-0', MEMBER);
-  await eventually('the pod', () => pods.get('mysql-0') !== undefined);
+  await waitFor('the pod', () => pods.get('mysql-0') !== undefined, STRICT);
   await namespace.setStatus('mysql-0', RUNNING);
-  await eventually('its status', () => pods.get('mysql-0')?.status?.phase === 'Running');
+  await waitFor('its status', () => pods.get('mysql-0')?.status?.phase === 'Running', STRICT);
   assert.equal(pods.notice('mysql-0').leaving, false);
   await namespace.api.call({
     verb: 'delete',
     path: namespace.paths.pods('mysql-0'),
     body: { gracePeriodSeconds: 0 },
   });
-  await eventually('the deletion', () => pods.notice('mysql-0').leaving);
+  await waitFor('the deletion', () => pods.notice('mysql-0').leaving, STRICT);
   await namespace.pod('mysql-0', MEMBER, RUNNING);
-  await eventually('the next pod in its place', () => !pods.notice('mysql-0').leaving);
+  await waitFor('the next pod in its place', () => !pods.notice('mysql-0').leaving, STRICT);
 });
 
 test('resumes the watch after its connection was cut, without missing events', LIMIT, async (t) => {
   const { pods, watch } = watchThrough(proxy.api);
   t.after(() => watch.stop());
-  await eventually('the list', () => watch.silentMs < 1000);
+  await waitFor('the list', () => watch.silentMs < 1000, STRICT);
   for (const name of ['web-a', 'web-b', 'web-c']) {
     proxy.cut();
     await namespace.pod(name, { 'app.kubernetes.io/component': 'web' });
-    await eventually(`${name} after a cut`, () => pods.get(name) !== undefined);
+    await waitFor(`${name} after a cut`, () => pods.get(name) !== undefined, STRICT);
   }
 });
 
@@ -96,13 +96,17 @@ test('restarts the watch after ten seconds of silence from the server', LIMIT, a
     proxy.mend();
     watch.stop();
   });
-  await eventually('the list', () => watch.silentMs < 1000);
+  await waitFor('the list', () => watch.silentMs < 1000, STRICT);
   proxy.silence();
   await namespace.pod('web-d', { 'app.kubernetes.io/component': 'web' });
-  await eventually('the silence to be long', () => watch.silentMs > 11_000, { deadlineMs: 25_000 });
+  await waitFor('the silence to be long', () => watch.silentMs > 11_000, {
+    ...STRICT,
+    timeoutMs: 25_000,
+  });
   proxy.mend();
-  await eventually('the pod that came meanwhile', () => pods.get('web-d') !== undefined, {
-    deadlineMs: 15_000,
+  await waitFor('the pod that came meanwhile', () => pods.get('web-d') !== undefined, {
+    ...STRICT,
+    timeoutMs: 15_000,
   });
   assert.match(troubles.join(), /no data received for 10 s/);
 });
@@ -111,7 +115,8 @@ test('lists the pods again when the resourceVersion has expired', LIMIT, async (
   const { pods, watch, troubles } = watchThrough(namespace.api, '1');
   t.after(() => watch.stop());
   await namespace.pod('web-e', { 'app.kubernetes.io/component': 'web' });
-  await eventually('the pod', () => pods.get('web-e') !== undefined, {
+  await waitFor('the pod', () => pods.get('web-e') !== undefined, {
+    ...STRICT,
     why: () => troubles.join(),
   });
 });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { MEMBER_LOCK, USERS } from '../../common/names.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
 import { value } from '../../proof/harness/replication.ts';
 import { startMembers } from '../../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { forTask, type Context } from '../act/context.ts';
 import { CLOCK } from '../operator.ts';
 import { MemberControl } from './control.ts';
@@ -47,16 +47,24 @@ async function endHolder(index: number): Promise<void> {
 
 /** Retries taking the locks, as the control loop does, until a quorum of them is held. */
 const lead = (locks: Locks): Promise<void> =>
-  eventually('the locks', async () => {
-    await locks.maintain();
-    return locks.leads;
-  });
+  waitFor(
+    'the locks',
+    async () => {
+      await locks.maintain();
+      return locks.leads;
+    },
+    STRICT,
+  );
 /** Retries taking the locks until those of all members are held. */
 const leadAll = (locks: Locks): Promise<void> =>
-  eventually('all locks', async () => {
-    await locks.maintain();
-    return locks.all.every(({ held }) => held);
-  });
+  waitFor(
+    'all locks',
+    async () => {
+      await locks.maintain();
+      return locks.all.every(({ held }) => held);
+    },
+    STRICT,
+  );
 
 test('only one of two operators leads, and the other keeps no lock', LIMIT, async () => {
   const first = operatorLocks();
@@ -75,14 +83,14 @@ test('an operator with the lease can take the locks of one that is gone', LIMIT,
   const second = operatorLocks({ mayTakeLocks: () => Promise.resolve(true), yields: () => false });
   await leadAll(first);
   await lead(second);
-  await eventually('the first to notice', () => !first.leads);
+  await waitFor('the first to notice', () => !first.leads, STRICT);
 });
 
 test('an operator without the lease lets another take free locks first', LIMIT, async () => {
   let now = 0;
   const platform = { mayTakeLocks: () => Promise.resolve(false), yields: () => true };
   const locks = operatorLocks(platform, { ...CLOCK, now: () => now });
-  for (const lock of locks.all) await eventually('a free lock', () => lock.free());
+  for (const lock of locks.all) await waitFor('a free lock', () => lock.free(), STRICT);
   for (now of [0, 399]) await locks.maintain();
   assert.equal(locks.leads, false);
   now = 400;
@@ -94,7 +102,7 @@ test('an operator releases its locks if it has fewer than a quorum', LIMIT, asyn
   const second = operatorLocks();
   const taken = async (index: number): Promise<boolean> =>
     (await first.all[index]?.take()) === true;
-  await eventually('two locks of the first', async () => (await taken(0)) && taken(1));
+  await waitFor('two locks of the first', async () => (await taken(0)) && taken(1), STRICT);
   await second.maintain();
   assert.ok(second.all.every(({ held }) => !held));
   await leadAll(first);
@@ -123,7 +131,7 @@ test(
     await begun.controls.get('mysql-2')?.run('DO 0');
     await endHolder(0);
     await endHolder(1);
-    await eventually('the loss to be seen', () => !locks.leads);
+    await waitFor('the loss to be seen', () => !locks.leads, STRICT);
     await leadAll(locks);
     await assert.rejects(
       async () => begun.controls.get('mysql-2')?.run('DO 0'),
@@ -139,7 +147,7 @@ test(
     const locks = operatorLocks();
     await leadAll(locks);
     await assert.rejects(locks.of('mysql-1').run('DO SLEEP(60)', 200), { name: 'DeadlineError' });
-    await eventually('the lock again', async () => (await locks.all[1]?.take()) === true);
+    await waitFor('the lock again', async () => (await locks.all[1]?.take()) === true, STRICT);
   },
 );
 

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import {
   anotherPrimary,
-  eventually,
   purgeBinlogs,
   takeDown,
   textsOf,
   waitUntilHealthy,
 } from '../../proof/harness/cluster.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 
@@ -34,7 +34,10 @@ async function becomes(sql: string, expected: readonly unknown[]): Promise<void>
     await new Promise((resolve) => setTimeout(resolve, 100));
     return isDeepStrictEqual((last = await on(primary, sql).catch(String)), expected);
   };
-  await eventually(sql, holds, { why: () => `${JSON.stringify(last)}\n${textsOf(operator)}` });
+  await waitFor(sql, holds, {
+    ...STRICT,
+    why: () => `${JSON.stringify(last)}\n${textsOf(operator)}`,
+  });
 }
 
 const every = (name: string, clauses = ''): string => `EVENT shop.\`${name}\`
@@ -106,7 +109,11 @@ test('events follow a switchover and back, and keep their definers and character
 test('a scheduler that was started on a replica is stopped', async () => {
   const [replica = ''] = others();
   await on(replica, 'SET GLOBAL event_scheduler = ON');
-  await eventually('OFF', async () => (await on(replica, 'SELECT @@event_scheduler'))[0] === 'OFF');
+  await waitFor(
+    'OFF',
+    async () => (await on(replica, 'SELECT @@event_scheduler'))[0] === 'OFF',
+    STRICT,
+  );
 });
 
 test('a finished one-time event does not run again on the next primary', async () => {

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2';
 import { outcomeOf } from '../../gateway/testing/queries.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 
 /**
  * Stops the replicas' receivers, and runs each script on the primary until its commit is in the
@@ -25,7 +25,7 @@ export async function hangCommits(
       for (const statement of script.split(';')) await client.query(statement);
     };
     outcomes.push(outcomeOf(run()).finally(() => client.destroy()));
-    await eventually(`the commit of ${script}`, async () => (await position()) !== before);
+    await waitFor(`the commit of ${script}`, async () => (await position()) !== before, STRICT);
   }
   return () => Promise.all(outcomes);
 }

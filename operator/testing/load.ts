@@ -3,14 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { DATABASE, EPOCH_TABLE, USERS } from '../../common/names.ts';
-import {
-  eventually,
-  waitUntilHealthy,
-  type Patience,
-  type TestCluster,
-} from '../../proof/harness/cluster.ts';
+import { Clients } from '../../proof/harness/clients.ts';
+import { waitUntilHealthy, type TestCluster } from '../../proof/harness/cluster.ts';
 import { TEST_PASSWORDS, type TestMember } from '../../proof/harness/servers.ts';
 import { connectSql, type SqlSession } from '../../proof/harness/sql.ts';
+import { type WaitOptions, STRICT, waitFor } from '../../proof/harness/wait.ts';
 import type { Operator } from '../operator.ts';
 import { valueOnEach } from './root.ts';
 
@@ -28,7 +25,7 @@ export interface Load {
   /** Values whose commit, and the statement after it, succeeded. */
   readonly acknowledged: readonly string[];
   /** Waits until `count` more writes are acknowledged. */
-  readonly more: (count?: number, options?: Patience) => Promise<void>;
+  readonly more: (count?: number, options?: WaitOptions) => Promise<void>;
   /** Stops the writers after their current write. */
   readonly stop: () => Promise<void>;
 }
@@ -47,39 +44,29 @@ export function startLoad(
   writers = 4,
   epochTable: string = EPOCH_TABLE,
 ): Load {
-  const load = randomUUID().slice(0, 8);
-  const state = { stopped: false };
-  over.addEventListener('abort', () => (state.stopped = true));
-  const acknowledged: string[] = [];
-  const work = async (writer: number): Promise<void> => {
-    for (let number = 0; !state.stopped; number += 1) {
-      const connection = await findPrimary(members, epochTable);
-      if (connection === undefined) {
-        await sleep(POLL_MS);
-        continue;
-      }
-      try {
-        for (let n = 0; !state.stopped; n += 1) {
-          acknowledged.push(await write(connection, `${load}-${writer}-${number}-${n}`));
-          await sleep(PAUSE_MS);
-        }
-      } catch {
-        // The write's outcome is unknown, so it is not recorded. Search for the primary again.
-      }
-      connection.destroy();
-    }
+  const clients = new Clients<string>();
+  const { acknowledged } = clients;
+  over.addEventListener('abort', () => void clients.stop());
+  const connect = async (): Promise<Connection> => {
+    const connection = await findPrimary(members, epochTable);
+    if (connection !== undefined) return connection;
+    await sleep(POLL_MS);
+    throw new Error('No member is the primary');
   };
-  const running = Array.from({ length: writers }, (_, index) => work(index));
+  for (let writer = 0; writer < writers; writer += 1)
+    clients.addSql({ connect, pauseMs: PAUSE_MS, errorPauseMs: 0 }, (connection) =>
+      write(connection, randomUUID()),
+    );
   return {
     acknowledged,
     more: (count = 50, options = {}) => {
       const enough = acknowledged.length + count;
-      return eventually(`${count} more writes`, () => acknowledged.length >= enough, options);
+      return waitFor(`${count} more writes`, () => acknowledged.length >= enough, {
+        ...STRICT,
+        ...options,
+      });
     },
-    stop: async () => {
-      state.stopped = true;
-      await Promise.race([Promise.all(running), sleep(3000)]);
-    },
+    stop: () => Promise.race([clients.stop(), sleep(3000)]),
   };
 }
 
@@ -151,12 +138,12 @@ export async function rowsOn(member: TestMember): Promise<ReadonlyMap<string, nu
 /** Waits until all members have the same transactions. */
 export async function sameEverywhere(
   members: readonly TestMember[],
-  deadlineMs = 20_000,
+  timeoutMs = 20_000,
 ): Promise<void> {
-  await eventually(
+  await waitFor(
     'all members to have the same transactions',
     async () => new Set(await valueOnEach(members, 'SELECT @@gtid_executed')).size === 1,
-    { deadlineMs },
+    { ...STRICT, timeoutMs },
   );
 }
 

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { membersText } from '../../common/mysql/members.ts';
-import { type TestCluster, eventually } from '../../proof/harness/cluster.ts';
+import type { TestCluster } from '../../proof/harness/cluster.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import type { OperatorView } from '../view.ts';
 
 /** An operator in a child process, which a test can kill or freeze. */
@@ -50,6 +51,6 @@ export async function spawnOperator(
     }).catch(() => undefined);
     return response?.ok === true ? ((await response.json()) as OperatorView) : undefined;
   };
-  await eventually(`${name} to answer`, async () => (await status()) !== undefined);
+  await waitFor(`${name} to answer`, async () => (await status()) !== undefined, STRICT);
   return { kill: (signal) => void child.kill(signal), ended, status };
 }

@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
-import {
-  eventually,
-  primaryOf,
-  startCluster,
-  stateOf,
-  waitUntilHealthy,
-} from '../../proof/harness/cluster.ts';
+import { primaryOf, startCluster, stateOf, waitUntilHealthy } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
 
 /* One healthy cluster, with an operator and the table of load.ts, for all tests of a file. */
@@ -33,8 +28,8 @@ export function replicas(of = primary()): readonly [TestMember, TestMember] {
 export const nothingLost = (load: Load): Promise<void> => checkNothingLost(cluster, operator, load);
 
 /** Polls until a condition holds. A timeout shows the operator's state. */
-export const within = (deadlineMs: number, what: string, holds: () => boolean | Promise<boolean>) =>
-  eventually(what, holds, { deadlineMs, why: () => stateOf(operator) });
+export const within = (timeoutMs: number, what: string, holds: () => boolean | Promise<boolean>) =>
+  waitFor(what, holds, { ...STRICT, timeoutMs, why: () => stateOf(operator) });
 
 /** The operator's last observation of a member. */
 export const observed = ({ name }: TestMember) =>

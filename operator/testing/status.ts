@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { operatorToken } from '../../common/deployment/operator-api.ts';
-import { eventually } from '../../proof/harness/cluster.ts';
 import { TEST_PASSWORDS } from '../../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import type { Operator } from '../operator.ts';
 import type { OperatorView } from '../view.ts';
 
@@ -30,13 +30,13 @@ export async function clientOf({ server }: Operator): Promise<OperatorClient> {
     statusWhen: async (what, holds) => {
       let last = await status();
       const why = (): string => JSON.stringify({ ...last, events: last.events.slice(-5) });
-      await eventually(
+      await waitFor(
         what,
         async () => {
           await new Promise((resolve) => setTimeout(resolve, 100));
           return holds((last = await status()));
         },
-        { deadlineMs: 40_000, why },
+        { ...STRICT, timeoutMs: 40_000, why },
       );
       return last;
     },

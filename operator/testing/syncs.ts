@@ -2,8 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
+import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 
 /** The `skip` option of a test that traces mysqld. */
 export const NEEDS_STRACE: string | false =
@@ -47,7 +47,10 @@ export async function traceSyncs(
   const closed = once(strace, 'close');
   let output = '';
   strace.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  await eventually('strace to attach', () => output.includes('attached'), { why: () => output });
+  await waitFor('strace to attach', () => output.includes('attached'), {
+    ...STRICT,
+    why: () => output,
+  });
   return async () => {
     strace.kill();
     await closed;

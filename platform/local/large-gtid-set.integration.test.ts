@@ -7,9 +7,10 @@ import { DATABASE } from '../../common/names.ts';
 import { startCli, stdoutOf } from '../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { value } from '../../proof/harness/replication.ts';
+import { connectAsRoot } from '../../proof/harness/stack.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { MANY_TAGS } from '../../testing/gtids.ts';
-import { connectAsRoot, TestStack } from '../../testing/stack.ts';
+import { TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 /*

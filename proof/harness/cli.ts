@@ -8,6 +8,7 @@ import {
   type Topology,
 } from '../../platform/local/stack/config.ts';
 import { reserveBlocks } from './ports.ts';
+import { SLOW, waitFor } from './wait.ts';
 
 const MAIN = programPath('cli/main.ts');
 
@@ -66,6 +67,26 @@ export async function stdoutOf({ child, ended }: RunningCli): Promise<string> {
   const { code, stdout, stderr } = await ended;
   assert.equal(code, 0, `${child.spawnargs.slice(2).join(' ')}: ${stdout}${stderr}`);
   return stdout;
+}
+
+export const hasEnded = ({ child }: RunningCli): boolean =>
+  child.exitCode !== null || child.signalCode !== null;
+
+/**
+ * Waits until a command has printed a line. On timeout, terminates the command.
+ * @throws Error with the command's output, if it has not printed the line
+ */
+export async function untilPrinted(
+  cli: RunningCli,
+  line: RegExp,
+  timeoutMs: number = SLOW.timeoutMs,
+): Promise<void> {
+  const isSettled = (): boolean => line.test(cli.output()) || hasEnded(cli);
+  await waitFor(`${line}`, isSettled, timeoutMs).catch(() => undefined);
+  if (line.test(cli.output())) return;
+  cli.child.kill('SIGTERM');
+  const { stdout, stderr } = await cli.ended;
+  assert.fail(`The command did not print ${line}:\n${stdout}${stderr}`);
 }
 
 /** Returns a local configuration with enough free ports for `maxShards` shards. */

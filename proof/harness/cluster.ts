@@ -13,6 +13,7 @@ import type { Passwords } from '../../servers/mysql/accounts.ts';
 import type { MemberSettings } from '../../servers/mysql/settings.ts';
 import { temporaryDirectory } from './directory.ts';
 import { startMembers, testPrograms, type TestMember } from './servers.ts';
+import { STRICT, waitFor } from './wait.ts';
 
 /**
  * MySQL members that restart automatically when they exit, as under the supervisor. Tests start
@@ -114,7 +115,7 @@ export function stateOf({ loop, context }: Operator): string {
 export async function anotherPrimary(operator: Operator, old: string): Promise<string> {
   const why = (): string => stateOf(operator);
   const isThere = (): boolean => ![undefined, old].includes(primaryOf(operator));
-  await eventually('another primary', isThere, { deadlineMs: 40_000, why });
+  await waitFor('another primary', isThere, { ...STRICT, timeoutMs: 40_000, why });
   return primaryOf(operator) ?? '';
 }
 
@@ -125,40 +126,18 @@ export async function takeDown({ down }: TestCluster, member: TestMember): Promi
 }
 
 /** Waits until the operator sees a healthy cluster: one primary, with all others replicating. */
-export async function waitUntilHealthy(operator: Operator, deadlineMs = 40_000): Promise<string> {
+export async function waitUntilHealthy(operator: Operator, timeoutMs = 40_000): Promise<string> {
   await operator.context.watch.refresh();
-  await eventually(
+  await waitFor(
     'all to be well',
     () =>
       operator.loop
         .observe()
         .members.every(({ contact, work }) => contact.kind === 'answers' && work === undefined) &&
       decide(operator.loop.observe()).situation === 'healthy',
-    { deadlineMs, why: () => stateOf(operator) },
+    { ...STRICT, timeoutMs, why: () => stateOf(operator) },
   );
   return primaryOf(operator) ?? '';
-}
-
-/** The timeout of {@link eventually}, and a function that adds details to its error message. */
-export interface Patience {
-  readonly deadlineMs?: number;
-  readonly why?: () => string;
-}
-
-/**
- * Polls until a condition holds.
- * @throws Error on timeout, with `what` and the result of `why` in its message
- */
-export async function eventually(
-  what: string,
-  holds: () => boolean | Promise<boolean>,
-  { deadlineMs = 20_000, why = (): string => '' }: Patience = {},
-): Promise<void> {
-  const until = Date.now() + deadlineMs;
-  while (!(await holds())) {
-    if (Date.now() > until) throw new Error(`Waited ${deadlineMs} ms for ${what}. ${why()}`);
-    await sleep(10);
-  }
 }
 
 /** Purges all but a member's newest binary logs, as if their retention period had passed. */
@@ -171,10 +150,14 @@ export async function purgeBinlogs(member: TestMember): Promise<void> {
   const expired = binlogs.slice(0, -1).map((name) => join(member.dataDir, name));
   for (const path of expired) utimesSync(path, 0, 0);
   // Retry, because mysqld does not purge a file that a dump thread is still reading.
-  await eventually(`${member.name} to purge its binary logs`, async () => {
-    await member.run('FLUSH BINARY LOGS');
-    return !expired.some((path) => existsSync(path));
-  });
+  await waitFor(
+    `${member.name} to purge its binary logs`,
+    async () => {
+      await member.run('FLUSH BINARY LOGS');
+      return !expired.some((path) => existsSync(path));
+    },
+    STRICT,
+  );
 }
 
 /** Runs statements on a replica in spite of `super_read_only`. */

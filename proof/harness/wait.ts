@@ -1,27 +1,36 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { TimeoutError, until, type Wait } from '../../common/async/wait.ts';
+
+export interface WaitOptions extends Partial<Omit<Wait, 'what'>> {
+  /** Returns details for the timeout's error message. */
+  readonly why?: () => string;
+}
+
+/** Polls often enough to see a brief state, and fails if the condition throws. */
+export const STRICT: WaitOptions = { everyMs: 10, failOnError: true };
+
+/** For operations that start or restart servers. */
+export const SLOW = { timeoutMs: 180_000, everyMs: 200 } as const;
 
 /**
- * Polls until a condition holds.
+ * Shorthand for {@link until}, with defaults for tests.
  * @param what for the error, such as `mysql-0 to serve`
- * @param holds false or an error means not yet
- * @throws Error after `timeoutMs`, with the last error as cause
+ * @param timeout the timeout in milliseconds, or options. Default: 20 seconds.
+ * @throws TimeoutError with the last error as its cause
  */
 export async function waitFor(
   what: string,
   holds: () => boolean | Promise<boolean>,
-  timeoutMs = 20_000,
+  timeout: number | WaitOptions = {},
   everyMs = 20,
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  let cause: unknown;
-  while (performance.now() < deadline) {
-    try {
-      if (await holds()) return;
-      cause = undefined;
-    } catch (error) {
-      cause = error;
-    }
-    await sleep(everyMs);
+  const { why, ...options }: WaitOptions =
+    typeof timeout === 'number' ? { timeoutMs: timeout } : timeout;
+  const wait = { what: `Waiting for ${what}`, timeoutMs: 20_000, everyMs, ...options };
+  try {
+    // An untyped condition may return 0 or an empty string, which must not count as success.
+    await until(wait, async () => (await holds()) || null);
+  } catch (error) {
+    if (why === undefined || !(error instanceof TimeoutError)) throw error;
+    throw new TimeoutError(`${error.message} ${why()}`, { cause: error });
   }
-  throw new Error(`Waited ${timeoutMs} ms for ${what}`, { cause });
 }

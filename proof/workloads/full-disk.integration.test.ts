@@ -108,7 +108,7 @@ test(
       assert.match((await client.status()).decision?.reason ?? '', /disk is full/);
     }
     await freeSpace();
-    await load.more(50, { deadlineMs: 120_000, why: () => stateOf(operator) });
+    await load.more(50, { timeoutMs: 120_000, why: () => stateOf(operator) });
     await nothingLost(load);
     assert.deepEqual(await identities(), before);
   },

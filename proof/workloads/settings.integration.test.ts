@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { USERS } from '../../common/names.ts';
-import { anotherPrimary, eventually, takeDown } from '../harness/cluster.ts';
+import { anotherPrimary, takeDown } from '../harness/cluster.ts';
 import { startMembers } from '../harness/servers.ts';
+import { STRICT, waitFor } from '../harness/wait.ts';
 import { sharedCluster, type TestBed } from './testing/test-bed.ts';
 
 const test = sharedCluster();
@@ -120,13 +121,10 @@ test('the status reports an outside replica that acknowledges commits', async (b
       'START REPLICA IO_THREAD',
     );
     const reason = (): string => bed.operator.loop.decided?.reason ?? '';
-    await eventually(
+    await waitFor(
       'the report',
       () => reason().includes('the account etl is not a cluster member'),
-      {
-        deadlineMs: 40_000,
-        why: reason,
-      },
+      { ...STRICT, timeoutMs: 40_000, why: reason },
     );
     assert.equal(bed.operator.loop.decided?.situation, 'degraded');
   } finally {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { eventually, purgeBinlogs, takeDown, textsOf } from '../harness/cluster.ts';
+import { purgeBinlogs, takeDown, textsOf } from '../harness/cluster.ts';
+import { STRICT, waitFor } from '../harness/wait.ts';
 import { sharedCluster } from './testing/test-bed.ts';
 
 const test = sharedCluster();
@@ -102,7 +103,7 @@ test('reports the cause when the only remaining replica needs purged binary logs
     await takeDown(bed.cluster, primary);
   });
   const refusal = new RegExp(`no longer in its binary logs.*Start ${primary.name}, even if`);
-  await eventually('the refusal', () => refusal.test(textsOf(bed.operator)));
+  await waitFor('the refusal', () => refusal.test(textsOf(bed.operator)), STRICT);
   bed.cluster.down.clear();
   await bed.acceptsWrites();
 });

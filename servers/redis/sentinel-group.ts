@@ -63,7 +63,7 @@ async function repeat(
   step: () => Promise<void>,
 ): Promise<void> {
   const wait = { what, timeoutMs: STEP_MS, everyMs: POLL_MS, ...(signal && { signal }) };
-  await until(wait, step).catch((error: unknown) => {
+  await until(wait, () => step().then(() => true)).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error;
     throw new Problem(
       `${what} did not finish within ${STEP_MS / 1000} s: ${(error.cause as Error).message}. ` +

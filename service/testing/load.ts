@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Clients } from '../../proof/harness/clients.ts';
 import { ask } from './http.ts';
 
 /** The results of a load run. */
@@ -33,22 +33,22 @@ export function startLoad(
   urls: readonly string[],
   { writers, readers, pauseMs = 5 }: LoadSize,
 ): () => Promise<LoadResult> {
-  const acknowledged: string[] = [];
+  const clients = new Clients<string>();
   const failures: string[] = [];
-  const over = new AbortController();
   let reads = 0;
   let olderReads = 0;
   let slowestWrite = 0;
   let turn = 0;
   const next = (): string => urls[turn++ % urls.length] ?? '';
 
-  const write = async (): Promise<void> => {
+  const write = async (): Promise<string | undefined> => {
     const address = `load ${randomUUID()}`;
     const request = { method: 'POST', body: { address } };
     const { status, body, ms } = await ask(next(), '/api/property', request);
     slowestWrite = Math.max(slowestWrite, ms);
-    if (status === 201) acknowledged.push(address);
-    else failures.push(`POST ${status} after ${Math.round(ms)} ms: ${body}`);
+    if (status === 201) return address;
+    failures.push(`POST ${status} after ${Math.round(ms)} ms: ${body}`);
+    return undefined;
   };
   const read = async (): Promise<void> => {
     const path = `/api/property?limit=${1 + (reads % 50)}`;
@@ -57,19 +57,12 @@ export function startLoad(
     if (headers['x-freshness'] !== undefined) olderReads += 1;
     if (status !== 200) failures.push(`GET ${status} after ${Math.round(ms)} ms: ${body}`);
   };
-  const repeat = async (once: () => Promise<void>): Promise<void> => {
-    while (!over.signal.aborted) {
-      await once().catch((error: unknown) => void failures.push(String(error)));
-      await sleep(pauseMs);
-    }
-  };
-  const loops = [
-    ...Array.from({ length: writers }, () => repeat(write)),
-    ...Array.from({ length: readers }, () => repeat(read)),
-  ];
+  const onError = (error: unknown): void => void failures.push(String(error));
+  const pacing = { pauseMs, errorPauseMs: pauseMs, onError };
+  for (let writer = 0; writer < writers; writer += 1) clients.add(pacing, write);
+  for (let reader = 0; reader < readers; reader += 1) clients.add(pacing, read);
   return async () => {
-    over.abort();
-    await Promise.all(loops);
-    return { acknowledged, failures, reads, olderReads, slowestWrite };
+    await clients.stop();
+    return { acknowledged: clients.acknowledged, failures, reads, olderReads, slowestWrite };
   };
 }

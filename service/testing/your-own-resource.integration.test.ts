@@ -8,8 +8,8 @@ import { ROOT } from '../../common/paths.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
 import { asEnvironment, freeConfig } from '../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { killStack } from '../../proof/harness/stack.ts';
 import { waitFor } from '../../proof/harness/wait.ts';
-import { killStack } from '../../testing/stack.ts';
 import { type ApiResponse, ask } from './http.ts';
 
 // Follows docs/guides/your-own-resource.md in a copy of this checkout: every command and every line of

@@ -15,23 +15,13 @@ import { backupStatus } from './observer.ts';
 
 /** A generous timeout, whose only purpose is to end a hung benchmark. */
 export const TIMEOUT_MS = 4 * 3600 * 1000;
-const EVERY_MS = 500;
-
-const eventually = (
-  what: string,
-  signal: AbortSignal,
-  poll: () => Promise<boolean>,
-): Promise<true> =>
-  until(
-    { what, timeoutMs: TIMEOUT_MS, everyMs: EVERY_MS, signal },
-    async () => (await poll()) || null,
-  );
+const POLLING = { timeoutMs: TIMEOUT_MS, everyMs: 500 };
 
 /** Waits until every transaction committed so far can be restored from the backup. */
 export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promise<void> {
   const now = new Date().toISOString();
   using primary = await stack.root(await primaryOf(stack, signal));
-  await eventually('The upload of the binary logs', signal, async () => {
+  await until({ ...POLLING, what: 'The upload of the binary logs', signal }, async () => {
     // Without a new transaction, the next upload would be a minute later.
     await primary.query('CREATE DATABASE IF NOT EXISTS bulk');
     return ((await backupStatus(stack)).restorableUntil ?? '') > now;
@@ -63,7 +53,7 @@ export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
   signalProcess(pid, 'SIGKILL');
   await rm(lost, { recursive: true, maxRetries: 3 });
   const cloned = "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'Completed'";
-  await eventually(`The re-seed of ${name}`, signal, () =>
+  await until({ ...POLLING, what: `The re-seed of ${name}`, signal }, () =>
     withSql(stack, name, async (sql) => (await sql.query<RowDataPacket[]>(cloned))[0].length > 0),
   );
   await stack.waitForHealth(TIMEOUT_MS, signal);
@@ -71,7 +61,7 @@ export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
 
 /** Waits until a full backup is verified, and the prune and the check after it are over. */
 export const backupIdle = (stack: Stack, signal: AbortSignal): Promise<true> =>
-  eventually('The end of the backup', signal, async () => {
+  until({ ...POLLING, what: 'The end of the backup', signal }, async () => {
     const { provenAt, work } = await backupStatus(stack);
     return provenAt !== null && work === null;
   });

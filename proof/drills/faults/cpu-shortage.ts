@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../../common/async/wait.ts';
 import { takeNotes } from '../../history/notes.ts';
 import { slowed, startLoad, type LoadOptions } from '../../load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
 import type { Fault, Ground, Written } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { inSteps } from './steps.ts';
 
 const DEFAULT_MINUTES = 10;
@@ -55,9 +56,8 @@ const servableLoad =
   };
 
 const epochOf = ({ stack, signal }: Ground): Promise<number> =>
-  waitUntil(
-    { signal },
-    'Reading the epoch',
+  until(
+    { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal },
     async () => (await stack.operator(signal))?.epoch ?? null,
   );
 

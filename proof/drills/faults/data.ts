@@ -2,12 +2,13 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../../common/names.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Fault, Ground, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { gone, kill, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, replica, replicaNames, restarted, type Victim } from './victims.ts';
@@ -20,10 +21,13 @@ export const serverUuid = ({ stack }: Ground, name: string): Promise<string> =>
 /** Waits until a member has been re-seeded, which gives it a new server UUID. */
 export async function reseeded(stage: Ground, name: string, before: string): Promise<string> {
   const { signal } = stage;
-  return await waitUntil({ signal, everyMs: 250 }, `The re-seed of ${name}`, async () => {
-    const now = await serverUuid(stage, name);
-    return now === before ? null : `${name} was re-seeded; its new server UUID is ${now}.`;
-  });
+  return await until(
+    { what: `The re-seed of ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 250 },
+    async () => {
+      const now = await serverUuid(stage, name);
+      return now === before ? null : `${name} was re-seeded; its new server UUID is ${now}.`;
+    },
+  );
 }
 
 /** A replica is killed and its data deleted. */
@@ -92,12 +96,14 @@ export const purgeBinlogs = ({ stack, signal }: Ground, name: string): Promise<s
   });
 
 async function copying({ stack, signal }: Stage, name: string): Promise<string> {
-  return await waitUntil({ signal, everyMs: 20 }, `A clone from ${name}`, () =>
-    withSql(stack, name, async (sql) => {
-      const select = "SELECT ID FROM information_schema.processlist WHERE COMMAND = 'Clone'";
-      const [rows] = await sql.query<RowDataPacket[]>(select);
-      return rows.length === 0 ? null : `A clone from ${name} is in progress.`;
-    }),
+  return await until(
+    { what: `A clone from ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 20 },
+    () =>
+      withSql(stack, name, async (sql) => {
+        const select = "SELECT ID FROM information_schema.processlist WHERE COMMAND = 'Clone'";
+        const [rows] = await sql.query<RowDataPacket[]>(select);
+        return rows.length === 0 ? null : `A clone from ${name} is in progress.`;
+      }),
   );
 }
 

@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import {
   count,
   EMPTY_GTID_SET,
@@ -17,7 +18,7 @@ import { findMysql } from '../../../platform/local/programs/programs.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf, valueOn, withSql } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { serverUuid } from './data.ts';
 import { suspend, killPrimary } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
@@ -53,10 +54,13 @@ export const errant = (how: 'killed' | 'frozen'): Fault =>
 
 async function rewound(stage: Stage, name: string, before: string): Promise<string> {
   const wait = { signal: stage.signal, everyMs: 250 };
-  const uuid = await waitUntil(wait, `The rewind of ${name}`, async () => {
-    const now = await serverUuid(stage, name);
-    return now === before ? null : now;
-  });
+  const uuid = await until(
+    { what: `The rewind of ${name}`, timeoutMs: EFFECT_MS, ...wait },
+    async () => {
+      const now = await serverUuid(stage, name);
+      return now === before ? null : now;
+    },
+  );
   if (isSameLineage(uuid, before)) return `${name} was rewound; its new server UUID is ${uuid}.`;
   throw new Error(`${name} was re-seeded, not rewound. The operator's events say why.`);
 }
@@ -80,7 +84,7 @@ async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {
 
 /** Waits until a commit on the session's member is waiting for a semisynchronous acknowledgment. */
 export const commitsBlocked = ({ signal }: Stage, sql: Connection): Promise<string> =>
-  waitUntil({ signal, everyMs: 5 }, 'A blocked commit', async () => {
+  until({ what: 'A blocked commit', timeoutMs: EFFECT_MS, signal, everyMs: 5 }, async () => {
     const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
     const [[row]] = await sql.query<RowDataPacket[]>(status);
     return (

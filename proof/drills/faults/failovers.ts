@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet, subtract } from '../../../common/gtid/set.ts';
 import { membersText } from '../../../common/mysql/members.ts';
 import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../../common/names.ts';
@@ -11,7 +12,7 @@ import { isAlive } from '../../../common/system/processes.ts';
 import { membersFrom, pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
 import type { Fault, Ground, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { kill, killPrimary, suspend, end } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, restarted, type Victim } from './victims.ts';
@@ -44,8 +45,9 @@ const operatorHit = (hit: (stage: Stage, operator: Victim, steps: Steps) => Prom
     const sessions = await Promise.all((await replicaNames(stage)).map((name) => stack.sql(name)));
     try {
       kill(victim, steps);
-      await waitUntil({ signal, everyMs: 1 }, 'Fencing of the first member', () =>
-        anyFenced(sessions),
+      await until(
+        { what: 'Fencing of the first member', timeoutMs: EFFECT_MS, signal, everyMs: 1 },
+        () => anyFenced(sessions),
       );
       steps.saw('The operator fenced the first member.');
       await hit(stage, operator, steps);
@@ -107,9 +109,8 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
 });
 
 export const epochOf = (stage: Ground): Promise<number> =>
-  waitUntil(
-    stage,
-    'Reading the epoch',
+  until(
+    { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal: stage.signal },
     async () => (await stage.stack.operator(stage.signal))?.epoch ?? null,
   );
 
@@ -144,8 +145,9 @@ async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
   });
   closeSync(log);
   try {
-    await waitUntil({ signal }, 'A response from the second operator', async () =>
-      (await fetch(`http://127.0.0.1:${port}/status`, { signal })).ok ? true : null,
+    await until(
+      { what: 'A response from the second operator', timeoutMs: EFFECT_MS, signal },
+      async () => (await fetch(`http://127.0.0.1:${port}/status`, { signal })).ok,
     );
     return child;
   } catch (error) {
@@ -196,11 +198,14 @@ export const replicasBehind = (forMs: number): Fault =>
  * everything.
  */
 export function promotedAfter({ stack, signal }: Stage, epoch: number): Promise<string> {
-  return waitUntil({ signal }, `A promotion to an epoch after ${epoch}`, async () => {
-    const operator = await stack.operator();
-    const { primary: name = null, epoch: now = null } = operator ?? {};
-    return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
-  });
+  return until(
+    { what: `A promotion to an epoch after ${epoch}`, timeoutMs: EFFECT_MS, signal },
+    async () => {
+      const operator = await stack.operator();
+      const { primary: name = null, epoch: now = null } = operator ?? {};
+      return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
+    },
+  );
 }
 
 /**

@@ -1,9 +1,10 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../../common/async/wait.ts';
 import { identify, signalGroup, signalProcess } from '../../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { gone, kill } from './processes.ts';
 import { inSteps } from './steps.ts';
 import { named, type Victim } from './victims.ts';
@@ -53,9 +54,8 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
  * @throws Error if the member is already listening
  */
 export async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
-  const { pid, port } = await waitUntil(
-    { signal, everyMs: 5 },
-    `The restart of ${old.name}`,
+  const { pid, port } = await until(
+    { what: `The restart of ${old.name}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
     async () => {
       const found = await stack.process(old.name);
       return found?.pid === old.pid ? null : found;

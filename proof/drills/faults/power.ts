@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet, subtract, union, type GtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE } from '../../../common/names.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { backlogsOf, stopApplying } from './failovers.ts';
 import { buildBacklog } from './lag.ts';
 import { disksOf } from './machines.ts';
@@ -106,10 +107,13 @@ export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
   steps.saw(await backlogsOf(stage, names, old.name));
   await powerCycle(stage, [...replicas, old], steps);
   using _held = suspend(await heldBack(stage, old));
-  const refusal = await waitUntil(stage, 'The refusal of a failover', async () => {
-    const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
-    return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
-  });
+  const refusal = await until(
+    { what: 'The refusal of a failover', timeoutMs: EFFECT_MS, signal: stage.signal },
+    async () => {
+      const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
+      return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
+    },
+  );
   steps.saw(`The status says: ${refusal}`);
   const { members = [] } = (await stage.stack.operator()) ?? {};
   for (const { name, unappliedCount } of members.filter((one) => one.name !== old.name))
@@ -191,17 +195,20 @@ function untilReceived(
   isTime: (share: number, reception: Reception) => boolean,
 ): Promise<number> {
   return withSql(stack, name, (sql) =>
-    waitUntil({ signal, everyMs: 1 }, `The catch-up of ${name}`, async () => {
-      const reception = await receptionOf(sql);
-      const share = 1 - count(subtract(backlog, reception.has)) / count(backlog);
-      if (!isTime(share, reception)) return null;
-      steps.saw(
-        `${name} has received ${Math.floor(share * 100)} % of its backlog, with ` +
-          `sync_relay_log = ${reception.syncRelayLog} and acknowledgements ` +
-          `${reception.acknowledges ? 'on' : 'off'}.`,
-      );
-      return share;
-    }),
+    until(
+      { what: `The catch-up of ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 1 },
+      async () => {
+        const reception = await receptionOf(sql);
+        const share = 1 - count(subtract(backlog, reception.has)) / count(backlog);
+        if (!isTime(share, reception)) return null;
+        steps.saw(
+          `${name} has received ${Math.floor(share * 100)} % of its backlog, with ` +
+            `sync_relay_log = ${reception.syncRelayLog} and acknowledgements ` +
+            `${reception.acknowledges ? 'on' : 'off'}.`,
+        );
+        return share;
+      },
+    ),
   );
 }
 
@@ -245,8 +252,9 @@ export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
     using _frozen = suspend(other);
     await frozen(other, signal);
     const enough = (await committed()) + SOLE_ACKNOWLEDGMENTS;
-    await waitUntil({ signal }, `Acknowledgements by ${lagging.name}`, async () =>
-      (await committed()) >= enough ? true : null,
+    await until(
+      { what: `Acknowledgements by ${lagging.name}`, timeoutMs: EFFECT_MS, signal },
+      async () => (await committed()) >= enough,
     );
     steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGMENTS} commits or more.`);
     await cutPower(stage, processes, steps);

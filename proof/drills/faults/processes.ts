@@ -1,3 +1,4 @@
+import { until } from '../../../common/async/wait.ts';
 import { programPath } from '../../../common/paths.ts';
 import {
   groupMembers,
@@ -9,7 +10,7 @@ import {
 import { run } from '../../../common/system/run.ts';
 import { clientPortsOf } from '../../../platform/local/links/connections.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import { inSteps, type Steps } from './steps.ts';
 import {
   named,
@@ -49,7 +50,10 @@ export function suspendSupervisor(pid: number): Disposable {
 }
 
 export async function gone(victim: Victim, signal: AbortSignal): Promise<void> {
-  await waitUntil({ signal, everyMs: 5 }, `The exit of ${titleOf(victim)}`, () => !isAlive(victim));
+  await until(
+    { what: `The exit of ${titleOf(victim)}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
+    () => !isAlive(victim),
+  );
 }
 
 /**
@@ -116,8 +120,9 @@ export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): F
 
 /** Waits until SIGSTOP has stopped the whole process group, which takes time on a busy machine. */
 export async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
-  await waitUntil({ signal, everyMs: 5 }, `The freeze of ${titleOf(victim)}`, () =>
-    groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
+  await until(
+    { what: `The freeze of ${titleOf(victim)}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
+    () => groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
   );
 }
 

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../../common/async/wait.ts';
 import { identify, type Identity } from '../../../common/system/processes.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 
 /** The target process of a fault. It is the leader of its process group. */
 export interface Victim extends Identity {
@@ -56,7 +57,7 @@ export type Proof = (stage: Stage, victim: Victim) => Promise<string>;
 
 /** Waits until the supervisor has restarted the process. */
 export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =>
-  await waitUntil({ signal }, `The restart of ${name}`, async () => {
+  await until({ what: `The restart of ${name}`, timeoutMs: EFFECT_MS, signal }, async () => {
     const found = await stack.process(name);
     const now = found?.state === 'running' ? identify(found.pid) : undefined;
     const isNew = now !== undefined && (now.pid !== pid || now.born !== born);
@@ -77,8 +78,11 @@ export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {
 };
 
 export const redisMasterMoved: Proof = async (stage, { name }) => {
-  return await waitUntil(stage, `A Redis failover from ${name}`, async () => {
-    const other = (await mastersOf(stage)).find((one) => one !== name);
-    return other === undefined ? null : `${other} is the Redis master.`;
-  });
+  return await until(
+    { what: `A Redis failover from ${name}`, timeoutMs: EFFECT_MS, signal: stage.signal },
+    async () => {
+      const other = (await mastersOf(stage)).find((one) => one !== name);
+      return other === undefined ? null : `${other} is the Redis master.`;
+    },
+  );
 };

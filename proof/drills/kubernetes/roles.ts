@@ -3,7 +3,7 @@ import { REDIS_CLI, SECRET, WORKLOADS } from '../../../common/deployment/kuberne
 import { podsOf, type Pod } from '../../../platform/kubernetes/objects.ts';
 import { findScript, SERVERS, type Server } from '../../../platform/kubernetes/processes.ts';
 import { primaryOf } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 import type { ClusterStage } from './cluster.ts';
 
 /** A component of the stack that a fault can target. */
@@ -114,9 +114,13 @@ export async function pidsOf(
   other = '',
 ): Promise<string> {
   const where = { pod: metadata.name, container: role.container };
-  return await waitUntil(
-    { signal, everyMs: 250 },
-    `A running ${role.container} in ${where.pod}`,
+  return await until(
+    {
+      what: `A running ${role.container} in ${where.pod}`,
+      timeoutMs: EFFECT_MS,
+      signal,
+      everyMs: 250,
+    },
     async () => {
       const pids = (await stack.kubectl.exec(where, findScript(role.process), { signal })).trim();
       return pids === '' || pids === other ? null : pids;

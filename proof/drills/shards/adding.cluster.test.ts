@@ -1,18 +1,12 @@
 import assert from 'node:assert/strict';
 import { LABELS } from '../../../common/deployment/kubernetes.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import type { RunningCli } from '../../harness/cli.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { untilPrinted } from '../../harness/cli.ts';
 import { killReconcilerAtEachStep } from '../kubernetes/testing/maintenance.ts';
 import { ShardedInstallation } from './testing/on-kubernetes.ts';
 
 const LIMIT = { timeout: 1_800_000 };
-
-async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp) {
-  const isOver = () => Promise.resolve(line.test(output()) || child.exitCode !== null);
-  await waitFor(`${line}`, isOver, 900_000, 100);
-  if (!line.test(output())) assert.fail(JSON.stringify(await ended));
-}
+const STEP_MS = 900_000;
 
 slowTest(
   'adding shards under load completes although processes are killed meanwhile',
@@ -26,10 +20,10 @@ slowTest(
     clients.start(1);
 
     const killed = live.start('scale', 'shards=2');
-    await untilPrinted(killed, /waiting for/);
+    await untilPrinted(killed, /waiting for/, STEP_MS);
     killed.child.kill('SIGKILL');
     const again = live.start('scale', 'shards=2');
-    await untilPrinted(again, /waiting for the rollout/);
+    await untilPrinted(again, /waiting for the rollout/, STEP_MS);
     await live.run(['delete', 'pods', '-l', `${LABELS.component}=operator`, '--wait=false']);
     await killReconcilerAtEachStep(t, live);
     assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
@@ -37,7 +31,7 @@ slowTest(
     await live.untilHealthy(2);
 
     const scaling = live.start('scale', 'shards=3');
-    await untilPrinted(scaling, /waiting for the rollout/);
+    await untilPrinted(scaling, /waiting for the rollout/, STEP_MS);
     await live.killPrimary(1);
     assert.equal((await scaling.ended).code, 0, JSON.stringify(await scaling.ended));
     assert.match(scaling.output(), /shards=3\n[^]*mysql:\n +shards: 3/);

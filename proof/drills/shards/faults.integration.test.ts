@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { DATABASE } from '../../../common/names.ts';
 import { signalProcess, stateOf } from '../../../common/system/processes.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
@@ -9,13 +10,14 @@ import { shardOfId } from '../../../service/shards/map.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { startCli, type RunningCli } from '../../harness/cli.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { SLOW } from '../../harness/wait.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 import { OwnStack } from '../stack/own.ts';
 import type { Stack } from '../stack/stack.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
 import { RepeatingClients, type StoredRow } from './clients.ts';
 import type { Hold } from './testing/holds.ts';
-import { eventually, lastReport, shardOf, stepsOf, type Step } from './testing/steps.ts';
+import { lastReport, shardOf, stepsOf, type Step } from './testing/steps.ts';
 
 type Fault = 'SIGKILL' | 'SIGSTOP';
 
@@ -38,9 +40,9 @@ async function install(t: TestContext, shards: number): Promise<Installation> {
     own.remove();
   });
   const stack = await own.start(t.signal);
-  await eventually('The first shards', async () => {
+  await until({ ...SLOW, what: 'The first shards' }, async () => {
     const { shards: views = [] } = await stack.status();
-    return views.filter(({ joined }) => joined).length === (shards === 1 ? 0 : shards) || null;
+    return views.filter(({ joined }) => joined).length === (shards === 1 ? 0 : shards);
   });
   const clients = new RepeatingClients(...stack.urls);
   undo.push(() => void clients.stop());
@@ -57,7 +59,7 @@ async function install(t: TestContext, shards: number): Promise<Installation> {
  * earlier faults. Returns the processes to signal.
  */
 const victimsOf = (stack: Stack, step: Step, web: string) =>
-  eventually(`The recovery before "${step.name}"`, async () => {
+  until({ ...SLOW, what: `The recovery before "${step.name}"` }, async () => {
     const shard = await shardOf(stack, step.shard);
     const [{ operator }, { processes }] = await Promise.all([shard.status(), stack.status()]);
     if (operator === null || problemsOfMembers(operator, shard.memberNames).length > 0) return null;
@@ -74,8 +76,9 @@ async function untilDuring(
   { name, report }: Step,
   hold: Hold,
 ): Promise<void> {
-  await eventually(`The step "${name}"`, async () =>
-    lastReport(stack, added) === report && (await hold.isBlocking()) ? true : null,
+  await until(
+    { ...SLOW, what: `The step "${name}"` },
+    async () => lastReport(stack, added) === report && (await hold.isBlocking()),
   ).catch((cause: unknown) => {
     const record = readFileSync(pathsIn(stack.dataDir).operation, 'utf8');
     throw new Error(`"${name}" is not held. The operation: ${record}`, { cause });
@@ -95,7 +98,7 @@ async function addShard(installation: Installation, added: number, fault: Fault)
     assert.ok(pid !== undefined && stateOf(pid) === 'runs');
     if (fault === 'SIGSTOP') undo.push(() => signalProcess(pid, 'SIGCONT'));
     signalProcess(pid, fault);
-    await eventually(`The effect of ${fault}`, () => stateOf(pid) !== 'runs' || null);
+    await until({ ...SLOW, what: `The effect of ${fault}` }, () => stateOf(pid) !== 'runs');
     return pid;
   };
 
@@ -105,7 +108,7 @@ async function addShard(installation: Installation, added: number, fault: Fault)
     assert.ok(hold !== undefined);
     const failedBefore = clients.failures.length;
     await untilDuring(stack, added, step, hold);
-    await eventually('Output of the command', () => command.output() !== '' || null);
+    await until({ ...SLOW, what: 'Output of the command' }, () => command.output() !== '');
     const webName = step.restarting === undefined ? `web-${index % 2}` : 'web-1';
     const { shard, epoch, primary, web } = await victimsOf(stack, step, webName);
     const next = await holdOf(steps[index + 1]);
@@ -118,7 +121,7 @@ async function addShard(installation: Installation, added: number, fault: Fault)
     hold = next;
 
     if (fault === 'SIGKILL') command = scale(added + 1);
-    const successor = await eventually('The failover', async () => {
+    const successor = await until({ ...SLOW, what: 'The failover' }, async () => {
       const operator = await shard.operator();
       return (operator?.epoch ?? 0) > epoch ? (operator?.primary ?? null) : null;
     });
@@ -130,8 +133,9 @@ async function addShard(installation: Installation, added: number, fault: Fault)
   }
   const { code, stdout, stderr } = await command.ended;
   assert.equal(code, 0, stdout + stderr);
-  await eventually(`Rows on shard ${added}`, () =>
-    [...clients.ids.values()].filter((id) => shardOfId(id) === added).length >= 30 ? true : null,
+  await until(
+    { ...SLOW, what: `Rows on shard ${added}` },
+    () => [...clients.ids.values()].filter((id) => shardOfId(id) === added).length >= 30,
   );
 }
 

@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '../../../common/async/wait.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
 import { leftoversOn, requireStatus } from '../../../platform/local/commands/running.ts';
 import { shardDirectory } from '../../../platform/local/shards/paths.ts';
 import { storedSecrets } from '../../../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
+import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
+import { untilPrinted } from '../../harness/cli.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { SLOW } from '../../harness/wait.ts';
 import { RepeatingClients } from './clients.ts';
-import { eventually, installation, untilPrinted } from './testing/on-this-machine.ts';
 
 const IDS_PER_SHARD = 2 ** 44;
 
@@ -17,9 +20,13 @@ slowTest(
   'shards are added under load, and fail over independently',
   { timeout: 900_000 },
   async (t) => {
-    const { data, clients, run, holdfast, spawn } = await installation(t);
+    const stack = await TestStack.create({ maxShards: 3 });
+    const { dataDir: data, run, output: holdfast } = stack;
+    const clients = new RepeatingClients(stack.url);
+    t.after(() => clients.stop());
+    t.after(stack.discard);
     const start = async () => {
-      const running = spawn('start');
+      const running = stack.holdfast('start');
       await untilPrinted(running, /Dashboard: /);
       return running;
     };
@@ -30,13 +37,13 @@ slowTest(
       return pid;
     };
     const untilHealthy = () =>
-      eventually('Healthy shards', async () => {
+      until({ ...SLOW, what: 'Healthy shards' }, async () => {
         const { shards = [] } = await requireStatus(data);
         return shards.every((one) => one.situation === 'healthy' && one.problems.length === 0);
       });
     const untilWritten = async (...shards: number[]) => {
       const before = clients.ids.size;
-      await eventually(`Writes to the shards ${shards.join()}`, () => {
+      await until({ ...SLOW, what: `Writes to the shards ${shards.join()}` }, () => {
         const written = [...clients.ids.values()].slice(before);
         const counts = Map.groupBy(written, (id) => Math.floor(id / IDS_PER_SHARD));
         return (
@@ -66,15 +73,15 @@ slowTest(
     await untilWritten(0);
 
     // The command is killed, and run again.
-    const killed = spawn('scale', 'shards=2');
+    const killed = stack.holdfast('scale', 'shards=2');
     await untilPrinted(killed, /starting shard 1/);
     killed.child.kill('SIGKILL');
-    assert.match(await holdfast('scale', 'shards=2'), /sentinel=3 shards=2\n$/);
+    assert.match(await holdfast('scale', 'shards=2'), /sentinel=3 shards=2$/);
     await untilWritten(0, 1);
 
     // A primary is killed while the web processes restart.
     const victim = await primaryOf(1);
-    const scaling = spawn('scale', 'shards=3');
+    const scaling = stack.holdfast('scale', 'shards=3');
     await untilPrinted(scaling, /updating web-1/);
     signalProcess(victim, 'SIGKILL');
     const scaled = await scaling.ended;
@@ -101,7 +108,10 @@ slowTest(
     t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
 
     supervisor.child.kill('SIGKILL');
-    await eventually('The end of the supervisor', () => supervisor.child.signalCode !== null);
+    await until(
+      { ...SLOW, what: 'The end of the supervisor' },
+      () => supervisor.child.signalCode !== null,
+    );
     assert.match((await run('reset', '--yes')).stderr, /shard-2\/mysql-0/);
     assert.match(await holdfast('stop'), /cleaning up shard 2: stopped \d+ orphaned/);
   },
@@ -111,22 +121,31 @@ slowTest(
   'a restart finishes adding an interrupted shard, and reload and password rotation cover all shards',
   { timeout: 900_000 },
   async (t) => {
-    const { data, clients, holdfast, spawn } = await installation(t);
+    const stack = await TestStack.create({ maxShards: 3 });
+    const { dataDir: data, output: holdfast } = stack;
+    const clients = new RepeatingClients(stack.url);
+    t.after(() => clients.stop());
+    t.after(stack.discard);
     const repository = temporaryDirectory('holdfast-backups-');
     const backups = ['--set', `backup.repository=${repository}`];
-    const killed = spawn('start', '--set', 'mysql.shards=2', ...backups);
-    await eventually('The members of shard 1', () => leftoversOn(data).includes('shard-1/mysql-2'));
+    const killed = stack.holdfast('start', '--set', 'mysql.shards=2', ...backups);
+    await until({ ...SLOW, what: 'The members of shard 1' }, () =>
+      leftoversOn(data).includes('shard-1/mysql-2'),
+    );
     killed.child.kill('SIGKILL');
-    await eventually('The end of the supervisor', () => killed.child.signalCode !== null);
+    await until(
+      { ...SLOW, what: 'The end of the supervisor' },
+      () => killed.child.signalCode !== null,
+    );
     for (const step of ['migrating the schema of shard 1', 'announcing 2 shards']) {
-      const { child } = spawn('start', ...backups);
-      await eventually(step, async () =>
+      const { child } = stack.holdfast('start', ...backups);
+      await until({ ...SLOW, what: step }, async () =>
         (await requireStatus(data)).events.some(({ text }) => text.includes(step)),
       );
       child.kill('SIGKILL');
-      await eventually('The end of the supervisor', () => child.signalCode !== null);
+      await until({ ...SLOW, what: 'The end of the supervisor' }, () => child.signalCode !== null);
     }
-    await untilPrinted(spawn('start', ...backups), /Dashboard: /);
+    await untilPrinted(stack.holdfast('start', ...backups), /Dashboard: /);
     const second = shardDirectory(data, 1);
     const { backup } = await requireStatus(second);
     assert.equal(backup?.repository, join(repository, 'shard-1'));
@@ -137,7 +156,7 @@ slowTest(
     assert.match(reloaded, /^shard 1: updating mysql-0$/m);
     assert.equal(
       await holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT @@GLOBAL.wait_timeout'),
-      '3333\n',
+      '3333',
     );
 
     const before = storedSecrets(pathsIn(second).secrets);
@@ -146,7 +165,7 @@ slowTest(
     // The web processes must log in to the new primary.
     await holdfast('--shard', '1', 'switchover');
     const written = clients.ids.size;
-    await eventually('A write to shard 1', () =>
+    await until({ ...SLOW, what: 'A write to shard 1' }, () =>
       [...clients.ids.values()].slice(written).some((id) => id > IDS_PER_SHARD),
     );
     await clients.stop();
@@ -159,15 +178,21 @@ slowTest(
   'a lost shard is replaced only through the documented procedure',
   { timeout: 900_000 },
   async (t) => {
-    const { data, origin, run, holdfast, spawn } = await installation(t);
-    const start = (...args: string[]) => untilPrinted(spawn('start', ...args), /Dashboard: /);
+    const stack = await TestStack.create({ maxShards: 3 });
+    const { dataDir: data, url: origin, run, output: holdfast } = stack;
+    t.after(stack.discard);
+    const start = (...args: string[]) =>
+      untilPrinted(stack.holdfast('start', ...args), /Dashboard: /);
     let onShard0 = 0;
     const write = async () => {
       const clients = new RepeatingClients(origin);
       const own = () => [...clients.ids.values()].filter((id) => id < IDS_PER_SHARD).length;
       t.after(() => clients.stop());
       clients.start(2);
-      await eventually('Writes to both shards', () => own() > 0 && own() < clients.ids.size);
+      await until(
+        { ...SLOW, what: 'Writes to both shards' },
+        () => own() > 0 && own() < clients.ids.size,
+      );
       await clients.stop();
       assert.deepEqual(clients.failures, []);
       onShard0 += own();
@@ -189,7 +214,7 @@ slowTest(
     await write();
     assert.equal(
       await holdfast('mysql', '-NBe', 'SELECT COUNT(*) FROM holdfast.property'),
-      `${onShard0}\n`,
+      `${onShard0}`,
     );
   },
 );

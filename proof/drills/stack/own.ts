@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { until } from '../../../common/async/wait.ts';
 import type { CacheLayer } from '../../../common/names.ts';
-import { ROOT, programPath } from '../../../common/paths.ts';
-import { signalGroup } from '../../../common/system/processes.ts';
+import { ROOT } from '../../../common/paths.ts';
 import { Links } from '../../../platform/local/links/links.ts';
 import { LINK_SETTING } from '../../../platform/local/stack/config.ts';
 import { openDataDirectory } from '../../../platform/local/stack/data-directory.ts';
 import { numbered } from '../../../platform/local/stack/layout.ts';
-import { startCli, type RunningCli } from '../../harness/cli.ts';
+import { hasEnded } from '../../harness/cli.ts';
 import { freePorts, reserveBlocks, reservePorts } from '../../harness/ports.ts';
+import { CliStack } from '../../harness/stack.ts';
 import { Latency } from '../production/latency.ts';
 import { Clocks } from './clocks.ts';
 import { Disks } from './disks.ts';
@@ -53,16 +53,12 @@ interface FaultInjectors {
 }
 
 /** A temporary stack with its own directory and ports. The caller must end or dispose it. */
-export class OwnStack implements FaultInjectors {
-  readonly dataDir: string;
+export class OwnStack extends CliStack implements FaultInjectors {
   readonly links: Links | null;
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
   readonly latency: Latency | null;
-  /** The stack's settings, as environment variables. */
-  readonly env: Readonly<Record<string, string>>;
   readonly #say: (line: string) => void;
-  #running: RunningCli | undefined;
 
   private constructor(
     dataDir: string,
@@ -70,12 +66,11 @@ export class OwnStack implements FaultInjectors {
     env: Readonly<Record<string, string>>,
     say: (line: string) => void,
   ) {
-    this.dataDir = dataDir;
+    super(dataDir, env);
     this.links = links;
     this.disks = disks;
     this.clocks = clocks;
     this.latency = latency;
-    this.env = env;
     this.#say = say;
   }
 
@@ -132,12 +127,7 @@ export class OwnStack implements FaultInjectors {
    */
   async start(signal: AbortSignal, checkout: string = ROOT): Promise<Stack> {
     // The stack has its own process group, so Ctrl-C reaches only the drill, which then stops it.
-    const running = startCli(
-      ['start', '--data', this.dataDir],
-      this.env,
-      checkout === ROOT ? programPath('cli/main.ts') : join(checkout, 'cli/main.ts'),
-    );
-    this.#running = running;
+    const running = this.launch([], checkout === ROOT ? undefined : join(checkout, 'cli/main.ts'));
     for (const stream of [running.child.stdout, running.child.stderr]) {
       if (stream !== null) createInterface(stream).on('line', this.#say);
     }
@@ -166,15 +156,7 @@ export class OwnStack implements FaultInjectors {
   async end(): Promise<void> {
     // Thaw the disks first, because a process that is blocked on a frozen disk cannot be killed.
     for (const { name } of numbered('mysql')) this.disks?.thaw(name);
-    const running = this.#running;
-    this.#running = undefined;
-    if (running !== undefined && !hasEnded(running)) {
-      const { child, ended } = running;
-      child.kill('SIGTERM');
-      const late = setTimeout(() => signalGroup(child.pid ?? 0, 'SIGKILL'), STOP_MS);
-      await ended;
-      clearTimeout(late);
-    }
+    await this.terminate(STOP_MS);
     this.disks?.close();
     await this.links?.close();
   }
@@ -189,6 +171,3 @@ export class OwnStack implements FaultInjectors {
     this.remove();
   }
 }
-
-const hasEnded = ({ child: { exitCode, signalCode } }: RunningCli): boolean =>
-  exitCode !== null || signalCode !== null;

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
 import { operatorToken } from '../../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
@@ -13,8 +12,8 @@ import { numbered, pathsIn, portsFrom } from '../../../platform/local/stack/layo
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
-import { memberDirectory } from '../../../servers/mysql/files.ts';
-import { connectSql, type SqlSession } from '../../harness/sql.ts';
+import type { SqlSession } from '../../harness/sql.ts';
+import { connectAsRoot } from '../../harness/stack.ts';
 import { openSession } from '../../sql.ts';
 import { problemsOf } from './health.ts';
 import { untilHealthy, type StackUnderTest } from './under-test.ts';
@@ -91,14 +90,8 @@ export class Stack implements StackUnderTest {
   }
 
   /** Opens a root session on a member, with all roles active. The caller must close it. */
-  async root(name: string): Promise<SqlSession> {
-    const sql = await connectSql({
-      socketPath: memberDirectory(join(this.dataDir, name)).socket,
-      user: 'root',
-      password: this.password('root'),
-    });
-    await sql.query('SET ROLE ALL');
-    return sql;
+  root(name: string): Promise<SqlSession> {
+    return connectAsRoot(this.dataDir, name);
   }
 
   /**

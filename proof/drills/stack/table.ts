@@ -2,8 +2,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../../common/names.ts';
 import type { Ground } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
-import type { StackUnderTest } from './under-test.ts';
+import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
 
 /** The database of the sysbench drill. */
 export const SYSBENCH_DATABASE = 'holdfast_sysbench';
@@ -28,7 +27,7 @@ export const primaryMovedFrom = (
   name: string,
   everyMs = 50,
 ): Promise<string> =>
-  waitUntil({ signal, everyMs }, `A failover from ${name}`, async () => {
+  until({ what: `A failover from ${name}`, timeoutMs: EFFECT_MS, signal, everyMs }, async () => {
     const operator = await stack.operator(signal);
     if (operator === null || operator.primary === null || operator.primary === name) return null;
     return `${operator.primary} is the primary, epoch ${operator.epoch ?? '?'}.`;

@@ -37,6 +37,9 @@ export class Unhealthy extends Error {
   }
 }
 
+/** The timeout for a fault to take effect. It only detects hangs: the drill's bounds limit time. */
+export const EFFECT_MS = 120_000;
+
 interface HealthWait {
   /** @returns the current health problems, or an empty list if the stack is healthy */
   readonly look: () => Promise<readonly string[]>;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf, run, RunError, type RunOptions } from '../../../common/system/run.ts';
 import { reasonOf } from '../../../common/terminal/reports.ts';
@@ -10,7 +11,7 @@ import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { openSession } from '../../sql.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, SYSBENCH_DATABASE } from '../stack/table.ts';
-import { waitUntil } from '../wait.ts';
+import { EFFECT_MS } from '../stack/under-test.ts';
 
 /* A third-party application with its own database and account, and without holdfast's client. */
 
@@ -147,7 +148,7 @@ export class Client implements AsyncDisposable {
     // Wait for two increases, because the first may report work from before this call.
     for (let report = 0; report < 2; report += 1) {
       const before = this.count;
-      await waitUntil({ signal }, `Progress of ${this.#what}`, () => {
+      await until({ what: `Progress of ${this.#what}`, timeoutMs: EFFECT_MS, signal }, () => {
         if (this.count > before) return true;
         throw new Error(`Last error of the client: ${this.#lastError}`);
       });

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
+import { until } from '../../../common/async/wait.ts';
 import { shardOfId } from '../../../service/shards/map.ts';
+import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { eventually, installation, untilPrinted } from '../shards/testing/on-this-machine.ts';
+import { untilPrinted } from '../../harness/cli.ts';
+import { SLOW } from '../../harness/wait.ts';
+import { RepeatingClients } from '../shards/clients.ts';
 
 // MYSQL_84_DIR is an installation of MySQL 8.4, with its programs in bin/.
 const OLD = process.env['MYSQL_84_DIR'] ?? '';
@@ -12,7 +16,11 @@ slowTest(
   'upgrades the shards one at a time, and a shard added later runs the new MySQL series',
   OPTIONS,
   async (t) => {
-    const { clients, holdfast, spawn } = await installation(t);
+    const stack = await TestStack.create({ maxShards: 3 });
+    const { output: holdfast } = stack;
+    const clients = new RepeatingClients(stack.url);
+    t.after(() => clients.stop());
+    t.after(stack.discard);
     const seriesOf = (...shards: number[]) =>
       Promise.all(
         shards.map(async (shard) =>
@@ -21,7 +29,7 @@ slowTest(
       );
     const path = process.env['PATH'] ?? '';
     process.env['PATH'] = join(OLD, 'bin') + delimiter + path;
-    const supervisor = spawn('start', '--set', 'mysql.shards=2');
+    const supervisor = stack.holdfast('start', '--set', 'mysql.shards=2');
     process.env['PATH'] = path;
     await untilPrinted(supervisor, /Dashboard: /);
     clients.start(2);
@@ -33,13 +41,13 @@ slowTest(
     await holdfast('scale', 'shards=3');
     assert.deepEqual(await seriesOf(0, 1, 2), ['9.7', '9.7', '9.7']);
     assert.match(await holdfast('--shard', '2', 'status'), /^shard 2 {2}database only/);
-    await eventually('A write to shard 2', () =>
+    await until({ ...SLOW, what: 'A write to shard 2' }, () =>
       [...clients.ids.values()].map(shardOfId).includes(2),
     );
     await clients.stop();
 
     await holdfast('stop');
-    await untilPrinted(spawn('start'), /Dashboard: /);
+    await untilPrinted(stack.holdfast('start'), /Dashboard: /);
     const { lost, duplicated, requests } = await clients.verify();
     assert.deepEqual([clients.failures, lost, duplicated], [[], [], []]);
     t.diagnostic(`${requests} requests`);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { ConnectionOptions, ResultSetHeader } from 'mysql2/promise';
+import type { Connection, ConnectionOptions, ResultSetHeader } from 'mysql2/promise';
+import { Clients } from '../../harness/clients.ts';
 import { connectSql, type SqlSession } from '../../harness/sql.ts';
 import { waitFor } from '../../harness/wait.ts';
 
@@ -24,14 +24,22 @@ interface Write {
  * An application that keeps trying to write to both sides. Each write takes the next value of one
  * counter, so two sides that both accept writes either repeat a value or alternate.
  */
-export class Writers implements AsyncDisposable {
-  readonly acknowledged: Write[] = [];
+export class Writers extends Clients<Write> {
   readonly #errors = new Map<Side, unknown>();
-  readonly #loops: readonly Promise<void>[];
-  #isStopped = false;
 
   constructor(loginAt: (side: Side) => ConnectionOptions) {
-    this.#loops = (['source', 'cluster'] as const).map((side) => this.#run(side, loginAt(side)));
+    super();
+    for (const side of ['source', 'cluster'] as const) {
+      const login = loginAt(side);
+      const client = {
+        connect: () => connectSql(login),
+        keepsConnection: true,
+        pauseMs: PAUSE_MS,
+        errorPauseMs: PAUSE_MS,
+        onError: (error: unknown) => void this.#errors.set(side, error),
+      };
+      this.addSql(client, (session) => write(side, session));
+    }
   }
 
   /** Waits until a side has acknowledged further writes. */
@@ -61,43 +69,15 @@ export class Writers implements AsyncDisposable {
     assert.deepEqual({ misplaced, lost }, { misplaced: undefined, lost: [] });
     assert.notEqual(expected.length, 0);
   }
+}
 
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#loops);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop();
-  }
-
-  /** Writes to one side in a loop. Like a pool, it keeps its connection after a rejected write. */
-  async #run(side: Side, login: ConnectionOptions): Promise<void> {
-    let session: SqlSession | undefined;
-    while (!this.#isStopped) {
-      try {
-        session ??= await connectSql(login);
-        await this.#write(side, session);
-      } catch (error) {
-        this.#errors.set(side, error);
-        if (!(await session?.query('ROLLBACK').catch(() => false))) {
-          session?.destroy();
-          session = undefined;
-        }
-      }
-      await sleep(PAUSE_MS);
-    }
-    session?.destroy();
-  }
-
-  async #write(side: Side, session: SqlSession): Promise<void> {
-    const token = randomUUID();
-    await session.query('BEGIN');
-    const [{ insertId: n }] = await session.query<ResultSetHeader>(
-      'UPDATE counter SET n = LAST_INSERT_ID(n + 1)',
-    );
-    await session.query('INSERT INTO ledger VALUES (?, ?)', [n, token]);
-    await session.query('COMMIT');
-    this.acknowledged.push({ side, n, token });
-  }
+async function write(side: Side, session: Connection): Promise<Write> {
+  const token = randomUUID();
+  await session.query('BEGIN');
+  const [{ insertId: n }] = await session.query<ResultSetHeader>(
+    'UPDATE counter SET n = LAST_INSERT_ID(n + 1)',
+  );
+  await session.query('INSERT INTO ledger VALUES (?, ?)', [n, token]);
+  await session.query('COMMIT');
+  return { side, n, token };
 }

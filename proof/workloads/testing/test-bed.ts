@@ -15,7 +15,6 @@ import {
 } from '../../../operator/testing/load.ts';
 import {
   anotherPrimary,
-  eventually,
   purgeBinlogs,
   startCluster,
   stateOf,
@@ -24,7 +23,7 @@ import {
   waitUntilHealthy,
 } from '../../harness/cluster.ts';
 import type { TestMember } from '../../harness/servers.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../harness/wait.ts';
 
 const TIMEOUT = { timeout: 170_000 };
 const RECOVERY_MS = 60_000;
@@ -95,7 +94,7 @@ export class TestBed {
    */
   async acceptsWrites(): Promise<void> {
     this.#load ??= startLoad(this.cluster, 1);
-    await this.#load.more(10, { deadlineMs: 40_000 });
+    await this.#load.more(10, { timeoutMs: 40_000 });
   }
 
   /** Waits until all members have the same transactions. Stop the writer first. */
@@ -128,7 +127,7 @@ export class TestBed {
     await this.operator.stop();
     await task();
     this.operator = this.cluster.operate();
-    await eventually('the operator to act', () => this.operator.context.locks.leads);
+    await waitFor('the operator to act', () => this.operator.context.locks.leads, STRICT);
   }
 
   /** Runs a task, and waits until the operator has replaced a replica's data because of it. */
@@ -158,8 +157,9 @@ export class TestBed {
     await takeDown(this.cluster, replica);
     rmSync(replica.dataDir, { recursive: true });
     this.cluster.down.delete(replica.name);
-    await eventually(`a copy on ${replica.name}`, () => replica.prepared.reseeded, {
-      deadlineMs: RECOVERY_MS,
+    await waitFor(`a copy on ${replica.name}`, () => replica.prepared.reseeded, {
+      ...STRICT,
+      timeoutMs: RECOVERY_MS,
     });
     await this.healthy();
   }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Clients } from '../../../harness/clients.ts';
 import type { SqlSession } from '../../../harness/sql.ts';
 
 const WRITERS = 16;
@@ -28,45 +28,28 @@ const changeSchema = (n: number): readonly string[] => [
   `DROP TABLE b${n}`,
 ];
 
-/** Sixteen clients that write without a pause, and one that runs DDL. All reconnect after an error. */
-export class Writers {
-  /** The `written.n` value of each acknowledged write. */
-  readonly acknowledged: number[] = [];
+/**
+ * Sixteen clients that write without a pause, and one that runs DDL. All reconnect after an error.
+ * The ledger has the `written.n` value of each acknowledged write.
+ */
+export class Writers extends Clients<number> {
   schemaChanges = 0;
-  readonly #connect: () => Promise<SqlSession>;
-  readonly #clients: readonly Promise<void>[];
   #last = 0;
-  #isStopped = false;
 
   constructor(connect: () => Promise<SqlSession>) {
-    this.#connect = connect;
-    const writers = Array.from({ length: WRITERS }, (_, writer) =>
-      this.#repeat(async (session, n) => {
+    super();
+    const client = { connect, errorPauseMs: RECONNECT_MS };
+    for (let writer = 0; writer < WRITERS; writer += 1) {
+      this.addSql(client, async (session) => {
+        const n = (this.#last += 1);
         for (const sql of write(writer, n)) await session.query({ sql, timeout: STATEMENT_MS });
-        this.acknowledged.push(n);
-      }),
-    );
-    const ddl = this.#repeat(async (session, n) => {
+        return n;
+      });
+    }
+    this.addSql({ ...client, pauseMs: DDL_PAUSE_MS }, async (session) => {
+      const n = (this.#last += 1);
       for (const sql of changeSchema(n)) await session.query({ sql, timeout: STATEMENT_MS });
       this.schemaChanges += 1;
-      await sleep(DDL_PAUSE_MS);
     });
-    this.#clients = [...writers, ddl];
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#clients);
-  }
-
-  async #repeat(work: (session: SqlSession, n: number) => Promise<void>): Promise<void> {
-    while (!this.#isStopped) {
-      try {
-        using session = await this.#connect();
-        while (!this.#isStopped) await work(session, (this.#last += 1));
-      } catch {
-        await sleep(RECONNECT_MS);
-      }
-    }
   }
 }

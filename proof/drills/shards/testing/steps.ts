@@ -5,6 +5,7 @@ import { DATABASE } from '../../../../common/names.ts';
 import type { OperationRecord } from '../../../../maintenance/record.ts';
 import { shardDirectory } from '../../../../platform/local/shards/paths.ts';
 import { pathsIn } from '../../../../platform/local/stack/layout.ts';
+import { SLOW } from '../../../harness/wait.ts';
 import { Stack } from '../../stack/stack.ts';
 import { primaryOf, withSql } from '../../stack/table.ts';
 import { lockMigrations, lockRoutingRow, processesOf, suspend, type Hold } from './holds.ts';
@@ -21,9 +22,6 @@ export interface Step {
   /** The web process that the step restarts. */
   readonly restarting?: string;
 }
-
-export const eventually = <T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> =>
-  until({ what, timeoutMs: 180_000, everyMs: 200 }, poll);
 
 export const shardOf = ({ dataDir }: Stack, shard: number): Promise<Stack> =>
   Stack.find(shardDirectory(dataDir, shard));
@@ -47,10 +45,10 @@ export function lastReport({ dataDir }: Stack, added: number): string {
 
 async function untilAnnounced(shard: Stack, count: number): Promise<void> {
   const primary = await primaryOf(shard, AbortSignal.timeout(60_000));
-  await eventually('The announcement', () =>
+  await until({ ...SLOW, what: 'The announcement' }, () =>
     withSql(shard, primary, async (sql) => {
       const query = `SELECT shards FROM ${DATABASE}.shard_routing`;
-      return (await sql.query<RowDataPacket[]>(query))[0][0]?.['shards'] === count || null;
+      return (await sql.query<RowDataPacket[]>(query))[0][0]?.['shards'] === count;
     }),
   );
 }
