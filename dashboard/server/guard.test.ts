@@ -59,3 +59,8 @@ test('refuses a missing, truncated or wrong token', () => {
     assert.match(refusal(headers, TOKEN) ?? '', /token is missing/, token ?? 'none');
   }
 });
+
+test('refuses a non-ASCII token with the right number of characters', () => {
+  const headers = { ...GOOD, 'x-holdfast-token': 'é123456789abcdef' };
+  assert.match(refusal(headers, TOKEN) ?? '', /token is missing/);
+});

@@ -30,6 +30,7 @@ export function refusal(headers: IncomingHttpHeaders, token: string | null): str
   return 'The dashboard token is missing or expired. Reload the page.';
 }
 
-/** Compares tokens in constant time. */
+/** Compares tokens in constant time. `timingSafeEqual` throws unless the byte lengths are equal. */
 const isSame = (given: string, token: string): boolean =>
-  given.length === token.length && timingSafeEqual(Buffer.from(given), Buffer.from(token));
+  Buffer.byteLength(given) === Buffer.byteLength(token) &&
+  timingSafeEqual(Buffer.from(given), Buffer.from(token));
