@@ -97,6 +97,7 @@ export function allPorts(
     { port: ports.supervisor, name: 'the supervisor' },
     { port: ports.page, name: 'the dashboard' },
     { port: ports.backup, name: 'backup' },
+    { port: ports.follower, name: 'follower' },
     ...of('nginx', ports.nginxHealth),
   ];
 }

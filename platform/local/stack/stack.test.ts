@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { MAX_COUNTS } from '../../../config/sections/counts.ts';
 import { reservePorts } from '../../../proof/harness/ports.ts';
 import { PORT_SPAN } from './config.ts';
-import { claimPorts, takenText } from './free-ports.ts';
+import { claimPorts, hold, takenText } from './free-ports.ts';
 import { allPorts, baseOf, portsFrom } from './layout.ts';
 import { wholeStatus, type KnownStatus } from './status.ts';
 
 test("the stack's ports are distinct and within PORT_SPAN of the base port", () => {
   const ports = allPorts(18_000).map(({ port }) => port);
-  assert.equal(new Set(ports).size, 22);
+  assert.equal(new Set(ports).size, 23);
   assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   assert.equal(baseOf(portsFrom(18_000).supervisor), 18_000);
 });
@@ -17,7 +17,7 @@ test("the stack's ports are distinct and within PORT_SPAN of the base port", () 
 test('the largest stack fits into PORT_SPAN without changing the default ports', () => {
   const gateways = [18_006, 18_007, ...[0, 1, 2].map(portsFrom(18_000).gatewayMetrics)];
   const ports = [...allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port), ...gateways];
-  assert.deepEqual([ports.length, new Set(ports).size], [82, 82]);
+  assert.deepEqual([ports.length, new Set(ports).size], [83, 83]);
   assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   const { web, webMetrics } = portsFrom(18_000);
   assert.deepEqual(
@@ -80,4 +80,17 @@ test('the status shows no roles while no process is running', async () => {
   assert.deepEqual(status.events, [
     { at: '1970-01-01T00:00:00.000Z', code: 'PROCESS_EXITED', text: 'mysql-0 ended by SIGKILL' },
   ]);
+});
+
+test("refuses to start when another program uses the migration follower's port", async (t) => {
+  const basePort = await reservePorts();
+  const other = await hold(basePort + 76);
+  t.after(() => other?.close());
+  await assert.rejects(
+    claimPorts({ httpPort: basePort + 95, basePort }).then((release) => release()),
+    {
+      code: 'PORT_IN_USE',
+      message: /\(for follower\) is in use/,
+    },
+  );
 });
