@@ -1,5 +1,6 @@
 import type { Connection } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import type { Platform } from '../../../dashboard/server/platform.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import type { OperatorView } from '../../../operator/view.ts';
@@ -26,13 +27,16 @@ export interface StackUnderTest {
   waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void>;
 }
 
-export class Unhealthy extends Error {
+export class Unhealthy extends Problem {
   override name = 'Unhealthy';
   /** The remaining health problems, a few words each. */
   readonly missing: readonly string[];
 
   constructor(missing: readonly string[], timeoutMs: number, options: ErrorOptions) {
-    super(`The stack is not healthy after ${timeoutMs} ms: ${missing.join('; ')}.`, options);
+    super(
+      `The stack is not healthy after ${timeoutMs} ms: ${missing.join('; ')}. Check npx holdfast doctor, and retry.`,
+      { ...options, code: 'UNAVAILABLE' },
+    );
     this.missing = missing;
   }
 }
