@@ -10,6 +10,9 @@ import { nearest } from './suggest.ts';
 const SINGLE = FIELDS.filter(({ path }) => path !== MYSQL_CONFIG && path !== 'platforms');
 const MYSQL_PREFIX = 'HOLDFAST_MYSQL_CONFIG_';
 
+/** Variables that control downloads. They are not settings, and are not read from `.env`. */
+const ENVIRONMENT_ONLY = ['HOLDFAST_CACHE_DIR', 'HOLDFAST_MYSQL_SERIES'];
+
 /**
  * Maps variable names to setting paths. Later entries take precedence. Short names such as
  * BACKUP_REPOSITORY do not apply to Kubernetes, so that a development `.env` cannot change
@@ -68,7 +71,7 @@ const FOR_RESTIC =
 
 const KNOWN = [
   ...pathsFor('local').keys(),
-  'HOLDFAST_CACHE_DIR',
+  ...ENVIRONMENT_ONLY,
   ...PROGRAM_VARIABLES,
   ...DEPRECATED_VARIABLES,
 ];
@@ -93,9 +96,9 @@ export function dotenvWarnings(variables: Variables): readonly string[] {
     ...(others.length === 0
       ? []
       : [`These names in .env are not settings of holdfast: ${others.join(', ')}.`]),
-    ...('HOLDFAST_CACHE_DIR' in variables
-      ? ['HOLDFAST_CACHE_DIR in .env is ignored: set it in the environment.']
-      : []),
+    ...ENVIRONMENT_ONLY.filter((name) => name in variables).map(
+      (name) => `${name} in .env is ignored: set it in the environment.`,
+    ),
     ...DEPRECATED_VARIABLES.filter((name) => name in variables).map(
       (name) => `${name} in .env is deprecated: see docs/guides/upgrade.md.`,
     ),

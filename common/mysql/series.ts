@@ -1,3 +1,6 @@
+/** The MySQL series that holdfast is tested with. */
+export const SUPPORTED_SERIES: readonly string[] = ['8.4', '9.7'];
+
 /** The release series of a MySQL version: `8.4` of `8.4.2`. */
 export const seriesOf = (version: string): string => version.split('.').slice(0, 2).join('.');
 

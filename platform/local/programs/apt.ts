@@ -41,10 +41,10 @@ export class Apt {
   }
 
   /**
-   * The newest of the packages whose names match.
+   * The packages whose names match, newest first.
    * @param pattern an extended regular expression
    */
-  async newest(pattern: string): Promise<Pick<Package, 'name' | 'version'> | undefined> {
+  async candidates(pattern: string): Promise<readonly Pick<Package, 'name' | 'version'>[]> {
     const list = await this.#apt('apt-cache', ['--names-only', 'search', pattern]);
     const names = list.split('\n').map((line) => line.split(' ')[0] ?? '');
     const found: Pick<Package, 'name' | 'version'>[] = [];
@@ -53,7 +53,7 @@ export class Apt {
       const version = /^\s*Candidate: (\S+)$/m.exec(policy)?.[1] ?? '(none)';
       if (version !== '(none)') found.push({ name, version: upstreamVersion(version) });
     }
-    return found.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0];
+    return found.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
   }
 
   /** The named packages and all that they depend on, without recommendations. */

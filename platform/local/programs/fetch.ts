@@ -19,7 +19,7 @@ import {
   unpackedProgram,
   type ProgramsByName,
 } from '../../../servers/programs/fetched.ts';
-import { askVersion, isNewEnough, TITLE, type Product } from '../../../servers/programs/version.ts';
+import { askVersion, TITLE, type Product } from '../../../servers/programs/version.ts';
 import {
   Apt,
   newestSources,
@@ -30,6 +30,7 @@ import {
   parseRelease,
   type Source,
 } from './apt.ts';
+import { chooseSuite, type Suite } from './suite.ts';
 
 /** The progress of a download, for display. */
 export interface FetchProgress {
@@ -45,22 +46,6 @@ export interface FetchOptions {
   readonly report: (progress: FetchProgress) => void;
   readonly signal?: AbortSignal;
 }
-
-/** Names of the packages in the repositories of Debian, Ubuntu and MySQL. */
-const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
-  mysql: ['server', 'client'].map((part) => `^mysql-(community-)?${part}-core(-[0-9.]+)?$`),
-  redis: ['^redis-server$'],
-  nginx: ['^nginx$'],
-  restic: ['^restic$'],
-  wrk: ['^wrk$'],
-  sysbench: ['^sysbench$'],
-  keepalived: ['^keepalived$'],
-  nftables: ['^nftables$'],
-  iproute2: ['^iproute2$'],
-  prometheus: ['^prometheus$'],
-  haproxy: ['^haproxy$'],
-  'mysql-router': ['^mysql-router(-community)?$'],
-};
 
 /**
  * Selects the dependencies to download: only the programs, their data files and their libraries.
@@ -199,7 +184,11 @@ interface Missing {
 async function fetchOne(missing: Missing, options: FetchOptions): Promise<ProgramsByName> {
   const { product, names, suites, place } = missing;
   const { report, signal } = options;
-  const { apt, roots, version, suite } = await chooseSuite(product, suites, signal);
+  const mysqlSeries = process.env['HOLDFAST_MYSQL_SERIES'];
+  const { apt, roots, version, suite } = await chooseSuite(product, suites, {
+    signal,
+    mysqlSeries,
+  });
   const needed = await apt.closure(roots);
   const packages = needed.filter(({ name }) => WANTED.test(name) && !UNWANTED.test(name));
   const root = join(place.partial, 'root');
@@ -261,13 +250,6 @@ async function checkPrograms(root: string, { product, names, version }: Unpacked
   }
 }
 
-/** A suite of the machine's mirrors. */
-interface Suite {
-  readonly title: string;
-  /** Reads the suite's package lists on the first call, and caches the result. */
-  readonly read: () => Promise<Apt>;
-}
-
 /** The machine's own release, then the newest suite of the same mirrors. */
 async function findSuites(partial: string, options: FetchOptions): Promise<readonly Suite[]> {
   const release = parseRelease(readFileSync('/etc/os-release', 'utf8'));
@@ -308,42 +290,3 @@ function machineSources(): readonly Source[] {
  */
 const suitesFor = (product: Product, suites: readonly Suite[]): readonly Suite[] =>
   product.startsWith('mysql') ? suites.toReversed() : suites;
-
-interface Choice {
-  readonly apt: Apt;
-  /** The packages with the programs. */
-  readonly roots: readonly string[];
-  readonly version: string;
-  readonly suite: string;
-}
-
-/** The first of the suites with a version that is new enough. */
-async function chooseSuite(
-  product: Product,
-  suites: readonly Suite[],
-  signal: AbortSignal | undefined,
-): Promise<Choice> {
-  const refusals: string[] = [];
-  for (const { title, read } of suites) {
-    try {
-      const apt = await read();
-      const found = await Promise.all(PACKAGES[product].map((pattern) => apt.newest(pattern)));
-      const roots = found.flatMap((one) => (one === undefined ? [] : [one.name]));
-      const version = roots.length < found.length ? undefined : found[0]?.version;
-      if (version !== undefined && isNewEnough(product, version)) {
-        return { apt, roots, version, suite: title };
-      }
-      refusals.push(`${title} offers version ${version ?? 'none'}`);
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (!(error instanceof RunError) || saysDiskFull(error.output)) throw error;
-      refusals.push(`${title} could not be read (${error.message})`);
-    }
-  }
-  const why = refusals.join('; ') || 'apt has no package source for this operating system release';
-  throw new Problem(
-    `${TITLE[product]} could not be downloaded: ${why}. Check the apt sources and the ` +
-      'network, or install it manually and add it to PATH.',
-    { code: 'DOWNLOAD_FAILED' },
-  );
-}

@@ -1,0 +1,101 @@
+import { Problem, saysDiskFull } from '../../../common/errors/problem.ts';
+import { seriesOf, SUPPORTED_SERIES } from '../../../common/mysql/series.ts';
+import { RunError } from '../../../common/system/run.ts';
+import { isNewEnough, MINIMUM, TITLE, type Product } from '../../../servers/programs/version.ts';
+import type { Apt } from './apt.ts';
+
+/** Names of the packages in the repositories of Debian, Ubuntu and MySQL. */
+const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
+  mysql: ['server', 'client'].map((part) => `^mysql-(community-)?${part}-core(-[0-9.]+)?$`),
+  redis: ['^redis-server$'],
+  nginx: ['^nginx$'],
+  restic: ['^restic$'],
+  wrk: ['^wrk$'],
+  sysbench: ['^sysbench$'],
+  keepalived: ['^keepalived$'],
+  nftables: ['^nftables$'],
+  iproute2: ['^iproute2$'],
+  prometheus: ['^prometheus$'],
+  haproxy: ['^haproxy$'],
+  'mysql-router': ['^mysql-router(-community)?$'],
+};
+
+/** A suite of the machine's mirrors. */
+export interface Suite {
+  readonly title: string;
+  /** Reads the suite's package lists on the first call, and caches the result. */
+  readonly read: () => Promise<Apt>;
+}
+
+interface Choice {
+  readonly apt: Apt;
+  /** The packages with the programs. */
+  readonly roots: readonly string[];
+  readonly version: string;
+  readonly suite: string;
+}
+
+interface ChoiceOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The only MySQL series to accept, such as `8.4`. Default: any supported series. */
+  readonly mysqlSeries?: string | undefined;
+}
+
+function acceptedSeries(requested = ''): readonly string[] {
+  if (requested === '') return SUPPORTED_SERIES;
+  if (/^\d+\.\d+$/.test(requested) && isNewEnough('mysql', requested)) return [requested];
+  throw new Problem(
+    `HOLDFAST_MYSQL_SERIES must be ${MINIMUM.mysql.join('.')} or a later series, not ${JSON.stringify(requested)}.`,
+    { code: 'INVALID_CONFIG' },
+  );
+}
+
+const otherSeriesHint = (series: string): string =>
+  ` To download MySQL ${series} instead, set HOLDFAST_MYSQL_SERIES=${series}. holdfast is tested ` +
+  `only with ${SUPPORTED_SERIES.join(' and ')}, and MySQL cannot downgrade its data to an older series.`;
+
+/**
+ * Chooses the first suite with an acceptable version. MySQL must be of a supported series, because
+ * a development suite can move to an untested one at any time.
+ * @throws Problem that lists what each suite offers
+ */
+export async function chooseSuite(
+  product: Product,
+  suites: readonly Suite[],
+  { signal, mysqlSeries }: ChoiceOptions,
+): Promise<Choice> {
+  const series = product === 'mysql' ? acceptedSeries(mysqlSeries) : undefined;
+  const isAcceptable = ({ version }: { readonly version: string }): boolean =>
+    series?.includes(seriesOf(version)) ?? isNewEnough(product, version);
+  const refusals: string[] = [];
+  let hint = '';
+  for (const { title, read } of suites) {
+    try {
+      const apt = await read();
+      const offers = await Promise.all(PACKAGES[product].map((pattern) => apt.candidates(pattern)));
+      const found = offers.flatMap((packages) => packages.find(isAcceptable) ?? []);
+      if (found[0] !== undefined && found.length === offers.length)
+        return {
+          apt,
+          roots: found.map(({ name }) => name),
+          version: found[0].version,
+          suite: title,
+        };
+      const newest = offers.every(({ length }) => length > 0) ? offers[0]?.[0]?.version : undefined;
+      refusals.push(`${title} offers version ${newest ?? 'none'}`);
+      if (series !== undefined && newest !== undefined && isNewEnough(product, newest))
+        hint ||= otherSeriesHint(seriesOf(newest));
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!(error instanceof RunError) || saysDiskFull(error.output)) throw error;
+      refusals.push(`${title} could not be read (${error.message})`);
+    }
+  }
+  const why = refusals.join('; ') || 'apt has no package source for this operating system release';
+  const what = series === undefined ? TITLE[product] : `MySQL ${series.join(' or ')}`;
+  throw new Problem(
+    `${what} could not be downloaded: ${why}. Check the apt sources and the ` +
+      `network, or install it manually and add it to PATH.${hint}`,
+    { code: 'DOWNLOAD_FAILED' },
+  );
+}
