@@ -11,7 +11,8 @@ import { pathsIn } from '../platform/local/stack/layout.ts';
 import { writeRecord } from '../platform/local/supervisor/record.ts';
 import { freeConfig } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
-import { run } from './program.ts';
+import { scopeOf } from './options/target.ts';
+import { createProgram, run } from './program.ts';
 
 let directory: string;
 before(() => (directory = temporaryDirectory('holdfast-cli-')));
@@ -229,4 +230,63 @@ test('control characters in logs and in errors are escaped', async () => {
   assert.equal(log, 'Table `a\\u001b[2J\\u009b\\u202eé`\tis full\n');
   assert.match((await cli(['status', '--data', `${data}\u001b[2J`]))[2], /escapes\\u001b\[2J\. /);
   assert.match((await cli(['a\u001b[2J']))[2], /unknown command 'a\\u001b\[2J'/);
+});
+
+/** The required arguments of commands. */
+const ARGUMENTS: Readonly<Record<string, string>> = {
+  seed: '--rows 1',
+  'database create': 'shop',
+  'database url': 'shop',
+  'database rotate': 'shop',
+  'account create': 'ann --role admin',
+  'account url': 'ann',
+  'account rotate': 'ann',
+  import: 'dump.sql',
+  'migrate check': 'mysql://ann@source.invalid/shop',
+  'migrate start': 'mysql://ann@source.invalid/shop',
+  monitoring: 'rules',
+  completion: 'bash',
+  failover: '--accept-loss',
+  'data keep': 'mysql-0',
+  'data discard': 'mysql-0',
+  kill: 'mysql-0 1',
+  'backup changes': '--from 10:00',
+  drill: 'all',
+  measure: 'all',
+  history: 'drill.jsonl',
+};
+
+test('every command uses --target kubernetes, refuses it, or warns that it has no effect', async (t) => {
+  const env = { KUBECONFIG: join(directory, 'missing') };
+  const commands = createProgram().commands.flatMap((command) => [
+    { name: command.name(), command },
+    ...command.commands.map((one) => ({ name: `${command.name()} ${one.name()}`, command: one })),
+  ]);
+  for (const { name, command } of commands) {
+    const scope = scopeOf(name);
+    if (scope === undefined && command.commands.length > 0) continue;
+    await t.test(name, async () => {
+      assert.ok(scope, `Add ${name} to cli/options/target.ts`);
+      const args = `${name} ${ARGUMENTS[name] ?? ''}`.trim().split(' ');
+      if (command.options.some(({ long }) => long === '--out'))
+        args.push('--out', join(directory, name));
+      const where = [
+        '--target',
+        'kubernetes',
+        '-n',
+        'elsewhere',
+        '--data',
+        join(directory, 'none'),
+      ];
+      const [code, out, error] = await cli([...where, ...args], env);
+      if (scope === 'any target') {
+        assert.equal(code, EXIT.ok);
+        assert.match(error, /^Warning: --target has no effect/m);
+      } else if (scope !== 'installation') {
+        assert.equal(code, EXIT.usage);
+        assert.match(error, /does not support Kubernetes/);
+      } else if (code === EXIT.ok) assert.match(out, /namespace\W+elsewhere/);
+      else assert.match(out + error, /No Kubernetes cluster is configured/);
+    });
+  }
 });

@@ -10,9 +10,10 @@ import { failureOf } from './failure.ts';
 import { addMigrateCommands } from './migrate/commands.ts';
 import { addDoctorCommand } from './operations/doctor-command.ts';
 import { addUpgradeCommand } from './operations/upgrade-command.ts';
+import { checkOptions } from './options/applicability.ts';
 import { dataPath, does, MAX_SEED, time, whole } from './options/arguments.ts';
+import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
-import { ON_KUBERNETES } from './options/target.ts';
 import { addConfigCommands, withSettings } from './settings/commands.ts';
 import { addTestingCommands } from './testing-commands.ts';
 
@@ -260,17 +261,10 @@ const helpWidth = (): number => Math.min(process.stdout.columns || 100, 100);
  */
 async function prepare(program: Command, command: Command): Promise<void> {
   const where = command.optsWithGlobals<Where>();
-  const { parent } = command;
-  const isNested = parent !== null && parent.parent !== null;
-  const name = isNested ? `${parent.name()} ${command.name()}` : command.name();
-  if (where.target === 'kubernetes' && !ON_KUBERNETES.has(name)) {
-    throw new UsageError(
-      `holdfast ${name} does not support Kubernetes. Omit --target kubernetes.`,
-      {
-        code: 'UNSUPPORTED_PLATFORM',
-      },
-    );
-  }
+  const invocation = invocationOf(command);
+  const { name } = invocation;
+  for (const warning of checkOptions(invocation))
+    program.configureOutput().writeErr?.(`Warning: ${warning}\n`);
   const keepsResults = name === 'bench' && command.opts()['keep'] === true;
   if (!IS_CHECKOUT && (name === 'site' || name === 'measure' || keepsResults)) {
     throw new UsageError(

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ERROR_CODES } from '../common/errors/codes.ts';
 import { EXIT } from '../common/terminal/command.ts';
-import { ON_KUBERNETES } from './options/target.ts';
+import { FOR_ONE_SHARD } from './options/shard.ts';
+import { scopeOf } from './options/target.ts';
 import { createProgram } from './program.ts';
 
 const pathOf = (name: string): string => join(import.meta.dirname, '../docs/reference', name);
@@ -14,8 +15,8 @@ const prose = (text: string): string => text.replaceAll('<', '&lt;');
 
 const code = (text: string): string => `\`${text}\``;
 
-/** Returns the name and a Markdown list item for each argument and option of the command. */
-function parameters(command: Command): (readonly [name: string, item: string])[] {
+/** Returns a Markdown list item for each argument and option of the command. */
+function items(command: Command): string[] {
   const help = command.createHelp();
   return [
     ...command.registeredArguments.map((one) => [one.name(), help.argumentDescription(one)]),
@@ -25,7 +26,7 @@ function parameters(command: Command): (readonly [name: string, item: string])[]
         one.flags,
         `${help.optionDescription(one)}${one.mandatory ? ' (required)' : ''}`,
       ]),
-  ].map(([name = '', text = '']) => [name, `- ${code(name)}: ${prose(text)}`]);
+  ].map(([name = '', text = '']) => `- ${code(name)}: ${prose(text)}`);
 }
 
 const commandsOf = (parent: Command, prefix = ''): (readonly [string, Command])[] =>
@@ -40,24 +41,21 @@ const commandsOf = (parent: Command, prefix = ''): (readonly [string, Command])[
 
 const program = createProgram();
 const commands = commandsOf(program);
-const items = (command: Command): string[] => parameters(command).map(([, item]) => item);
-const shared = new Set(
-  commands
-    .flatMap(([, command]) => items(command))
-    .filter((item, index, all) => item.startsWith('- `-') && all.indexOf(item) < index),
-);
-const localOnly = commands
-  .map(([name]) => name)
-  .filter((name) => ![...ON_KUBERNETES].some((one) => `${one} `.startsWith(`${name} `)));
+
+/** The global options that apply to a command. */
+function globalOptions(name: string): readonly string[] {
+  if (name === 'synth') return ['--namespace'];
+  if (name === 'chaos' || name === 'measure') return ['--target', '--namespace'];
+  if (scopeOf(name) === 'local installation') return ['--data'];
+  if (scopeOf(name) !== 'installation') return [];
+  return ['--data', '--target', '--namespace', ...(FOR_ONE_SHARD.has(name) ? ['--shard'] : [])];
+}
 
 function section([name, command]: readonly [string, Command]): string {
   const usage = `${name} ${command.usage()}`.replace(' [options]', '');
-  const common = parameters(command)
-    .filter(([, item]) => shared.has(item))
-    .map(([flags]) => code(/--\S+/.exec(flags)?.[0] ?? flags));
-  const takes = common.length === 0 ? '' : ` It takes ${common.join(', ')}.`;
-  const own = items(command).filter((item) => !shared.has(item));
-  return `### ${code(usage)}\n\n${prose(command.description())}.${takes}\n\n${own.join('\n')}`.trim();
+  const global = globalOptions(name).map(code).join(', ');
+  const list = [...items(command), ...(global === '' ? [] : [`- Global options: ${global}`])];
+  return `### ${code(usage)}\n\n${prose(command.description())}.\n\n${list.join('\n')}`.trim();
 }
 
 test('the CLI reference is up to date', (t) => {
@@ -65,16 +63,23 @@ test('the CLI reference is up to date', (t) => {
 
 ${GENERATED}
 
-Every command accepts \`--help\`, and all but these accept \`--target kubernetes\`:
-${localOnly.map(code).join(', ')}.
+Every command accepts \`--help\`. Each [command](#commands) lists its own options, and the global options that apply to it.
 
 ## Global options
 
 ${items(program).join('\n')}
 
-## Options of several commands
+## Options that do not apply
 
-${[...shared].join('\n')}
+A command refuses an option if ignoring it would act on another installation than the one you named:
+
+- \`--target kubernetes\`, if the command runs only locally. Instead of \`reload\`, use \`synth\` and \`kubectl apply\`.
+- \`--namespace\` or \`--url\` without \`--target kubernetes\`, unless \`--target local\`, \`--data\` or \`--here\` selects the
+  local installation.
+- \`--shard\`, if the command does not act on a single shard.
+
+With a superfluous option, such as \`--data\` on \`synth\`, the command runs and warns on standard error that the option has
+no effect. Defaults and environment variables never cause this warning.
 
 ## Values
 

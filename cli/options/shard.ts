@@ -4,7 +4,7 @@ import { shardDirectory } from '../../platform/local/shards/paths.ts';
 import { platformAt } from '../operations/running-stack.ts';
 
 /** Commands that act on one MySQL cluster, and so accept `--shard`. */
-const FOR_ONE_SHARD = new Set([
+export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'status',
   'logs',
   'mysql',

@@ -1,46 +1,69 @@
-/** Commands that accept `--target kubernetes`. */
-export const ON_KUBERNETES = new Set([
-  'config',
-  'synth',
-  'monitoring',
-  'status',
-  'doctor',
-  'scale',
-  'logs',
-  'mysql',
-  'import',
-  'migrate check',
-  'migrate start',
-  'migrate status',
-  'migrate verify',
-  'migrate cutover',
-  'migrate back',
-  'migrate cancel',
-  'migrate finish',
-  'database create',
-  'database url',
-  'database list',
-  'database rotate',
-  'account create',
-  'account url',
-  'account list',
-  'account rotate',
-  'switchover',
-  'upgrade-mysql',
-  'pause',
-  'resume',
-  'failover',
-  'kill',
-  'passwords change',
-  'backup',
-  'backup list',
-  'backup changes',
-  'data keep',
-  'data discard',
-  'drill',
-  'chaos',
-  'measure',
-  'completion',
-  'dashboard',
-  'reload',
-]);
+/** What a command acts on. This determines whether `--target`, `--namespace` and `--data` apply. */
+export type Scope =
+  /** An installation on the platform that `--target` selects. */
+  | 'installation'
+  /** The local installation in `--data`. */
+  | 'local installation'
+  /** Files or temporary servers on this machine. */
+  | 'this machine'
+  /** Nothing that depends on the target. */
+  | 'any target';
+
+const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
+  installation: [
+    'config',
+    'monitoring',
+    'status',
+    'doctor',
+    'scale',
+    'logs',
+    'mysql',
+    'import',
+    'migrate check',
+    'migrate start',
+    'migrate status',
+    'migrate verify',
+    'migrate cutover',
+    'migrate back',
+    'migrate cancel',
+    'migrate finish',
+    'database create',
+    'database url',
+    'database list',
+    'database rotate',
+    'account create',
+    'account url',
+    'account list',
+    'account rotate',
+    'switchover',
+    'upgrade-mysql',
+    'pause',
+    'resume',
+    'failover',
+    'kill',
+    'passwords change',
+    'backup',
+    'backup list',
+    'backup changes',
+    'data keep',
+    'data discard',
+    'drill',
+    'chaos',
+    'measure',
+    'dashboard',
+  ],
+  'local installation': ['start', 'stop', 'seed', 'footprint', 'reset', 'reload', 'restore'],
+  'this machine': ['history', 'simulate', 'site', 'conformance', 'bench'],
+  'any target': ['synth', 'completion'],
+};
+
+/**
+ * @param name the command name, such as `backup list`
+ * @returns undefined for a group of subcommands, such as `database`
+ */
+export const scopeOf = (name: string): Scope | undefined =>
+  (Object.keys(COMMANDS) as Scope[]).find((scope) => COMMANDS[scope].includes(name));
+
+/** Whether the command accepts `--target kubernetes`. */
+export const acceptsKubernetes = (name: string): boolean =>
+  scopeOf(name) === 'installation' || scopeOf(name) === 'any target';

@@ -24,7 +24,7 @@ export const withNamespace = (command: Command): Command =>
 /** Declares the commands that show and apply the configuration. */
 export function addConfigCommands(program: Command): void {
   program.commandsGroup('Configuration:');
-  withSettings(program.command('config'))
+  withNamespace(withSettings(program.command('config')))
     .description('Print the settings that a start would use, and their sources')
     .option('--json', 'print JSON')
     .action(does(async () => (await import('./config.ts')).config));
@@ -44,7 +44,7 @@ export function addConfigCommands(program: Command): void {
     .description('Generate the Kubernetes manifests')
     .option('--out <dir>', 'a new directory, or one that contains only manifests', path, 'dist')
     .action(does(async () => (await import('../../charts-ts/main.ts')).synth));
-  withSettings(program.command('monitoring'))
+  withNamespace(withSettings(program.command('monitoring')))
     .description('Print a configuration file for Prometheus or Grafana')
     .addArgument(
       new Argument('<file>', 'alerting rules, scrape configuration or Grafana dashboard').choices([
@@ -54,8 +54,5 @@ export function addConfigCommands(program: Command): void {
       ]),
     )
     .option('--name <name>', 'namespace label of a local installation (default: local)')
-    .hook('preAction', (command) => {
-      command.setOptionValue('hasNamespace', program.getOptionValueSource('namespace') === 'cli');
-    })
     .action(does(async () => (await import('./monitoring.ts')).monitoring));
 }

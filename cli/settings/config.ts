@@ -5,6 +5,12 @@ import { isTree } from '../../config/tree.ts';
 import { loadLocalConfig } from '../../platform/local/stack/config.ts';
 import { withScaledCounts } from '../../platform/local/stack/scaled-counts.ts';
 
+interface Options extends Where, Sources {
+  readonly json?: boolean;
+  /** Whether `--namespace` was given. It then overrides the setting. */
+  readonly hasNamespace: boolean;
+}
+
 const VALUE_WIDTH = 24;
 
 const textOf = (value: unknown): string => {
@@ -19,12 +25,17 @@ export async function config({
   data,
   json,
   settings,
-  set,
-}: Where & Sources & { readonly json?: boolean }): Promise<number> {
+  set = [],
+  namespace,
+  hasNamespace,
+}: Options): Promise<number> {
   const loaded =
     target === 'local'
       ? withScaledCounts(loadLocalConfig({ settings, set }), data)
-      : loadSettings(target, { settings, set });
+      : loadSettings(target, {
+          settings,
+          set: hasNamespace ? [...set, `namespace=${namespace}`] : set,
+        });
   printWarnings(loaded.warnings);
   const rows = [...printable(loaded)];
   if (json === true) {

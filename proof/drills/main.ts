@@ -172,7 +172,7 @@ const HEAL_MS = { local: 90_000, kubernetes: 240_000 } as const;
 /** `holdfast chaos`: injects random faults, one at a time. */
 export async function chaos(options: ChaosOptions): Promise<number> {
   const { minutes, seed, out: outDir, target } = options;
-  const plan = { minutes, seed, outDir, healMs: HEAL_MS[target] };
+  const plan = { minutes, seed, outDir, healMs: HEAL_MS[target] * options.slack };
   if (target === 'local') {
     const local = { ...plan, kinds: LOCAL_KINDS, load: DRILL_LOAD };
     return await withDashboard(outDir, (common) => chaosOn(new OwnStages(common), local, options));

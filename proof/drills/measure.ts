@@ -26,6 +26,8 @@ export async function measure(options: DrillOptions, names: readonly string[]): 
     all = { ...all, stack: { ...circumstances, ...(await measureStack()) } };
     writeFigures(all);
   }
+  if (options.target !== 'local' && names.includes(STACK))
+    say('Skipped: stack, which measures only a local installation.');
   const drills = names.filter((name) => name !== STACK);
   if (drills.length === 0) return EXIT.ok;
   const { outcomes, passed } = await runDrills(options, drills);

@@ -1,0 +1,157 @@
+/*
+ * No option is silently ignored. An option that does not apply is refused if the command would act
+ * on another installation than the one named. Otherwise it gets a warning, so that scripts that
+ * pass the same options to every command keep working. shard.ts checks `--shard`.
+ */
+import { UsageError } from '../../common/terminal/command.ts';
+import type { Invocation } from './invocation.ts';
+import { acceptsKubernetes, scopeOf } from './target.ts';
+
+/** If `applies` is true, the flags have no effect. `reason` continues "--flag has no effect". */
+type Rule = readonly [applies: boolean, flags: readonly string[], reason: string];
+
+const LOCATION = ['--target', '--namespace', '--data'];
+const KUBERNETES_ONLY = ['--namespace', '--url'];
+const DRILL_RUN = ['--runs', '--slack', '--out', '--json', '--url', '--namespace', '--data'];
+
+const SIZED_BENCHMARKS = new Set(['all', 'backup', 'large-database', 'migration', 'recovery']);
+const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
+const UNTIMED_BENCHMARKS = new Set([
+  ...SINGLE_RUN_BENCHMARKS,
+  'migration',
+  'failover',
+  'failover-steps',
+  'mysql-primary-kill',
+  'peers-kill',
+]);
+
+const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonly Rule[]>> = {
+  synth: () => [
+    [true, ['--target', '--data'], 'on synth, which always generates Kubernetes manifests'],
+  ],
+  completion: ({ operands }) => [[operands.length === 1, LOCATION, 'on the completion script']],
+  dashboard: ({ operands, target }) => [
+    [operands.length > 0, LOCATION, 'on the replay of a recording'],
+    [
+      operands.length === 0 && target === 'local',
+      ['--port'],
+      'on a local installation, which serves its own dashboard',
+    ],
+  ],
+  logs: ({ operands }) => [[operands.length === 0, ['--follow'], 'without a process name']],
+  import: ({ given }) => [
+    [
+      given.has('--check'),
+      [...LOCATION, '--shard', '--replace'],
+      'with --check, which reads only the file',
+    ],
+  ],
+  monitoring: ({ operands }) => [
+    [operands[0] === 'dashboard', ['--name', '--namespace'], 'on the Grafana dashboard'],
+  ],
+  'upgrade-mysql': ({ given }) => [
+    [given.has('--check'), ['--replicas-only', '--yes'], 'with --check'],
+  ],
+  drill: ({ operands, given, target }) => [
+    [
+      operands.length === 0,
+      [...DRILL_RUN, '--slowdown', '--minutes', '--no-time-limits', '--production', '--here'],
+      'on the list of drills',
+    ],
+    [
+      target === 'kubernetes',
+      ['--here'],
+      'on Kubernetes, where drills always use the running installation',
+    ],
+    [
+      target === 'local' && !given.has('--here'),
+      ['--data'],
+      'without --here: the drill uses a temporary stack',
+    ],
+    [given.has('--no-time-limits'), ['--slack'], 'with --no-time-limits'],
+    [
+      !operands.some((name) => name.startsWith('cpu-shortage')),
+      ['--minutes'],
+      'except on the cpu-shortage drills',
+    ],
+  ],
+  chaos: ({ target }) => [
+    [target === 'local', ['--data'], 'on chaos, which uses a temporary stack'],
+  ],
+  measure: ({ operands, target }) => [
+    [true, ['--json'], 'on measure, which writes its results to the documentation'],
+    [target === 'local', ['--data'], 'on measure, which uses a temporary stack'],
+    [operands.every((name) => name === 'stack'), ['--runs', '--slack', '--out'], 'without a drill'],
+  ],
+  simulate: ({ given }) => [[given.has('--show'), ['--seeds', '--workers'], 'with --show']],
+  bench: ({ operands }) => [
+    [
+      operands.length === 0,
+      ['--pairs', '--seconds', '--gigabytes', '--production', '--keep'],
+      'on the list of benchmarks',
+    ],
+    [!operands.some((name) => SIZED_BENCHMARKS.has(name)), ['--gigabytes'], 'on these benchmarks'],
+    [operands.every((name) => SINGLE_RUN_BENCHMARKS.has(name)), ['--pairs'], 'on these benchmarks'],
+    [operands.every((name) => UNTIMED_BENCHMARKS.has(name)), ['--seconds'], 'on these benchmarks'],
+  ],
+};
+
+/** Whether the command line explicitly selects this machine, and not only by default. */
+const selectsLocal = ({ target, given }: Invocation): boolean =>
+  target === 'local' && ['--target', '--data', '--here'].some((flag) => given.has(flag));
+
+function scopeRules(invocation: Invocation): readonly Rule[] {
+  const { name, target } = invocation;
+  const scope = scopeOf(name);
+  if (scope === 'any target') return [];
+  return [
+    [scope === 'this machine', ['--data', '--namespace'], `on ${name}, which uses no installation`],
+    [target === 'kubernetes', ['--data'], 'with --target kubernetes'],
+    [selectsLocal(invocation), KUBERNETES_ONLY, 'on a local installation'],
+  ];
+}
+
+function refuseUnsupportedTarget({ name, target, operands }: Invocation): void {
+  const measuresStack = name === 'measure' && operands.every((one) => one === 'stack');
+  if (target === 'local' || (acceptsKubernetes(name) && !measuresStack)) return;
+  const remedy =
+    name === 'reload'
+      ? 'To change settings there, run npx holdfast synth, then kubectl apply -f dist/.'
+      : 'Omit --target kubernetes.';
+  throw new UsageError(
+    `holdfast ${measuresStack ? 'measure stack' : name} does not support Kubernetes. ${remedy}`,
+    { code: 'UNSUPPORTED_PLATFORM' },
+  );
+}
+
+/** Refuses a flag that names an installation on Kubernetes when the command would run locally. */
+function refuseMissingTarget({ name, target }: Invocation, flag: string): void {
+  if (target === 'kubernetes' || scopeOf(name) === 'any target' || !KUBERNETES_ONLY.includes(flag))
+    return;
+  const remedy = acceptsKubernetes(name)
+    ? `Add --target kubernetes, or omit ${flag}`
+    : `Omit ${flag}`;
+  throw new UsageError(
+    `${flag} names an installation on Kubernetes, but holdfast ${name} would act on a local one. ${remedy}.`,
+  );
+}
+
+/**
+ * Checks that every option on the command line applies to the command.
+ * @returns a warning for each option that has no effect
+ * @throws UsageError if the command would act on another installation than the one named
+ */
+export function checkOptions(invocation: Invocation): readonly string[] {
+  refuseUnsupportedTarget(invocation);
+  const rules = [
+    ...(COMMAND_RULES[invocation.name]?.(invocation) ?? []),
+    ...scopeRules(invocation),
+  ];
+  const warnings: string[] = [];
+  for (const flag of invocation.given) {
+    const [, , reason] = rules.find(([applies, flags]) => applies && flags.includes(flag)) ?? [];
+    if (reason === undefined) refuseMissingTarget(invocation, flag);
+    else warnings.push(`${flag} has no effect ${reason}.`);
+  }
+  return warnings;
+}
