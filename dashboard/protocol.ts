@@ -184,15 +184,7 @@ type Content =
       readonly parts: readonly Part[];
       readonly gone?: readonly string[];
     }
-  /** The operator's status. `epoch` and `primary` are null while the operator does not respond. */
-  | {
-      readonly kind: 'operator';
-      readonly at: number;
-      readonly epoch: number | null;
-      readonly primary: string | null;
-      readonly reason: string;
-      readonly expectedFailoverSeconds?: number | null;
-    }
+  | ({ readonly kind: 'operator'; readonly at: number; readonly reason: string } & OperatorSummary)
   /**
    * The latest restorable time (`until`), and when a full backup was last verified (`provenAt`).
    */
@@ -253,3 +245,18 @@ export interface Migration {
   readonly problem?: string;
   readonly isBroken?: boolean;
 }
+
+/** The fields of the operator's status that the browser uses. The server passes them through. */
+export interface OperatorSummary {
+  readonly epoch: number | null;
+  readonly primary: string | null;
+  /** Missing in recordings up to 0.3.0. */
+  readonly expectedFailoverSeconds?: number | null;
+}
+
+/** The summary while the operator does not respond. */
+export const UNKNOWN_OPERATOR: OperatorSummary = {
+  epoch: null,
+  primary: null,
+  expectedFailoverSeconds: null,
+};

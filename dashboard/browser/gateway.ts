@@ -24,6 +24,6 @@ export function drawGateway(world: World): void {
   }
   write('endpoint', gateway?.address ?? '–');
   write('read-endpoint', gateway?.readAddress ?? '–');
-  write('holding', waitingText(gateway, world.expectedFailoverSeconds));
+  write('holding', waitingText(gateway, world.operator));
   byId('holding').dataset['holds'] = String(waiting > 0 || gateway?.throttled !== undefined);
 }

@@ -73,7 +73,12 @@ test('adds up the throttled sessions of all gateways and shards', async () => {
     throttledSessions.set({ shard }, 10);
   }
   await poll();
-  assert.equal(waitingText(watch.view, 1.3), '20 throttled; failover 1.3 s');
+  const oldOperator = { epoch: 1, primary: 'mysql-0' };
+  assert.equal(waitingText(watch.view, oldOperator), '20 sessions throttled');
+  assert.equal(
+    waitingText(watch.view, { ...oldOperator, expectedFailoverSeconds: 1.3 }),
+    '20 throttled; failover 1.3 s',
+  );
 });
 
 test('a KILL is not reported as a failover episode, and is not counted in the next one', async () => {

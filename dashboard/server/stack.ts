@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupView } from '../../backup/status.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import { UNKNOWN_OPERATOR } from '../protocol.ts';
 import type { Details, Fault, Migration, News, Order, Part, Said, VirtualIp } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import { EventLog } from './event-log.ts';
@@ -280,15 +281,17 @@ export class WatchedStack {
   }
 
   #operatorNews(): News & { kind: 'operator' } {
+    // The lists are left out: members and events are published separately, and tables are not shown.
     const {
-      epoch = null,
-      primary = null,
+      members: _members,
+      events: _events,
+      keylessTables: _tables,
       decision,
-      expectedFailoverSeconds = null,
+      ...view
     } = this.#operator ?? {};
     const remedy = decision?.remedy?.replace(/\.$/, '');
     const reason = [decision?.reason, remedy].filter(Boolean).join('. ');
-    return { kind: 'operator', at: Date.now(), epoch, primary, reason, expectedFailoverSeconds };
+    return { ...UNKNOWN_OPERATOR, ...view, kind: 'operator', at: Date.now(), reason };
   }
 
   /** Publishes the components that have changed. */

@@ -1,4 +1,4 @@
-import type { GatewayCounts, GatewayView } from '../protocol.ts';
+import type { GatewayCounts, GatewayView, OperatorSummary } from '../protocol.ts';
 import { number } from './words.ts';
 
 /** A number with its noun, such as "1 statement" or "2 statements". */
@@ -10,7 +10,8 @@ export const connectionsOf = (gateway: GatewayView | null): number =>
   Object.values(gateway?.connections ?? {}).reduce((sum, one) => sum + one, 0);
 
 /** Describes waiting or throttled sessions, such as "3 throttled; failover 1.3 s". */
-export function waitingText(gateway: GatewayView | null, failoverSeconds: number | null): string {
+export function waitingText(gateway: GatewayView | null, operator: OperatorSummary | null): string {
+  const failoverSeconds = operator?.expectedFailoverSeconds ?? null;
   const { waiting = 0, throttled } = gateway ?? {};
   if (waiting > 0) return `${counted(waiting, 'session')} waiting`;
   if (failoverSeconds === null)

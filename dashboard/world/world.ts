@@ -5,6 +5,7 @@ import type {
   Load,
   Migration,
   News,
+  OperatorSummary,
   Part,
   Said,
   State,
@@ -53,7 +54,7 @@ export class World {
   primary: string | null = null;
   /** The reason for the operator's current decision. */
   reason = '';
-  expectedFailoverSeconds: number | null = null;
+  operator: OperatorSummary | null = null;
   backup: Extract<News, { kind: 'backup' }> | null = null;
   where: Hello['where'] = 'machine';
   /** The faults that the user can inject on this platform. */
@@ -93,7 +94,7 @@ export class World {
         return this.#update(news);
       case 'operator':
         Object.assign(this, { epoch: news.epoch, primary: news.primary, reason: news.reason });
-        this.expectedFailoverSeconds = news.expectedFailoverSeconds ?? null;
+        this.operator = news;
         return;
       case 'backup':
         this.backup = news;
