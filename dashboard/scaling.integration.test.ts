@@ -9,7 +9,7 @@ import { pathsIn } from '../platform/local/stack/layout.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import type { Verdict } from './protocol.ts';
-import { Visitor } from './visitor.ts';
+import { Visitor } from './testing/visitor.ts';
 import { World } from './world/world.ts';
 
 const OPTIONS = { timeout: 175_000 };

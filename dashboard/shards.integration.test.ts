@@ -6,7 +6,7 @@ import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { News } from './protocol.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
-import { Visitor } from './visitor.ts';
+import { Visitor } from './testing/visitor.ts';
 
 const OPTIONS = { timeout: 300_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const WAIT_MS = 90_000;

@@ -11,6 +11,8 @@ const LIB = path.join(ROOT, 'lib');
 const TSC = path.join(ROOT, 'node_modules/typescript/bin/tsc');
 
 const TEST_CODE = /\.test\.ts$|\/(testing|snapshots)\//;
+/** Directories whose assets are used only in a checkout. */
+const CHECKOUT_ONLY = /^proof\/(compatibility|migration|oracle|site|suites|workloads)\//;
 /** Files that the programs read at run time. */
 const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg)$/;
 /**
@@ -21,12 +23,13 @@ const BROWSER_CODE = /^dashboard\/(browser\/.*|world\/.*|protocol)\.ts$/;
 function assetsIn(directory) {
   return readdirSync(path.join(ROOT, directory), { recursive: true, encoding: 'utf8' })
     .map((name) => `${directory}/${name}`)
-    .filter((file) => !TEST_CODE.test(file) && (ASSET.test(file) || BROWSER_CODE.test(file)));
+    .filter((file) => !TEST_CODE.test(file) && !CHECKOUT_ONLY.test(file))
+    .filter((file) => ASSET.test(file) || BROWSER_CODE.test(file));
 }
 
 rmSync(LIB, { recursive: true, force: true });
 // Skip type checking, which `npm run check` does. Log to stderr, because `npm pack` uses stdout.
-execFileSync(process.execPath, [TSC, '-p', 'tsconfig.build.json', '--noCheck'], {
+execFileSync(process.execPath, [TSC, '-p', 'tsconfig.package.json', '--noCheck'], {
   cwd: ROOT,
   stdio: ['ignore', process.stderr, process.stderr],
 });

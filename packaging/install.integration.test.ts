@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cpSync, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { after, test, type TestContext } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 import { reservePorts } from '../proof/harness/ports.ts';
 import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { User } from './testing.ts';
+import { brokenLinksIn } from './testing/links.ts';
+import { User } from './testing/user.ts';
 
 const LONG = { timeout: 600_000 };
 const user = new User();
@@ -102,6 +104,38 @@ async function checkExports(cwd: string, env: Record<string, string>): Promise<v
   });
 }
 
+/** The modules that a compiled file imports by a relative path, or starts as programs. */
+function modulesUsedBy(root: string, file: string): readonly string[] {
+  const code = readFileSync(join(root, file), 'utf8');
+  const imported = [...code.matchAll(/(?:from |import\()["'](\.[^"']+\.c?js)["']/g)];
+  const started = [...code.matchAll(/programPath\(["']([^"']+)\.ts["']/g)];
+  return [
+    ...imported.map(([, path = '']) => join(dirname(file), path)),
+    ...started.map(([, path = '']) => `lib/${path}.js`),
+  ];
+}
+
+/** Kills the primary under the example client, then runs a drill, as the README does. */
+async function checkQuickStart(
+  cwd: string,
+  holdfast: string,
+  env: Record<string, string>,
+): Promise<void> {
+  const { stdout: url } = await user.run(cwd, `${holdfast} database create shop`, env);
+  const client = 'exec node node_modules/holdfast/examples/node/counter.mjs 2>&1';
+  using counter = user.start(cwd, client, { DATABASE_URL: url.trim() });
+  const kill = `kill -9 $(${holdfast} status | awk '$2 == "primary" { print $4 }')`;
+  const servers = new Set<string>();
+  for await (const line of createInterface(counter.stdout ?? assert.fail())) {
+    const server = /^(\d+) writes, counter \1, server (\d+)$/.exec(line)?.[2];
+    assert.ok(server, line);
+    if (servers.size === 0) await user.run(cwd, kill, env);
+    if (servers.add(server).size === 2) break;
+  }
+  assert.equal(servers.size, 2);
+  await user.run(cwd, `${holdfast} drill mysql-primary-kill --here --no-time-limits >&2`, env);
+}
+
 test(
   'a local install from the tarball supports start, the dashboard, synth and both exports',
   LONG,
@@ -127,6 +161,30 @@ test(
         [],
       );
     });
+    const root = join(cwd, 'node_modules/holdfast');
+    const packed = globSync('{*,!(node_modules)/**/*}', { cwd: root });
+    await t.test('ships no test helpers, and no suite that runs only in a checkout', () => {
+      const unwanted =
+        /\/(testing|fixtures|snapshots)[/.]|proof\/(oracle|compatibility|migration|suites|workloads)\//;
+      assert.deepEqual(
+        packed.filter((file) => unwanted.test(file)),
+        [],
+      );
+    });
+    await t.test('ships every module that its code imports or starts', () => {
+      const modules = packed.filter((file) => /^lib\/.*\.js$/.test(file));
+      const needed = modules.flatMap((file) => modulesUsedBy(root, file));
+      assert.ok(needed.includes('lib/operator/main.js'));
+      assert.deepEqual(
+        needed.filter((file) => !existsSync(join(root, file))),
+        [],
+      );
+    });
+    await t.test('ships the target of every link in its documentation', () => {
+      const documents = packed.filter((file) => file.endsWith('.md'));
+      assert.ok(documents.includes('README.md') && documents.includes('docs/guides/install.md'));
+      assert.deepEqual(brokenLinksIn(root, documents), []);
+    });
     await t.test('refuses the commands that need a checkout', async () => {
       for (const command of ['site', 'measure stack', 'bench --keep all']) {
         await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
@@ -137,6 +195,11 @@ test(
     });
   },
 );
+
+slowTest('a local install from the tarball runs the quick start', LONG, async (t) => {
+  const installed = await install('quick-start', await tarball(), 'local');
+  await checkStart(t, installed, (env) => checkQuickStart(installed.cwd, installed.holdfast, env));
+});
 
 for (const scope of ['global', 'local'] as const)
   slowTest(

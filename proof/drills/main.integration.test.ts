@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { isAlive } from '../../common/system/processes.ts';
 import { readRecording } from '../../dashboard/server/recording.ts';
-import { Visitor } from '../../dashboard/visitor.ts';
+import { Visitor } from '../../dashboard/testing/visitor.ts';
 import { readRecord } from '../../platform/local/supervisor/record.ts';
 import { startCli } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';

@@ -7,7 +7,7 @@ import {
   podNames,
 } from '../../../common/deployment/kubernetes.ts';
 import type { News, Part } from '../../../dashboard/protocol.ts';
-import { Visitor } from '../../../dashboard/visitor.ts';
+import { Visitor } from '../../../dashboard/testing/visitor.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { Forwards } from '../../../platform/kubernetes/forwards.ts';
 import { servedCertificate } from '../../../platform/kubernetes/testing.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { News, Order } from './protocol.ts';
+import type { News, Order } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
