@@ -11,6 +11,7 @@ const edit = (file: string, find: string, replace: string): Edit => ({
 export const DURABILITY_MUTANTS = [
   {
     name: 'restarted-witness',
+    scenario: 'forgotten-by-all',
     rule:
       'A replica that restarted with an unsynced relay log counts toward a quorum only with its ' +
       'guarantor.',
@@ -18,11 +19,13 @@ export const DURABILITY_MUTANTS = [
   },
   {
     name: 'guarantor-ignored',
+    scenario: 'forgotten-by-all',
     rule: 'A restarted replica counts toward a quorum if its guarantor is present.',
     edits: [edit('decide/witness', 'name === status.guarantor', "name === ''")],
   },
   {
     name: 'judged-by-new-mode',
+    scenario: 'forgotten-before-a-change',
     rule: 'The durability mode before a restart determines whether a replica may have lost writes.',
     edits: [
       edit(
@@ -34,21 +37,25 @@ export const DURABILITY_MUTANTS = [
   },
   {
     name: 'stale-guarantor',
+    scenario: 'guarantor-suffices',
     rule: 'A replica records a new guarantor before it follows another primary.',
     edits: [edit('mysql/control', '(status.guarantor ?? name) !== name', 'false')],
   },
   {
     name: 'primary-keeps-guarantor',
+    scenario: 'guarantor-suffices',
     rule: 'A promoted member needs no guarantor.',
     edits: [edit('act/promote', 'status.guarantor !== undefined', 'false')],
   },
   {
     name: 'election-without-witnesses',
+    scenario: 'guarantor-not-fenced',
     rule: 'The witnesses are counted again among the fenced members.',
     edits: [edit('act/elect', 'doubt !== undefined', 'false')],
   },
   {
     name: 'witness-before-catch-up',
+    scenario: 'forgotten-in-flight',
     rule: 'A restarted replica is a witness again only once it has caught up.',
     edits: [
       edit(
@@ -60,6 +67,7 @@ export const DURABILITY_MUTANTS = [
   },
   {
     name: 'catch-up-without-commits-in-flight',
+    scenario: 'forgotten-in-flight',
     rule: 'A restarted replica also catches up with the commits in flight.',
     edits: [
       edit('act/durability', 'await controlOf(context, primary).inOwnSession(commitNothing);', ''),
@@ -67,6 +75,7 @@ export const DURABILITY_MUTANTS = [
   },
   {
     name: 'guarantor-never-cleared',
+    scenario: 'witness-again-to-synced',
     rule: 'A replica that has caught up in the synced mode needs no guarantor.',
     edits: [edit('act/durability', 'resumeSyncs(control)', 'undefined')],
   },

@@ -14,16 +14,19 @@ const script = editOf('proof/simulation/mysql/rewind.ts');
 export const REWIND_MUTANTS = [
   {
     name: 'rewind-too-far',
+    scenario: 'rewound-after-crash',
     rule: 'Only transactions that the primary lacks are cut.',
     edits: [decision('.slice(lastKept + 1)', '.slice(lastKept)')],
   },
   {
     name: 'rewind-to-any-primary',
+    scenario: 'rewind-by-a-deposed-primary',
     rule: 'A quorum must confirm that the primary has the latest epoch.',
     edits: [decision('witnesses.length < quorum(members.length) || isHalfDone(members)', 'false')],
   },
   {
     name: 'rewind-without-order',
+    scenario: 'forgotten-by-all',
     rule: 'Without a later primary, a member starts with its whole log.',
     edits: [
       script('WAIT_MS.order)) return this.end();', 'WAIT_MS.order)) return this.#obey(from);'),
@@ -31,31 +34,37 @@ export const REWIND_MUTANTS = [
   },
   {
     name: 'rewind-delays-election',
+    scenario: 'no-rewind-behind-a-backlog',
     rule: 'A member does not wait for a rewind command while a long backlog delays the election.',
     edits: [script('peers.filter(isLagging)', '[]')],
   },
   {
     name: 'rewind-closed-log',
+    scenario: 'stopped-with-hung-commits',
     rule: 'Only a log that awaits crash recovery is cut.',
     edits: [script('rewinds && disk.awaitsRecovery', 'rewinds')],
   },
   {
     name: 'rewind-unsaved',
+    scenario: 'wrong-cut',
     rule: 'The tail is saved before it is cut.',
     edits: [script('[saveTail, renewUuid, truncate]', '[renewUuid, truncate, saveTail]')],
   },
   {
     name: 'rewind-after-demotion',
+    scenario: 'rewound-after-partition',
     rule: 'An old primary with hung commits is killed, not demoted.',
     edits: [editOf('operator/act/repairs.ts')('await killIfHung(context, member)', 'false')],
   },
   {
     name: 'rewind-reuses-gtids',
+    scenario: 'rewound-after-partition',
     rule: 'A member gets a new server_uuid before the cut.',
     edits: [script('[saveTail, renewUuid, truncate]', '[saveTail, truncate, renewUuid]')],
   },
   {
     name: 'rewind-trusted',
+    scenario: 'wrong-cut',
     rule: 'The GTID comparison also finds transactions that were cut from the log but remain in the data.',
     edits: [
       editOf('operator/decide/compare.ts')(
@@ -66,11 +75,13 @@ export const REWIND_MUTANTS = [
   },
   {
     name: 'rewind-without-fallback',
+    scenario: 'wrong-cut',
     rule: 'After a wrong cut, the re-seed needs no administrator.',
     edits: [decision('!isSameLineage(uuidIn(key), serverUuid)', 'true')],
   },
   {
     name: 'rewind-decided-by-script',
+    scenario: 'wrong-cut',
     rule: 'The script cuts only where the operator says.',
     edits: [script('Number(order) / BYTES', 'from')],
   },

@@ -13,20 +13,22 @@ const ALONE = Number(process.env['MUTANT_SEEDS'] ?? 0);
 /** The seeds that vary each scenario's timing. */
 const TIMES = [1, 2, 3, 4, 5];
 
-for (const { name, rule, edits } of MUTANTS) {
+/** Returns the scenarios' schedules with every timing, first with rewind and then without. */
+function variantsOf(scenarios: typeof SCENARIOS) {
+  const timings = scenarios.flatMap(({ schedule }) =>
+    [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),
+  );
+  return [...timings, ...timings.map((one) => ({ ...one, rewind: 'unsupported' as const }))];
+}
+
+for (const { name, scenario, rule, edits } of MUTANTS) {
   test(`${name} is caught: ${rule}`, { timeout: 600_000 }, async () => {
-    const scenarios =
+    const expected = SCENARIOS.filter((one) => one.name === scenario);
+    assert.equal(expected.length, 1, `no scenario is named ${scenario}`);
+    const schedules =
       ALONE > 0
-        ? []
-        : SCENARIOS.flatMap(({ schedule }) =>
-            [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),
-          );
-    const fallbacks = scenarios.map((one) => ({ ...one, rewind: 'unsupported' as const }));
-    const schedules = [
-      ...scenarios,
-      ...fallbacks,
-      ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS),
-    ];
+        ? seededSchedules(1, ALONE)
+        : [...variantsOf(expected), ...variantsOf(SCENARIOS), ...seededSchedules(1, SEEDS)];
     const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });
     assert.notEqual(
       violations.length,
