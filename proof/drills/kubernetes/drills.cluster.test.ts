@@ -37,6 +37,17 @@ const DRILL = { timeout: 900_000 };
 const installation = new Installation(NAMESPACE);
 const { holdfast } = installation;
 
+const operator = async (): Promise<OperatorView | null> => {
+  const status: unknown = JSON.parse(await holdfast('status', '--json'));
+  return (status as { readonly operator: OperatorView | null }).operator;
+};
+
+// A member that is still joining or catching up cannot take over.
+const isHealthy = async (): Promise<boolean> => {
+  const view = await operator();
+  return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
+};
+
 before(() => installation.prepare(), SETUP);
 after(() => installation.remove(), SETUP);
 
@@ -58,25 +69,24 @@ test(
   },
 );
 
-test('an application in another namespace logs in through the gateway', DRILL, async (t) => {
+test("gateway sessions survive the deletion of the primary's pod", DRILL, async (t) => {
   const application = await Application.start(t, installation);
   assert.deepEqual(await application.query('SELECT CURRENT_USER(), @@read_only'), [['shop@%', 0]]);
+  await waitFor('healthy members', isHealthy, 120_000, 1000);
+  const deleted = await installation.primary();
+  const failures = await application.writeDuring(t, async () => {
+    await installation.run(['delete', 'pod', deleted], { timeoutMs: 300_000 });
+  });
+  assert.deepEqual(failures, []);
+  assert.notEqual(await installation.primary(), deleted);
+  await installation.rolledOut('statefulset/mysql');
 });
 
 test(
   'the status, switchover, mysql, pause, resume and logs commands work on Kubernetes',
   DRILL,
   async () => {
-    const operator = async (): Promise<OperatorView | null> => {
-      const status: unknown = JSON.parse(await holdfast('status', '--json'));
-      return (status as { readonly operator: OperatorView | null }).operator;
-    };
     const to = (await operator())?.primary === 'mysql-1' ? 'mysql-2' : 'mysql-1';
-    // A member that is still joining or catching up cannot take over.
-    const isHealthy = async (): Promise<boolean> => {
-      const view = await operator();
-      return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
-    };
     await waitFor('healthy members', isHealthy, 120_000, 1000);
     await holdfast('switchover', to);
     assert.equal(await holdfast('mysql', '-N', '-e', 'SELECT @@hostname'), `${to}\n`);
