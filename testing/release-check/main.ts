@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { Command } from 'commander';
 import { readResults, record, tableOf } from './results.ts';
-import { ROWS, type Row } from './rows.ts';
+import { needsIdleMachine, ROWS, type Row } from './rows.ts';
 import { runRows } from './run-rows.ts';
 
 const command = new Command('release-check')
@@ -32,7 +32,8 @@ const git = (...args: string[]): string => execFileSync('git', args, { encoding:
 
 function matching(pattern: string): readonly Row[] {
   const rows = ROWS.filter(({ name }) => new RegExp(pattern).test(name));
-  if (rows.length === 0) command.error(`No row matches "${pattern}". List them with --list.`);
+  if (rows.length === 0)
+    command.error(`No row matches "${pattern}". List them with npm run release-check -- --list.`);
   return rows;
 }
 
@@ -53,9 +54,7 @@ function currentCommit(): string {
   return git('rev-parse', '--short', 'HEAD') + (isDirty ? '-dirty' : '');
 }
 
-async function run(rows: readonly Row[]): Promise<void> {
-  mkdirSync(options.out, { recursive: true });
-  const batches = Map.groupBy(rows, ({ name, file, test }) => (test === undefined ? name : file));
+async function runBatches(batches: Iterable<[string, Row[]]>): Promise<void> {
   for (const [title, batch] of batches) {
     print(`Running ${title} …`);
     const commit = currentCommit();
@@ -67,6 +66,26 @@ async function run(rows: readonly Row[]): Promise<void> {
   }
 }
 
+async function run(rows: readonly Row[], concurrency: number): Promise<void> {
+  const batches = Map.groupBy(rows, ({ name, file, test }) => (test === undefined ? name : file));
+  // The workers share one iterator, so each batch runs once.
+  const queue = batches.entries();
+  await Promise.all(Array.from({ length: concurrency }, () => runBatches(queue)));
+}
+
+async function runPending(): Promise<void> {
+  const concurrency = Number(process.env['TESTS_AT_ONCE'] ?? 1);
+  if (!Number.isInteger(concurrency) || concurrency < 1)
+    command.error('TESTS_AT_ONCE must be a positive integer.');
+  mkdirSync(options.out, { recursive: true });
+  const pending = selected.filter(isPending);
+  await run(
+    pending.filter((row) => !needsIdleMachine(row)),
+    concurrency,
+  );
+  await run(pending.filter(needsIdleMachine), 1);
+}
+
 function report(): void {
   const names = selected.map(({ name }) => name).sort();
   const passed = selected.map(lastOf).filter((result) => result?.status === 'passed');
@@ -74,10 +93,12 @@ function report(): void {
   const older = passed.filter((result) => result?.commit !== commit).length;
   print(tableOf(names, results));
   print(`\n${passed.length} of ${names.length} rows passed, ${older} of them at another commit.`);
+  const seconds = selected.reduce((sum, row) => sum + (lastOf(row)?.seconds ?? 0), 0);
+  print(`The rows that ran took ${Math.round(seconds / 60)} minutes in total.`);
   if (names.length < ROWS.length) print(`Skipped: ${ROWS.length - names.length} unselected rows.`);
   process.exitCode = passed.length === names.length ? 0 : 1;
 }
 
-if (options.run !== undefined) await run(selected.filter(isPending));
+if (options.run !== undefined) await runPending();
 else if (options.pending === undefined) report();
 else for (const { name } of selected.filter(isPending)) print(name);

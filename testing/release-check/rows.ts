@@ -18,6 +18,12 @@ export interface Row {
   readonly env?: Readonly<Record<string, string>>;
 }
 
+/** Whether a row must run alone, because it uses the cluster, measures time or saturates the CPU. */
+export const needsIdleMachine = ({ name }: Row): boolean =>
+  /^(cluster|zones|local\/(timed|production|proof\/bench))\/|cpu-shortage|overload|saturated|fleet/.test(
+    name,
+  );
+
 const drills = (place: string, file: string, all: readonly { name: string }[]): readonly Row[] =>
   all.map(titleOf).map((name) => ({ name: `${place}/drill/${name}`, file, test: name }));
 
