@@ -74,7 +74,7 @@ async function execute<S extends Ground>(
   file: string,
 ): Promise<readonly [Verdict, readonly StoredProperty[]]> {
   const { stack, signal, now, recording } = stage;
-  await stack.waitForHealth(HEALTHY_BEFORE_MS, signal);
+  await stack.waitForHealth(scenario.bounds.healMs === null ? STUCK_MS : HEALTHY_BEFORE_MS, signal);
   await scenario.prepare?.(stage);
   await using background = scenario.hasFleet === true ? undefined : await startBackground(stage);
   const loadOptions = (await scenario.fitLoad?.(stage, scenario.load)) ?? scenario.load;
