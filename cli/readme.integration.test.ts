@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text as readText } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { asEnvironment, freeConfig } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
@@ -41,21 +42,44 @@ const LIMIT = { timeout: 175_000 };
 test("the README's commands succeed in a fresh clone", LIMIT, async (context) => {
   const directory = clone();
   const config = await freeConfig();
-  const env = { ...process.env, ...asEnvironment(config) };
+  // The stack uses free ports, so curl's configuration redirects the port that the README prints.
+  writeFileSync(
+    join(directory, '.curlrc'),
+    `connect-to = "localhost:8000:localhost:${config.httpPort}"\n`,
+  );
+  const env = { ...process.env, ...asEnvironment(config), CURL_HOME: directory };
   const options = { cwd: directory, env, detached: true } as const;
-  const [start, client = '', kill = '', ...others] = blocks();
+  const [start, client = '', kill = '', drill = '', reset = '', ...untested] = blocks();
+  assert.deepEqual(untested, []);
+  // `npm ci` has already installed the node_modules that the clone shares.
   assert.equal(start, 'npm ci && npm start\n');
-  assert.match(others.join(''), /holdfast drill/);
+  assert.match(drill, /holdfast drill .*--no-time-limits/);
+
+  /** Runs a block unchanged, requires it to succeed, and returns all of its output. */
+  async function run(block: string): Promise<string> {
+    const child = spawn('bash', ['-ec', block], { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
+    const [stdout, stderr] = await Promise.all([
+      readText(child.stdout),
+      readText(child.stderr),
+      once(child, 'close'),
+    ]);
+    process.stdout.write(stderr + stdout);
+    assert.equal(child.exitCode, 0, block);
+    return stderr + stdout;
+  }
 
   const stack = spawn('npm', ['start'], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
   stack.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text;
   });
-  context.after(async () => {
-    if (stack.pid !== undefined && stack.exitCode === null) process.kill(-stack.pid, 'SIGINT');
-    await once(stack, 'close');
-  });
+  const closed = once(stack, 'close');
+  async function pressCtrlC(): Promise<void> {
+    const isRunning = stack.exitCode === null && stack.signalCode === null;
+    if (stack.pid !== undefined && isRunning) process.kill(-stack.pid, 'SIGINT');
+    await closed;
+  }
+  context.after(pressCtrlC);
   while (!output.includes('ready in')) {
     assert.equal(stack.exitCode, null, output);
     await once(stack.stdout, 'data');
@@ -75,12 +99,13 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
     assert.equal(servers.size, 2);
   });
 
-  for (const block of others) {
-    const lines = block
-      .replaceAll('localhost:8000', `localhost:${config.httpPort}`)
-      .replaceAll('--here', '--here --no-time-limits');
-    const stdio = ['ignore', 'inherit', 'inherit'] as const;
-    const child = spawn('bash', ['-ec', lines], { ...options, stdio: [...stdio] });
-    assert.deepEqual([block, (await once(child, 'close'))[0]], [block, 0]);
-  }
+  const report = await run(drill);
+  assert.match(report, /^HTTP\/1\.1 201 /m);
+  assert.match(report, /mysql-primary-kill, run 1: passed/);
+
+  await pressCtrlC();
+  const data = join(directory, '.data/mysql-0');
+  assert.ok(existsSync(data));
+  await run(reset);
+  assert.ok(!existsSync(data));
 });

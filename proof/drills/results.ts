@@ -108,7 +108,7 @@ export function timeText(value: Time | null, runs: number): string {
 }
 
 /** The column headings for {@link cellsOf}. */
-export const HEADS = [
+const HEADS = [
   'drill',
   'requests',
   'failed',
@@ -121,7 +121,7 @@ export const HEADS = [
   'passed',
 ];
 
-export const cellsOf = (one: DrillFigures): readonly string[] => [
+const cellsOf = (one: DrillFigures): readonly string[] => [
   one.drill,
   ...[one.requests, one.failed, one.failedOnVictim, one.wrong].map(String),
   ...[one.writeGap, one.slowestWrite, one.slowestRead, one.heal].map((time) =>

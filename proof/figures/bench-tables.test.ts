@@ -15,23 +15,71 @@ const rates = [
   },
   { name: 'kill', rows: [rowOf('proxy', 'ms', [500])] },
   { name: 'api', rows: [rowOf('GET, web CPU', 'µs', [1200]), rowOf('GET, redis CPU', 'µs', [-2])] },
+  {
+    name: 'pause',
+    rows: [rowOf('pause', 'ms', [100, 200, 400], { what: 'limit', values: [1000, 1000, 1000] })],
+  },
+  {
+    name: 'large',
+    rows: [
+      rowOf('restore, 1 GB', 's', [14], { what: '0.1 GB', values: [5] }),
+      rowOf('restore, CPU time', 's', [20], { what: '0.1 GB', values: [7] }),
+      rowOf('restore, load average', 'count', [3], { what: '0.1 GB', values: [2] }),
+      rowOf('peak RSS', 'MB', [525], { what: '0.1 GB', values: [370] }),
+      rowOf('failovers', 'count', [0]),
+    ],
+  },
 ].map((one) => ({ ...one, ...ORIGIN }));
 
 const render = (args) =>
   withRates(`<!-- measured ${args} -->\n| old |\n<!-- /measured -->\n`, { rates });
 const tableOf = (args) => render(args).match(/^\| (?!---).*/gm);
 
-test('the matrix layout has a column for each case, and shows a missed target', () => {
-  assert.deepEqual(tableOf('matrix reads kill'), [
-    '|  | `reads` | `kill` |',
-    '| gateway | 150/s (300; 100) |  |',
-    '| proxy | 200/s | 500 ms |',
-    '| *gateway ÷ proxy* | 0.75, ≥ 0.8: missed |  |',
+test('throughput and CPU time have separate tables, which show no target', () => {
+  assert.deepEqual(tableOf('throughput reads'), [
+    '| transactions per second | `reads` |',
+    '| gateway | 150 |',
+    '| proxy | 200 |',
+  ]);
+  assert.deepEqual(tableOf('cpu reads kill'), [
+    '| total CPU µs per transaction | `reads` | `kill` |',
+    '| gateway | 300 |  |',
+  ]);
+  assert.deepEqual(tableOf('proxy-cpu reads'), [
+    '| proxy CPU µs per transaction | `reads` |',
+    '| gateway | 100 |',
   ]);
 });
 
+test('the list layout shows the range of the runs, but not the limit of the benchmark', () => {
+  assert.deepEqual(tableOf('list pause'), [
+    '| measurement | result | lowest | highest |',
+    '| pause | 200 ms | 100 ms | 400 ms |',
+  ]);
+});
+
+test('the list layout does not repeat a baseline that is also a result', () => {
+  assert.deepEqual(tableOf('list reads'), [
+    '| measurement | result |',
+    '| gateway | 150 transactions/s |',
+    '| proxy | 200 transactions/s |',
+  ]);
+});
+
+test('a case with two database sizes is split into durations, memory and other results', () => {
+  assert.deepEqual(tableOf('durations large'), [
+    '| duration | with 0.1 GB | with 1 GB |',
+    '| restore | 5.00 s | 14.0 s |',
+  ]);
+  assert.deepEqual(tableOf('memory large'), [
+    '| memory | with 0.1 GB | with 1 GB |',
+    '| peak RSS | 370 MB | 525 MB |',
+  ]);
+  assert.deepEqual(tableOf('list large'), ['| measurement | result |', '| failovers | 0 |']);
+});
+
 test('the list layout omits empty columns, and shows the options, commit and hardware', () => {
-  assert.deepEqual(tableOf('list kill'), ['| result |', '| proxy: 500 ms |']);
+  assert.deepEqual(tableOf('list kill'), ['| measurement | result |', '| proxy | 500 ms |']);
   assert.match(render('list kill'), /`--pairs 1` at abc1234 on 2 cores/);
 });
 

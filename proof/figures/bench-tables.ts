@@ -1,4 +1,4 @@
-import { figure, rowsOf, type Row } from '../bench/results.ts';
+import { figure, type Row } from '../bench/results.ts';
 import { markdown, withBlocks } from './markdown.ts';
 import type { AllFigures, MeasuredCase } from './record.ts';
 
@@ -6,56 +6,69 @@ type Table = readonly (readonly string[])[];
 
 const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)];
 
-/** A table layout with one line per result. Columns that are always empty are omitted. */
+const quantity = (value: number, unit: Row['unit']): string =>
+  unit === 'count' ? String(Math.round(value)) : `${figure(value)} ${unit}`;
+
+const DATA_SIZE = /(?:^|, )([\d.]+ [MG]B)$/;
+
+/** Whether the result's baseline is the same measurement on a smaller database. */
+const comparesSizes = ({ beside }: Row): boolean => DATA_SIZE.test(beside?.what ?? '');
+
+/**
+ * A table layout with one line per result or baseline, except for the results of {@link bySize}.
+ * Columns that are always empty are omitted.
+ */
 function list(cases: readonly MeasuredCase[]): Table {
-  const lines = cases
-    .flatMap((one) => rowsOf({ ...one, rows: one.rows.filter(isPublished) }))
-    .map(([, result = '', baseline = '', , ratio = '', target = '']) => [
-      result,
-      baseline,
-      target === '' ? '' : `${ratio}, ${target}`,
-    ]);
+  const rows = cases.flatMap((one) => one.rows);
+  const lines = rows
+    .filter((row) => !comparesSizes(row))
+    .flatMap(({ what, value, unit, range, beside }) => {
+      const extremes = range.map((one) => (range[0] === range[1] ? '' : quantity(one, unit)));
+      const line = [what, quantity(value, unit), ...extremes];
+      // A baseline named "limit" is a target of the benchmark, not a measurement.
+      if (beside === undefined || beside.what === 'limit') return [line];
+      if (rows.some((row) => row.what === beside.what)) return [line];
+      return [line, [beside.what, quantity(beside.value, unit), '', '']];
+    });
   const isUsed = (_: string, column: number): boolean => lines.some((line) => line[column] !== '');
-  return [['result', 'baseline', 'paired ratio, target'], ...lines].map((line) =>
+  return [['measurement', 'result', 'lowest', 'highest'], ...lines].map((line) =>
     line.filter(isUsed),
   );
 }
 
-const isPublished = ({ what }: Row): boolean => !what.endsWith('load average');
+/** Results that only measurements.json and the benchmark's own output show. */
+const DETAIL = /, (?:CPU time|longest upload interval)$/;
 
-/** A table layout with a line per subject and a column per case, followed by the targets. */
-function matrix(cases: readonly MeasuredCase[]): Table {
-  const rows = cases.flatMap((one) => one.rows);
-  const lines = (titleOf: (row: Row) => string, cellOf: (row: Row) => string): Table =>
-    distinct(rows.map(titleOf))
-      .filter((title) => title !== '')
-      .map((title) => [
-        title,
-        ...cases.map(
-          (one) => one.rows.filter((row) => titleOf(row) === title).map(cellOf)[0] ?? '',
-        ),
+/** Creates a table layout for the results in one unit, with a column per database size. */
+const bySize =
+  (title: string, unit: Row['unit']) =>
+  (cases: readonly MeasuredCase[]): Table => {
+    const rows = cases.flatMap((one) => one.rows).filter(comparesSizes);
+    const largerSize = rows.map(({ what }) => DATA_SIZE.exec(what)?.[1]).find(Boolean);
+    const lines = rows
+      .filter((row) => row.unit === unit && !DETAIL.test(row.what))
+      .map(({ what, value, beside }) => [
+        what.replace(DATA_SIZE, ''),
+        quantity(beside?.value ?? NaN, unit),
+        quantity(value, unit),
       ]);
-  return [
-    ['', ...cases.map(({ name }) => `\`${name}\``)],
-    ...lines(({ what }) => what, valueCell),
-    ...lines(
-      ({ what, beside, target }) => (target ? `*${what} ÷ ${beside?.what}*` : ''),
-      targetCell,
-    ),
-  ];
-}
+    return [[title, `with ${rows[0]?.beside?.what}`, `with ${largerSize}`], ...lines];
+  };
 
-function valueCell({ value, unit, cpuUs, proxyCpuUs }: Row): string {
-  const cpu = [cpuUs, proxyCpuUs].filter((one) => one !== undefined).map(figure);
-  const rate = figure(value) + (unit === 'transactions/s' ? '/s' : ` ${unit}`);
-  return cpu.length === 0 ? rate : `${rate} (${cpu.join('; ')})`;
-}
-
-const targetCell = (row: Row): string =>
-  rowsOf({ name: '', rows: [row] })
-    .flat()
-    .slice(-2)
-    .join(', ');
+/** Creates a table layout for one quantity, with a line per system and a column per case. */
+const matrix =
+  (title: string, key: 'value' | 'cpuUs' | 'proxyCpuUs') =>
+  (cases: readonly MeasuredCase[]): Table => {
+    const rows = cases.flatMap((one) => one.rows).filter((row) => row[key] !== undefined);
+    const lines = distinct(rows.map(({ what }) => what)).map((system) => [
+      system,
+      ...cases.map((one) => {
+        const value = one.rows.find(({ what }) => what === system)?.[key];
+        return value === undefined ? '' : figure(value);
+      }),
+    ]);
+    return [[title, ...cases.map(({ name }) => `\`${name}\``)], ...lines];
+  };
 
 /** A table layout with one line per workload, built from results named "WORKLOAD, COST". */
 function costs(cases: readonly MeasuredCase[]): Table {
@@ -77,7 +90,18 @@ function costs(cases: readonly MeasuredCase[]): Table {
 const sizes = (cases: readonly MeasuredCase[]): Table =>
   list(cases.map((one) => ({ ...one, rows: one.rows.filter(({ unit }) => unit === 'bytes') })));
 
-const LAYOUTS = new Map(Object.entries({ list, matrix, costs, sizes }));
+const LAYOUTS = new Map(
+  Object.entries({
+    list,
+    costs,
+    sizes,
+    throughput: matrix('transactions per second', 'value'),
+    cpu: matrix('total CPU µs per transaction', 'cpuUs'),
+    'proxy-cpu': matrix('proxy CPU µs per transaction', 'proxyCpuUs'),
+    durations: bySize('duration', 's'),
+    memory: bySize('memory', 'MB'),
+  }),
+);
 
 const originOf = ({ options, commit, machine }: MeasuredCase): string =>
   `\`${options}\` at ${commit} on ${machine}`;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rowOf } from '../bench/results.ts';
 import { withPromises, withTables } from './drill-tables.ts';
 import { merged, type MeasuredDrill } from './record.ts';
 
@@ -43,10 +44,12 @@ test('the generated tables replace the text between the marker comments', () => 
   );
   assert.ok(!lines.includes('old'));
   for (const line of [
-    '| 6.2 s | 1132 MiB | 29% of a core | 2026-12-17, abc1234, 3 |',
-    `|${' --- |'.repeat(11)}`,
-    '| koa-kill | 12000 | 0 | 0 | 0 | 519 ms (1.20 s) | 700 ms (900 ms) | 170 ms (180 ms) ' +
-      '| 1.10 s (2.00 s) | 3 of 3 | 2026-12-17, abc1234, 3 |',
+    '| 6.2 s | 1132 MiB | 29% of a core |',
+    `|${' --- |'.repeat(7)}`,
+    '| koa-kill | 3 | 3 | 12,000 | 0 | 0 | 0 |',
+    '| koa-kill, median | 519 ms | 700 ms | 170 ms | 1.10 s |',
+    '| koa-kill, worst | 1.20 s | 900 ms | 180 ms | 2.00 s |',
+    '<sub>Measured at abc1234 on 2026-12-17</sub>',
   ])
     assert.ok(lines.includes(line), line);
   assert.throws(
@@ -68,17 +71,20 @@ test('measuring a drill again replaces its result, separately for each platform'
 });
 
 test("updates the README's figure for each guarantee whose drill was measured", () => {
-  const other = '| It heals. | `npx holdfast drill all-kill` | not yet |\n';
-  const readme = `| No request fails. | \`npx holdfast drill koa-kill\` | not yet |\n${other}`;
-  const expected = `| No request fails. | \`npx holdfast drill koa-kill\` | 0 of 12,000 requests failed |\n${other}`;
+  const other = '| It heals. | `all-kill` | not yet |\n';
+  const readme = `| No request fails. | \`koa-kill\` | not yet |\n${other}`;
+  const expected = `| No request fails. | \`koa-kill\` | 0 of 12,000 requests failed |\n${other}`;
   assert.equal(withPromises(readme, { stack: null, drills: [KOA] }), expected);
 });
 
-test('the README reports the maximum write latency, not the write gap', () => {
-  const row = '| No write is lost. | `npx holdfast drill mysql-primary-kill` |';
-  const drills = [{ ...KOA, drill: 'mysql-primary-kill' }];
+test("the README's failover time is the median in the default durability mode", () => {
+  const rows = [
+    rowOf('holdfast, received', 'ms', [200]),
+    rowOf('holdfast, synced', 'ms', [300, 400, 900]),
+  ];
+  const rates = [{ ...CIRCUMSTANCES, name: 'peers-kill', options: '', rows }];
   assert.equal(
-    withPromises(`${row} not yet |`, { stack: null, drills }),
-    `${row} 0 lost or duplicated; maximum write latency 700 ms (median of 3 runs, worst 900 ms) |`,
+    withPromises('**writes resume in 1 s**', { stack: null, drills: [], rates }),
+    '**writes resume in 400 ms**',
   );
 });

@@ -105,7 +105,7 @@ async function measure(context: BenchContext, port: number): Promise<readonly Ro
     rowOf('lag at the kill', 's', all('lag')),
     rowOf('batch job', 'transactions/s', all('batches')),
     rowOf('light writer', 'transactions/s', all('light')),
-    rowOf('its maximum latency before the kill', 'ms', all('slowestMs')),
+    rowOf('maximum latency of the light writer before the kill', 'ms', all('slowestMs')),
   ];
 }
 

@@ -18,9 +18,9 @@ const HEALTH_MS = 60_000;
 const STEPS: readonly (readonly [what: string, end: EventCode | 'closed' | 'resumed'])[] = [
   ["the kernel frees mysqld's memory and closes its sockets", 'closed'],
   ['the operator detects the crash', 'PRIMARY_CHANGE_STARTED'],
-  ['it checks the quorum and fences', 'MEMBERS_FENCED'],
-  ['it elects', 'PRIMARY_ELECTED'],
-  ['it promotes', 'PRIMARY_WRITABLE'],
+  ['the operator checks the quorum and fences', 'MEMBERS_FENCED'],
+  ['the operator elects', 'PRIMARY_ELECTED'],
+  ['the operator promotes', 'PRIMARY_WRITABLE'],
   ['the gateway moves the session, which gets its OK', 'resumed'],
 ];
 

@@ -48,7 +48,7 @@ async function measure({ testBed, signal, say }: BenchContext): Promise<readonly
     await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, open));
     for (const connection of connections) await connection.promise().ping();
     signal.throwIfAborted();
-    return [afterResult, peakOf(pid, 'then 2,000 idle connections')];
+    return [afterResult, peakOf(pid, 'peak RSS, after adding 2,000 idle connections')];
   } finally {
     for (const connection of connections) connection.destroy();
   }

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ROOT } from '../common/paths.ts';
+import { ROWS } from '../testing/release-check/rows.ts';
+
+const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+
+test('each guarantee in the README cites a drill that the release check runs', () => {
+  const guarantees = /^\| guarantee \|.*\n.*\n((?:\|.*\n)+)/m.exec(README)?.[1];
+  assert.ok(guarantees);
+  for (const line of guarantees.trim().split('\n')) {
+    const drill = /\| `([a-z-]+)` \|/.exec(line)?.[1];
+    assert.ok(
+      ROWS.some(({ name }) => name.startsWith('local/') && name.endsWith(`/${drill}`)),
+      line,
+    );
+  }
+});
+
+// readme.integration.test.ts and .github/workflows/kind.yml run the shell blocks.
+test('outside its shell blocks, the README prints only the commands that run tests and drills', () => {
+  assert.deepEqual(README.match(/(?<=`)(?:npx|npm|node|holdfast) [^`]+/g), [
+    'npm test',
+    'npx holdfast drill NAME --no-time-limits',
+  ]);
+});
