@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { summaryOf, type Transaction, gtidOf, holds } from '../common/binlog/reader.ts';
+import { gtidOf } from '../common/binlog/gtid-event.ts';
+import { summaryOf, type Transaction, holds } from '../common/binlog/reader.ts';
 import { Problem } from '../common/errors/problem.ts';
 import { contains, parseGtidSet, union } from '../common/gtid/set.ts';
 import { promiserOf } from '../common/mysql/lineage.ts';

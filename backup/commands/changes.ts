@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BinlogReader, summaryOf, type Transaction, gtidOf } from '../../common/binlog/reader.ts';
+import { gtidOf } from '../../common/binlog/gtid-event.ts';
+import { BinlogReader, summaryOf, type Transaction } from '../../common/binlog/reader.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../archive.ts';

@@ -1,7 +1,7 @@
 import { createReadStream, readSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { crc32, createZstdDecompress } from 'node:zlib';
-import { CHECKSUM, HEADER } from './format.ts';
+import { CHECKSUM, HEADER, packedAt } from './format.ts';
 
 /* Reads events from a binary log file. Memory use does not depend on the size of an event. */
 
@@ -76,14 +76,6 @@ const FIELD = { end: 0, compression: 2, uncompressedSize: 3 } as const;
 const ZSTD = 0;
 /** An upper bound for the size of a payload event's header fields, in bytes. */
 const FIELDS = 128;
-
-/** Reads a MySQL length-encoded integer, and returns it with the offset that follows it. */
-function packedAt(bytes: Buffer, at: number): readonly [value: number, next: number] {
-  const first = bytes.readUInt8(at);
-  if (first === 252) return [bytes.readUIntLE(at + 1, 2), at + 3];
-  if (first === 253) return [bytes.readUIntLE(at + 1, 3), at + 4];
-  return first === 254 ? [Number(bytes.readBigUInt64LE(at + 1)), at + 9] : [first, at + 1];
-}
 
 /** Reads the type-length-value fields at the start of a Transaction_payload event. */
 export function payloadOf({ at, length, body }: Omit<Event, 'serverId'>): Payload {

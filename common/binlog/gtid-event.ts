@@ -1,4 +1,4 @@
-import { EVENT } from './format.ts';
+import { EVENT, integerAt, packedAt } from './format.ts';
 import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 
 /** The first event of a transaction. Times are milliseconds since 1970. */
@@ -11,28 +11,51 @@ export interface GtidEvent {
   readonly committedAt: number;
   /** The commit time on the server that wrote this event. */
   readonly loggedAt: number;
+  /** The total size of the transaction's events, in bytes. */
+  readonly length: number;
 }
 
+export type Gtid = Pick<GtidEvent, 'uuid' | 'tag' | 'number'>;
+
+/** Returns a transaction's key in a GTID set. */
+export const keyOf = ({ uuid, tag }: Gtid): string => (tag === undefined ? uuid : `${uuid}:${tag}`);
+
+/** Formats a transaction's GTID. */
+export const gtidOf = (gtid: Gtid): string => `${keyOf(gtid)}:${gtid.number}`;
+
+/** Offsets in the body of an untagged event. */
+const FIELD = { uuid: 1, number: 17, loggedAt: 42 } as const;
+const TIME_BYTES = 7;
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 /** Reads a 7-byte Unix timestamp in microseconds, ignoring the flag in its highest bit. */
-const millisecondsAt = (bytes: Buffer, at: number): number =>
-  (bytes.readUIntLE(at, 6) + ((bytes[at + 6] ?? 0) & 0x7f) * 2 ** 48) / 1000;
+const millisecondsAt = (bytes: Uint8Array, at: number): number =>
+  (integerAt(bytes, at, 6) + (integerAt(bytes, at + 6, 1) & 0x7f) * 2 ** 48) / 1000;
 
-const uuidOf = (bytes: Buffer): string =>
-  bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+export const uuidOf = (bytes: Uint8Array): string =>
+  bytes
+    .reduce((text, byte) => text + (HEX[byte] ?? ''), '')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
-export function decodeGtidEvent(type: number, body: Buffer): GtidEvent {
+/** Whether events of this type begin a transaction that is not anonymous. */
+export const hasGtid = (type: number): boolean => type === EVENT.gtid || type === EVENT.taggedGtid;
+
+/** @throws Error if the body is incomplete */
+export function decodeGtidEvent(type: number, body: Uint8Array): GtidEvent {
   if (type === EVENT.taggedGtid) {
-    const { uuid, tag, number, committedAtUs, loggedAtUs } = decodeTaggedGtid(body);
+    const { uuid, tag, number, committedAtUs, loggedAtUs, length } = decodeTaggedGtid(body);
     const committedAt = committedAtUs / 1000;
     const loggedAt = loggedAtUs / 1000;
-    return { uuid: uuidOf(uuid), tag, number, committedAt, loggedAt };
+    return { uuid: uuidOf(uuid), tag, number, committedAt, loggedAt, length };
   }
   // In a replica's binlog, the local commit time is followed by the primary's commit time.
-  const hasOriginal = ((body[48] ?? 0) & 0x80) !== 0;
+  const hasOriginal = (integerAt(body, FIELD.loggedAt + TIME_BYTES - 1, 1) & 0x80) !== 0;
+  const original = FIELD.loggedAt + (hasOriginal ? TIME_BYTES : 0);
   return {
-    uuid: uuidOf(body.subarray(1, 17)),
-    number: Number(body.readBigUInt64LE(17)),
-    committedAt: millisecondsAt(body, hasOriginal ? 49 : 42),
-    loggedAt: millisecondsAt(body, 42),
+    uuid: uuidOf(body.subarray(FIELD.uuid, FIELD.number)),
+    number: integerAt(body, FIELD.number, 8),
+    committedAt: millisecondsAt(body, original),
+    loggedAt: millisecondsAt(body, FIELD.loggedAt),
+    length: packedAt(body, original + TIME_BYTES)[0],
   };
 }

@@ -1,6 +1,7 @@
+import { HEADER } from './format.ts';
+
 /* Decompresses the first events of a Transaction_payload event, given only its first bytes. */
 
-const HEADER = 19;
 const ZSTD_MAGIC = 0xfd_2f_b5_28;
 
 /**

@@ -1,4 +1,4 @@
-import { HEADER, AT } from './format.ts';
+import { HEADER, AT, integerAt } from './format.ts';
 
 /** A statement in a binary log, and the session that ran it. */
 export interface QueryEvent {
@@ -28,7 +28,8 @@ export interface QueryEvent {
   readonly isThreadSpecific: boolean;
 }
 
-const STATUS_VARIABLES = HEADER + 13;
+/** Offsets in the event's body. */
+const FIELD = { databaseLength: 8, errno: 9, statusLength: 11, status: 13 } as const;
 const CODE = { flags: 0, timeZone: 5, invoker: 11, databases: 12, microseconds: 13, xid: 17 };
 const NO_FOREIGN_KEY_CHECKS = 1 << 26;
 const THREAD_SPECIFIC = 1 << 2;
@@ -62,32 +63,58 @@ const IMPLIED = { auto_increment_increment: 1, auto_increment_offset: 1, lc_time
  * Parses the status variables. Like a replica, this stops at an unknown code, since MySQL writes
  * newer codes last.
  */
-function readStatus(bytes: Buffer): ReadonlyMap<number, readonly Buffer[]> {
-  const status = new Map<number, readonly Buffer[]>();
+function readStatus<Bytes extends Uint8Array>(bytes: Bytes): ReadonlyMap<number, readonly Bytes[]> {
+  const status = new Map<number, readonly Bytes[]>();
   let at = 0;
-  const take = (length: number): Buffer => bytes.subarray(at, (at += length));
-  const byte = (): number => take(1).readUInt8();
+  const take = (length: number): Bytes => {
+    if (length < 0 || at + length > bytes.length)
+      throw new RangeError('A status variable of a Query event is incomplete');
+    return bytes.subarray(at, (at += length)) as Bytes;
+  };
+  const byte = (): number => integerAt(take(1), 0, 1);
   while (at < bytes.length) {
     const code = byte();
-    const read = (length: number, value: () => Buffer): unknown =>
+    const read = (length: number, value: () => Bytes): unknown =>
       status.set(code, Array.from({ length }, value));
     const [size, ...names] = NUMBERS[code] ?? [];
     if (size !== undefined) read(names.length || 1, () => take(size));
     else if (STRINGS[code] !== undefined) read(STRINGS[code], () => take(byte()));
     else if (code === CODE.databases)
-      read(byte() % TOO_MANY_DATABASES, () => take(bytes.indexOf(0, at) + 1 - at).subarray(0, -1));
+      read(
+        byte() % TOO_MANY_DATABASES,
+        () => take(bytes.indexOf(0, at) + 1 - at).subarray(0, -1) as Bytes,
+      );
     else break;
   }
   return status;
 }
 
+/** Locates the variable-length parts of a Query event's body, without copying or decoding them. */
+export function splitQuery<Bytes extends Uint8Array>(
+  body: Bytes,
+): Readonly<Record<'status' | 'database' | 'sql', Bytes>> {
+  const databaseAt = FIELD.status + integerAt(body, FIELD.statusLength, 2);
+  const databaseEnd = databaseAt + integerAt(body, FIELD.databaseLength, 1);
+  return {
+    status: body.subarray(FIELD.status, databaseAt) as Bytes,
+    database: body.subarray(databaseAt, databaseEnd) as Bytes,
+    sql: body.subarray(databaseEnd + 1) as Bytes,
+  };
+}
+
+/**
+ * Whether the status variables include an XID. Atomic DDL has one, because it takes part in the
+ * two-phase commit.
+ * @throws RangeError if they are incomplete
+ */
+export const hasXid = (status: Uint8Array): boolean => readStatus(status).has(CODE.xid);
+
 const numberOf = (bytes?: Buffer): number => bytes?.readUIntLE(0, Math.min(bytes.length, 6)) ?? 0;
 
 /** @param event the event's header and body, without the checksum */
 export function parseQueryEvent(event: Buffer): QueryEvent {
-  const databaseAt = STATUS_VARIABLES + event.readUInt16LE(HEADER + 11);
-  const databaseEnd = databaseAt + event.readUInt8(HEADER + 8);
-  const status = readStatus(event.subarray(STATUS_VARIABLES, databaseAt));
+  const parts = splitQuery(event.subarray(HEADER));
+  const status = readStatus(parts.status);
   const texts = (code: number): readonly string[] => status.get(code)?.map(String) ?? [];
   const number = (code: number): number => numberOf(status.get(code)?.[0]);
   const variables: Record<string, number> = {
@@ -97,10 +124,10 @@ export function parseQueryEvent(event: Buffer): QueryEvent {
   for (const [code, values] of status)
     NUMBERS[code]?.slice(1).forEach((name, at) => (variables[name] = numberOf(values[at])));
   return {
-    sql: event.toString('latin1', databaseEnd + 1),
-    database: event.toString('utf8', databaseAt, databaseEnd),
+    sql: parts.sql.toString('latin1'),
+    database: parts.database.toString(),
     threadId: event.readUInt32LE(HEADER),
-    errno: event.readUInt16LE(HEADER + 9),
+    errno: event.readUInt16LE(HEADER + FIELD.errno),
     variables,
     timestamp: `${event.readUInt32LE(0)}.${String(number(CODE.microseconds)).padStart(6, '0')}`,
     timeZone: texts(CODE.timeZone)[0],

@@ -10,13 +10,21 @@ import {
   payloadOf,
 } from './file-events.ts';
 import { EVENT, HEADER, MAGIC } from './format.ts';
-import { decodeGtidEvent } from './gtid-event.ts';
+import { decodeGtidEvent, type Gtid, hasGtid, keyOf } from './gtid-event.ts';
+import { splitQuery } from './query-event.ts';
+import { TransactionBoundary } from './transaction-boundary.ts';
 
 /* Reads compressed and uncompressed transactions from a binlog, even while it is being written. */
 
 /** The maximum number of bytes to read from a Query event and from a GTID event. */
 const TEXT = 4096;
 const GTID = 256;
+
+/**
+ * Event types whose checksum is verified. A payload holds a whole transaction, so no invalid event
+ * header would reveal a lost disk block in it.
+ */
+const CHECKSUMMED = new Set<number>([EVENT.taggedGtid, EVENT.payload]);
 
 /**
  * The number of binlog bytes to parse before yielding to the event loop, which must also serve the
@@ -53,23 +61,13 @@ export interface Transaction {
 type Ending = Pick<Transaction, 'statement' | 'database' | 'payload'>;
 
 interface Draft extends Omit<Transaction, 'to' | 'isOwn' | keyof Ending> {
-  /** Whether BEGIN was read, so that row events follow until the commit. */
-  hasRows: boolean;
+  readonly boundary: TransactionBoundary;
 }
 
-type Named = Pick<Transaction, 'uuid' | 'tag' | 'number'>;
-
-/** Returns a transaction's key in a {@link GtidSet}. */
-const keyOf = ({ uuid, tag }: Named): string => (tag === undefined ? uuid : `${uuid}:${tag}`);
-
-/** Formats a transaction's GTID. */
-export const gtidOf = (named: Named): string => `${keyOf(named)}:${named.number}`;
-
 /** Whether a GTID set contains a transaction. */
-export const holds = (set: GtidSet, named: Named): boolean =>
-  set
-    .get(keyOf(named))
-    ?.some(({ first, last }) => first <= named.number && named.number <= last) === true;
+export const holds = (set: GtidSet, gtid: Gtid): boolean =>
+  set.get(keyOf(gtid))?.some(({ first, last }) => first <= gtid.number && gtid.number <= last) ===
+  true;
 
 /** Reads one binlog incrementally. Each read resumes where the previous one stopped. */
 export class BinlogReader {
@@ -134,7 +132,7 @@ export class BinlogReader {
   }
 
   #finished(ending: Ending): Transaction {
-    const { hasRows: _, ...rest } = this.#draft as Draft;
+    const { boundary: _, ...rest } = this.#draft as Draft;
     this.#draft = undefined;
     this.#whole = this.#at;
     return { ...rest, to: this.#at, isOwn: this.#origin === this.#writer, ...ending };
@@ -142,60 +140,29 @@ export class BinlogReader {
 
   /** Processes one event. Returns undefined unless the event ends the transaction. */
   #take(event: Event, read: ReadAt): Ending | undefined {
-    const draft = this.#draft;
-    switch (event.type) {
-      case EVENT.formatDescription:
-        this.#writer ??= event.serverId;
-        return undefined;
-      case EVENT.gtid:
-        this.#origin = event.serverId;
-        this.#draft = draftOf(event);
-        return undefined;
-      case EVENT.taggedGtid:
-        if (!isIntact(read, event)) throw this.#damaged();
-        this.#origin = event.serverId;
-        this.#draft = draftOf(event);
-        return undefined;
-      case EVENT.query:
-        return draft === undefined ? undefined : endOf(draft, statementOf(event));
-      case EVENT.payload:
-        // Verify the checksum: this event holds the whole transaction, so no invalid event header
-        // would reveal a lost disk block.
-        if (!isIntact(read, event)) throw this.#damaged();
-        return { payload: payloadOf(event) };
-      case EVENT.xid:
-      case EVENT.xaPrepare:
-        return {};
-      default:
-        return undefined;
+    const { type, body } = event;
+    if (CHECKSUMMED.has(type) && !isIntact(read, event)) throw this.#damaged();
+    if (type === EVENT.formatDescription) this.#writer ??= event.serverId;
+    if (hasGtid(type)) {
+      this.#origin = event.serverId;
+      this.#draft = draftOf(event);
     }
+    const end = this.#draft?.boundary.add(type, () => body(TEXT));
+    // The changes of an incident are missing from the log, so its GTID must not count as archived.
+    if (end === undefined || end === 'incident') return undefined;
+    if (end === 'statement') return statementOf(event);
+    return type === EVENT.payload ? { payload: payloadOf(event) } : {};
   }
 }
 
 function draftOf({ type, at, body }: Event): Draft {
-  const { loggedAt: _, ...gtid } = decodeGtidEvent(type, body(GTID));
-  return { ...gtid, from: at, hasRows: false };
+  const { loggedAt: _, length: __, ...gtid } = decodeGtidEvent(type, body(GTID));
+  return { ...gtid, from: at, boundary: new TransactionBoundary() };
 }
 
-interface Query {
-  readonly statement: string;
-  readonly database: string;
-}
-
-function statementOf({ body }: Event): Query {
-  const bytes = body(TEXT);
-  const [database = 0, status] = [bytes[8], bytes.readUInt16LE(11)];
-  const from = 13 + status;
-  const to = 13 + status + database;
-  return { database: bytes.toString('utf8', from, to), statement: bytes.toString('utf8', to + 1) };
-}
-
-function endOf(draft: Draft, query: Query): Ending | undefined {
-  const { statement: text } = query;
-  if (draft.hasRows) return /^(COMMIT|ROLLBACK)$/.test(text) ? {} : undefined;
-  if (text !== 'BEGIN' && !text.startsWith('XA START')) return query;
-  draft.hasRows = true;
-  return undefined;
+function statementOf({ body }: Event): Ending {
+  const { database, sql } = splitQuery(body(TEXT));
+  return { database: database.toString(), statement: sql.toString() };
 }
 
 /** Accumulates GTIDs into a set. It is optimized for consecutive sequence numbers. */
@@ -207,9 +174,9 @@ export class GtidTally {
     this.#base = base;
   }
 
-  add(named: Named): void {
-    const key = keyOf(named);
-    const number = named.number;
+  add(gtid: Gtid): void {
+    const key = keyOf(gtid);
+    const number = gtid.number;
     const intervals = this.#added.get(key);
     const last = intervals?.at(-1);
     if (last?.last === number - 1) last.last = number;

@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { CHECKSUM, HEADER, AT, EVENT } from './format.ts';
-import type { Transaction } from './reader.ts';
-import { decodeTaggedGtid } from './tagged-gtid-event.ts';
+import { CHECKSUM, HEADER, AT } from './format.ts';
+import { decodeGtidEvent, type GtidEvent, hasGtid } from './gtid-event.ts';
 
 /* An event is a buffer with its header, its body and its checksum. */
 
@@ -11,8 +10,6 @@ export interface BinlogPosition {
   readonly offset: number;
 }
 
-export type Gtid = Pick<Transaction, 'uuid' | 'tag' | 'number'>;
-
 export const typeOf = (event: Buffer): number => event.readUInt8(AT.type);
 export const lengthOf = (event: Buffer): number => event.readUInt32LE(AT.length);
 export const bodyOf = (event: Buffer): Buffer => event.subarray(HEADER, -CHECKSUM);
@@ -20,25 +17,9 @@ export const bodyOf = (event: Buffer): Buffer => event.subarray(HEADER, -CHECKSU
 export const endOf = (event: Buffer): number => event.readUInt32LE(AT.end);
 export const startOf = (event: Buffer): number => (endOf(event) - lengthOf(event)) >>> 0;
 
-export const uuidOf = (bytes: Buffer): string =>
-  bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-
 /** The GTID in a transaction's first event, or undefined for any other event. */
-export function gtidIn(event: Buffer): Gtid | undefined {
-  if (typeOf(event) === EVENT.taggedGtid) {
-    const { uuid, tag, number } = decodeTaggedGtid(bodyOf(event));
-    return { uuid: uuidOf(uuid), tag, number };
-  }
-  if (typeOf(event) !== EVENT.gtid) return undefined;
-  const body = bodyOf(event);
-  return { uuid: uuidOf(body.subarray(1, 17)), number: Number(body.readBigUInt64LE(17)) };
-}
-
-/** The text of a Query event, which follows the status variables and the database. */
-export function statementIn(event: Buffer): Buffer {
-  const body = bodyOf(event);
-  return body.subarray(13 + body.readUInt16LE(11) + body.readUInt8(8) + 1);
-}
+export const gtidIn = (event: Buffer): GtidEvent | undefined =>
+  hasGtid(typeOf(event)) ? decodeGtidEvent(typeOf(event), bodyOf(event)) : undefined;
 
 /** Writes the length, the end offset and the checksum into an event that is new or has changed. */
 export function seal(event: Buffer, end: number): Buffer {

@@ -1,3 +1,5 @@
+import { integerAt } from './format.ts';
+
 /*
  * Decodes a Gtid_tagged_log_event. Unlike the untagged event it has no fixed offsets: it is a
  * message of MySQL's serialization library, in which each field is an ID followed by a value.
@@ -6,7 +8,7 @@
 /** The GTID, commit times and length of a transaction. */
 export interface TaggedGtid {
   /** The 16 bytes of the `server_uuid`. */
-  readonly uuid: Buffer;
+  readonly uuid: Uint8Array;
   readonly tag: string;
   readonly number: number;
   /** Commit time on the primary, microseconds since 1970. */
@@ -33,10 +35,10 @@ const UUID_BYTES = 16;
 
 /** Reads the values of a message in order. */
 class Message {
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
   #at = 0;
 
-  constructor(bytes: Buffer) {
+  constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
@@ -45,12 +47,12 @@ class Message {
    * is the number of bytes that follow.
    */
   unsigned(): bigint {
-    const first = this.#bytes.readUInt8(this.#at);
+    const first = integerAt(this.#bytes, this.#at, 1);
     let length = 1;
     while (((first >> (length - 1)) & 1) === 1) length += 1;
     let value = 0n;
     for (let index = length - 1; index >= 0; index -= 1)
-      value = (value << 8n) | BigInt(this.#bytes.readUInt8(this.#at + index));
+      value = (value << 8n) | BigInt(integerAt(this.#bytes, this.#at + index, 1));
     this.#at += length;
     // The nine-byte form has no zero bit between the length and the value.
     return value >> BigInt(Math.min(length, 8));
@@ -59,7 +61,7 @@ class Message {
   text(): string {
     const length = Number(this.unsigned());
     this.#at += length;
-    return this.#bytes.toString('latin1', this.#at - length, this.#at);
+    return String.fromCharCode(...this.#bytes.subarray(this.#at - length, this.#at));
   }
 
   /** Moves to the value of a mandatory field. */
@@ -72,13 +74,13 @@ class Message {
 }
 
 /** @throws Error when the body does not have the fields of MySQL 8.3 and later */
-export function decodeTaggedGtid(body: Buffer): TaggedGtid {
+export function decodeTaggedGtid(body: Uint8Array): TaggedGtid {
   const message = new Message(body);
   // Skip the format version, the message size, and the ID of the last non-ignorable field.
   for (let skipped = 0; skipped < 3; skipped += 1) message.unsigned();
   message.field(FIELD.flags).unsigned();
   message.field(FIELD.uuid);
-  const uuid = Buffer.from(Array.from({ length: UUID_BYTES }, () => Number(message.unsigned())));
+  const uuid = Uint8Array.from({ length: UUID_BYTES }, () => Number(message.unsigned()));
   // The lowest bit of a signed integer is its sign, and transaction numbers are positive.
   const number = Number(message.field(FIELD.number).unsigned() >> 1n);
   const tag = message.field(FIELD.tag).text();

@@ -1,11 +1,7 @@
 import { CHECKSUM, EVENT } from '../../common/binlog/format.ts';
-import {
-  bodyOf,
-  gtidIn,
-  statementIn,
-  typeOf,
-  type Gtid,
-} from '../../common/binlog/stream-events.ts';
+import type { Gtid } from '../../common/binlog/gtid-event.ts';
+import { bodyOf, gtidIn, typeOf } from '../../common/binlog/stream-events.ts';
+import { TransactionBoundary } from '../../common/binlog/transaction-boundary.ts';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 
 /** A transaction up to this size is held back until it is complete. */
@@ -20,7 +16,6 @@ const DROPPED = new Set<number>([
   EVENT.heartbeat,
   EVENT.heartbeatV2,
 ]);
-const ENDINGS = new Set<number>([EVENT.xid, EVENT.xaPrepare, EVENT.incident]);
 
 /** One binary log of a member. */
 export interface LogFile {
@@ -49,7 +44,7 @@ export class Assembler {
   #nextName = '';
   #gtid: Gtid | undefined;
   #isFirst = false;
-  #hasBegun = false;
+  #boundary = new TransactionBoundary();
   #bytes = 0;
 
   constructor(serverUuid: string) {
@@ -78,7 +73,7 @@ export class Assembler {
       if (this.#gtid !== undefined) throw new ProtocolError('A transaction has no end');
       this.#gtid = next;
       this.#isFirst = true;
-      this.#hasBegun = false;
+      this.#boundary = new TransactionBoundary();
     }
     const gtid = this.#gtid;
     const file = this.#file;
@@ -87,19 +82,12 @@ export class Assembler {
       throw new ProtocolError(`An event of type ${typeOf(event)} has no GTID`);
     this.#events.push(event);
     this.#bytes += event.length;
-    const isLast = this.#ends(event);
+    // An Incident event is forwarded too, so that the client learns of the missing changes.
+    const isLast = this.#boundary.add(typeOf(event), () => bodyOf(event)) !== undefined;
     if (isLast) this.#gtid = undefined;
     else if (this.#bytes < PART_BYTES || typeOf(event) === EVENT.tableMap) return undefined;
     this.#isFirst = false;
     this.#bytes = 0;
     return { gtid, file, events: this.#events.splice(0), isFirst, isLast };
-  }
-
-  #ends(event: Buffer): boolean {
-    if (typeOf(event) !== EVENT.query) return ENDINGS.has(typeOf(event));
-    const text = statementIn(event).toString('latin1', 0, 16);
-    if (this.#hasBegun) return /^(COMMIT$|ROLLBACK$|XA ROLLBACK)/.test(text);
-    this.#hasBegun = /^(BEGIN$|XA START)/.test(text);
-    return !this.#hasBegun;
   }
 }

@@ -1,7 +1,9 @@
 import { createHash, type Hash } from 'node:crypto';
 import { HEADER, EVENT } from '../../common/binlog/format.ts';
-import { gtidOf, GtidTally } from '../../common/binlog/reader.ts';
-import { bodyOf, endOf, seal, statementIn, typeOf } from '../../common/binlog/stream-events.ts';
+import { gtidOf } from '../../common/binlog/gtid-event.ts';
+import { splitQuery } from '../../common/binlog/query-event.ts';
+import { GtidTally } from '../../common/binlog/reader.ts';
+import { bodyOf, endOf, seal, typeOf } from '../../common/binlog/stream-events.ts';
 import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Part } from './assembler.ts';
 import { refusal } from './refusal.ts';
@@ -28,7 +30,7 @@ class Prefix {
     this.#lastType = type;
     this.count += 1;
     this.#hash.update(Buffer.of(type));
-    if (type === EVENT.query) this.#hash.update(statementIn(event));
+    if (type === EVENT.query) this.#hash.update(splitQuery(bodyOf(event)).sql);
     else if (type === EVENT.tableMap || ROWS.has(type))
       this.#hash.update(bodyOf(event).subarray(TABLE_ID + FLAGS));
   }

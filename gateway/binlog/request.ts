@@ -1,4 +1,5 @@
-import { uuidOf, type BinlogPosition } from '../../common/binlog/stream-events.ts';
+import { uuidOf } from '../../common/binlog/gtid-event.ts';
+import type { BinlogPosition } from '../../common/binlog/stream-events.ts';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { EMPTY_GTID_SET, union, type GtidSet, type Interval } from '../../common/gtid/set.ts';
 import { Fields } from '../protocol/packets.ts';

@@ -1,7 +1,7 @@
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
 import { MAGIC } from '../../common/binlog/format.ts';
+import type { Gtid } from '../../common/binlog/gtid-event.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
-import type { Gtid } from '../../common/binlog/stream-events.ts';
 import { formatGtidSet, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Member } from '../../mysql-client/connections.ts';
 import type { Primary } from '../../mysql-client/topology.ts';

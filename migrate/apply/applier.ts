@@ -1,4 +1,4 @@
-import { gtidOf } from '../../common/binlog/reader.ts';
+import { gtidOf } from '../../common/binlog/gtid-event.ts';
 import { CURSOR, type Cursor, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
 import { applyDdl, type DdlContext } from '../ddl/apply.ts';
 import { Unavailable } from '../errors.ts';

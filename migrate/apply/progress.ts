@@ -1,5 +1,5 @@
-import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
-import { gtidOf, GtidTally, holds } from '../../common/binlog/reader.ts';
+import { type GtidEvent, gtidOf } from '../../common/binlog/gtid-event.ts';
+import { GtidTally, holds } from '../../common/binlog/reader.ts';
 import { formatGtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { Unavailable } from '../errors.ts';
 import { hasReached, type MigrationPosition } from '../position.ts';

@@ -1,4 +1,5 @@
 import type { QueryEvent } from '../../common/binlog/query-event.ts';
+import { transactionControl } from '../../common/binlog/transaction-boundary.ts';
 import { findWords, splitList, type Token, unquoted } from '../../common/sql/dump-tokens.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import type { Named } from '../../common/sql/token-cursor.ts';
@@ -59,15 +60,14 @@ const UNKNOWN = 'its effect is unknown. Do not run it during a migration';
  * @throws Broken if the statement cannot be applied
  */
 export function classify(query: QueryEvent, scope: Scope): Classified {
-  if (query.sql === 'BEGIN') return { kind: 'begin' };
-  if (query.sql === 'COMMIT') return { kind: 'commit' };
-  if (query.sql === 'ROLLBACK') return { kind: 'rollback' };
+  const control = transactionControl(query.sql);
+  if (control !== undefined) return { kind: control };
   const statement: Statement = new Statement(query, scope);
   const savepoint = statement.take('SAVEPOINT', 'ROLLBACK TO');
   if (savepoint) return { kind: 'savepoint', sql: requoted(savepoint, statement.next()) };
   if (statement.peek() === undefined || statement.take(...IRRELEVANT)) return SKIP;
   // Only the row events show whether an XA transaction affects the migrated databases.
-  if (statement.take('XA')) return statement.take('START') ? { kind: 'xa' } : SKIP;
+  if (statement.take('XA')) return SKIP;
   // Skip statement-format writes to `mysql`, which managed services use for heartbeats. Tables in
   // that database have no triggers.
   if (statement.take(...WRITES))

@@ -2,6 +2,7 @@ import { CHECKSUM, AT, EVENT } from '../../common/binlog/format.ts';
 import { decodeGtidEvent, type GtidEvent } from '../../common/binlog/gtid-event.ts';
 import { parseQueryEvent } from '../../common/binlog/query-event.ts';
 import { bodyOf, typeOf } from '../../common/binlog/stream-events.ts';
+import { TransactionBoundary } from '../../common/binlog/transaction-boundary.ts';
 import { type Classified, classify } from '../ddl/classify.ts';
 import type { Scope } from '../ddl/statement.ts';
 import { Broken } from '../errors.ts';
@@ -24,6 +25,8 @@ const WITHOUT_CHANGES = new Set<number>([
   13,
   14,
   37,
+  EVENT.xid,
+  EVENT.xaPrepare,
   EVENT.stop,
   EVENT.rotate,
   EVENT.previousGtids,
@@ -50,7 +53,7 @@ export class Assembler {
   readonly #filter: RowFilter;
   readonly #changes: Change[] = [];
   #transaction: GtidEvent | undefined;
-  #opener: 'begin' | 'xa' | undefined;
+  #boundary = new TransactionBoundary();
   /** The last migrated table that the current transaction changed. */
   #table: string | undefined;
   #bytes = 0;
@@ -63,7 +66,9 @@ export class Assembler {
   /** @returns the part that this event completes */
   add(event: Buffer): Part | undefined {
     this.#bytes += event.length;
-    const isLast = this.#take(event) || this.#transaction === undefined;
+    this.#take(event);
+    const end = this.#boundary.add(typeOf(event), () => bodyOf(event));
+    const isLast = end !== undefined || this.#transaction === undefined;
     if (!isLast && this.#bytes < PART_BYTES && this.#changes.at(-1)?.kind !== 'ddl')
       return undefined;
     const part = {
@@ -75,26 +80,21 @@ export class Assembler {
     this.#bytes = 0;
     if (isLast) {
       this.#transaction = undefined;
-      this.#opener = undefined;
+      this.#boundary = new TransactionBoundary();
       this.#table = undefined;
     }
     return part;
   }
 
-  /** @returns whether the event ends its transaction */
-  #take(event: Buffer): boolean {
+  #take(event: Buffer): void {
     const type = typeOf(event);
-    if (type === EVENT.xid || type === EVENT.xaPrepare) return true;
     if (type === EVENT.query)
-      return this.#takeStatement(
-        classify(parseQueryEvent(event.subarray(0, -CHECKSUM)), this.#scope),
-      );
-    if (BEGINNINGS.has(type)) this.#begin(decodeGtidEvent(type, bodyOf(event)));
+      this.#takeStatement(classify(parseQueryEvent(event.subarray(0, -CHECKSUM)), this.#scope));
+    else if (BEGINNINGS.has(type)) this.#begin(decodeGtidEvent(type, bodyOf(event)));
     else if (type === EVENT.formatDescription) this.#beginFile(event);
     else if (type === EVENT.tableMap) this.#filter.addTableMap(event);
     else if (ROWS.has(type)) this.#takeRows(this.#filter.select(event));
     else if (!isHarmless(event)) throw unsupported(event);
-    return false;
   }
 
   #beginFile(format: Buffer): void {
@@ -110,7 +110,7 @@ export class Assembler {
 
   #takeRows(rows: Rows | undefined): void {
     if (rows === undefined) return;
-    if (this.#opener !== 'begin')
+    if (this.#boundary.opener !== 'begin')
       throw new Broken(
         `An XA transaction has changed ${rows.table}. Use no XA during a migration.`,
       );
@@ -118,18 +118,16 @@ export class Assembler {
     this.#changes.push(rows);
   }
 
-  #takeStatement(statement: Classified): boolean {
+  #takeStatement(statement: Classified): void {
     const { kind } = statement;
     if (this.#table !== undefined && (kind === 'rollback' || kind === 'ddl'))
       throw new Broken(
         `The binary log has ${kind.toUpperCase()} after changes to ${this.#table} in one ` +
           'transaction. Use only InnoDB tables and binlog_format = ROW.',
       );
-    if (kind === 'begin' || kind === 'xa') this.#opener = kind;
     // No row changes precede the DDL, so earlier savepoints can be discarded.
     if (kind === 'ddl') this.#changes.length = 0;
     if (kind === 'savepoint' || kind === 'ddl') this.#changes.push(statement);
-    return kind === 'commit' || kind === 'rollback' || this.#opener === undefined;
   }
 }
 

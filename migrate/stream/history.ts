@@ -1,5 +1,4 @@
-import { decodeGtidEvent } from '../../common/binlog/gtid-event.ts';
-import { gtidOf } from '../../common/binlog/reader.ts';
+import { decodeGtidEvent, gtidOf } from '../../common/binlog/gtid-event.ts';
 import { bodyOf, gtidIn, typeOf } from '../../common/binlog/stream-events.ts';
 import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
 import { literal } from '../../common/sql/quote.ts';

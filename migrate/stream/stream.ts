@@ -1,6 +1,6 @@
 import { EVENT } from '../../common/binlog/format.ts';
-import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
-import { gtidOf, holds } from '../../common/binlog/reader.ts';
+import { type GtidEvent, gtidOf } from '../../common/binlog/gtid-event.ts';
+import { holds } from '../../common/binlog/reader.ts';
 import { typeOf } from '../../common/binlog/stream-events.ts';
 import { EMPTY_GTID_SET, type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { literal } from '../../common/sql/quote.ts';

@@ -1,0 +1,57 @@
+import { EVENT } from './format.ts';
+import { splitQuery } from './query-event.ts';
+
+/* Finds the end of a transaction, for backups, the gateway and migrations. */
+
+/** The statement that begins a transaction of several events: BEGIN or XA START. */
+type Opener = 'begin' | 'xa';
+
+/**
+ * How a transaction ends in the log.
+ * - `commit`: with a commit, an XA PREPARE, or a compressed payload that holds all its events.
+ * - `rollback`: with a rollback, which is logged if it could not undo every change.
+ * - `statement`: it is a single statement, such as DDL or the second phase of an XA transaction.
+ * - `incident`: the server could not log its changes.
+ */
+export type TransactionEnd = 'commit' | 'rollback' | 'statement' | 'incident';
+
+const END_BY_TYPE: ReadonlyMap<number, TransactionEnd> = new Map([
+  [EVENT.xid, 'commit'],
+  [EVENT.xaPrepare, 'commit'],
+  [EVENT.payload, 'commit'],
+  [EVENT.incident, 'incident'],
+]);
+/** More bytes than any keyword that {@link transactionControl} compares. */
+const KEYWORD_BYTES = 16;
+
+/** Recognizes a statement that begins or ends a transaction. The server generates their text. */
+export function transactionControl(sql: string): Opener | 'commit' | 'rollback' | undefined {
+  if (sql === 'BEGIN') return 'begin';
+  if (sql === 'COMMIT') return 'commit';
+  if (sql === 'ROLLBACK' || sql.startsWith('XA ROLLBACK')) return 'rollback';
+  return sql.startsWith('XA START') ? 'xa' : undefined;
+}
+
+/** Follows the events of one transaction. */
+export class TransactionBoundary {
+  #opener: Opener | undefined;
+
+  get opener(): Opener | undefined {
+    return this.#opener;
+  }
+
+  /**
+   * @param readBody called only for a Query event
+   * @returns undefined unless this event ends the transaction
+   */
+  add(type: number, readBody: () => Buffer): TransactionEnd | undefined {
+    if (type !== EVENT.query) return END_BY_TYPE.get(type);
+    const { sql } = splitQuery(readBody());
+    const control = transactionControl(sql.toString('latin1', 0, KEYWORD_BYTES));
+    if (control === 'begin' || control === 'xa') {
+      this.#opener = control;
+      return undefined;
+    }
+    return this.#opener === undefined ? 'statement' : control;
+  }
+}
