@@ -25,11 +25,16 @@ const LAYERS = [
   'cli',
 ];
 
-const isTestCode = (file: string) => /\.test\.ts$|\/testing[/.]/.test(file);
+/** Programs share code only through the layers below them. Higher layers may import them. */
+const PROGRAMS = new Set(['service', 'gateway', 'operator', 'backup', 'import', 'migrate']);
+
+const isTestCode = (file: string) =>
+  /\.test\.ts$|(?:^|\/)(?:testing(?:$|[/.])|fixtures\.ts$)/.test(file);
+const directoryOf = (file: string) => file.split('/')[0] ?? '';
 /** Matches the alias entry points that exist only because the manifests of 0.3.0 start them. */
 const isReleasedPath = (file: string) =>
   /^operator\/.*\/(?:databases|shards)-process\.ts$/.test(file);
-const layerOf = (file: string) => LAYERS.indexOf(file.split('/')[0] ?? '');
+const layerOf = (file: string) => LAYERS.indexOf(directoryOf(file));
 
 const adapterOf = (file: string) => /^platform\/(local|kubernetes)\//.exec(file)?.[1];
 /** Within platform/, an adapter (local/ or kubernetes/) may be imported only by its own files. */
@@ -39,10 +44,36 @@ const entersAdapter = (file: string, target: string) =>
 /** Static, side-effect and dynamic imports, require() calls, and the URLs of workers. */
 const SPECIFIER = /\b(?:from|import|import\s*\(|require\s*\(|new URL\s*\()\s*['"`](\.[^'"`]+)/g;
 
+const importsOf = (file: string, source: string) =>
+  [...source.matchAll(SPECIFIER)].map(([, path = '']) => join(dirname(file), path));
+
 const upwardImports = (file: string, source: string) =>
-  [...source.matchAll(SPECIFIER)]
-    .map(([, path = '']) => join(dirname(file), path))
-    .filter((target) => layerOf(target) > layerOf(file) || entersAdapter(file, target));
+  importsOf(file, source).filter(
+    (target) => layerOf(target) > layerOf(file) || entersAdapter(file, target),
+  );
+
+const isInProgram = (file: string) => PROGRAMS.has(directoryOf(file));
+const otherProgramImports = (file: string, source: string) =>
+  importsOf(file, source).filter(
+    (target) =>
+      isInProgram(file) && isInProgram(target) && directoryOf(target) !== directoryOf(file),
+  );
+
+const testCodeImports = (file: string, source: string) =>
+  importsOf(file, source).filter(isTestCode);
+
+/** Applies a detector to every source file that is not test code. */
+function violationsOf(detect: (file: string, source: string) => readonly string[]) {
+  const files = globSync(`{${LAYERS.join(',')}}/**/*.{ts,cjs}`, { cwd: ROOT }).filter(
+    (file) => !isTestCode(file) && !isReleasedPath(file),
+  );
+  assert.ok(files.length > 300, 'the files are found');
+  return files.flatMap((file) =>
+    detect(file, readFileSync(join(ROOT, file), 'utf8')).map(
+      (target) => `${file} imports ${target}`,
+    ),
+  );
+}
 
 for (const statement of [
   "import { a } from '../proof/a.ts';",
@@ -61,15 +92,34 @@ test('detects an import from one platform adapter into the other', () => {
   assert.deepEqual(upwardImports('platform/kubernetes/d.ts', source), ['platform/local/a.ts']);
 });
 
+test('detects an import from one program into another, even of a type', () => {
+  const source =
+    "import type { A } from '../gateway/a.ts'; import './b.ts'; import '../common/c.ts';";
+  assert.deepEqual(otherProgramImports('migrate/d.ts', source), ['gateway/a.ts']);
+  assert.deepEqual(otherProgramImports('maintenance/d.ts', source), []);
+});
+
+for (const target of [
+  'testing/a.ts',
+  'operator/testing/a.ts',
+  'operator/testing.ts',
+  'operator/fixtures.ts',
+  'operator/a.test.ts',
+]) {
+  test(`detects an import of the test code in ${target}`, () => {
+    const source = `import '../${target}'; import './load-testing.ts';`;
+    assert.deepEqual(testCodeImports('proof/b.ts', source), [target]);
+  });
+}
+
 test('no directory imports from a higher layer', () => {
-  const files = globSync(`{${LAYERS.join(',')}}/**/*.{ts,cjs}`, { cwd: ROOT }).filter(
-    (file) => !isTestCode(file) && !isReleasedPath(file),
-  );
-  assert.ok(files.length > 300, 'the files are found');
-  const violations = files.flatMap((file) =>
-    upwardImports(file, readFileSync(join(ROOT, file), 'utf8')).map(
-      (target) => `${file} imports ${target}`,
-    ),
-  );
-  assert.deepEqual(violations, []);
+  assert.deepEqual(violationsOf(upwardImports), []);
+});
+
+test('no program imports from another program', () => {
+  assert.deepEqual(violationsOf(otherProgramImports), []);
+});
+
+test('only test code imports test code', () => {
+  assert.deepEqual(violationsOf(testCodeImports), []);
 });
