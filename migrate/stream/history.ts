@@ -1,5 +1,5 @@
-import { decodeGtidEvent, gtidOf } from '../../common/binlog/gtid-event.ts';
-import { bodyOf, gtidIn, typeOf } from '../../common/binlog/stream-events.ts';
+import { gtidOf } from '../../common/binlog/gtid-event.ts';
+import { gtidIn } from '../../common/binlog/stream-events.ts';
 import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
 import { literal } from '../../common/sql/quote.ts';
 import { Broken, Unavailable } from '../errors.ts';
@@ -62,7 +62,7 @@ async function hasReusedGtid(
   )) {
     const gtid = gtidIn(event);
     if (gtid !== undefined && gtidOf(gtid) === last.gtid)
-      return decodeGtidEvent(typeOf(event), bodyOf(event)).committedAt !== last.committedAt;
+      return gtid.committedAt !== last.committedAt;
   }
   return true;
 }
