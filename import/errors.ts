@@ -1,4 +1,5 @@
 import { Problem } from '../common/errors/problem.ts';
+import { DEMOTION_ERRORS } from '../common/mysql/retryable-errors.ts';
 import { printable } from '../common/terminal/printable.ts';
 
 /**
@@ -42,22 +43,13 @@ export class SqlError extends Problem {
   }
 }
 
-const DEMOTED = new Set([
-  1053, // ER_SERVER_SHUTDOWN
-  1290, // ER_OPTION_PREVENTS_STATEMENT: super_read_only
-  1317, // ER_QUERY_INTERRUPTED
-  1836, // ER_READ_ONLY_MODE
-  3032, // ER_SERVER_OFFLINE_MODE
-  3169, // ER_SESSION_WAS_KILLED
-]);
-
 /**
  * Classifies a failure as PrimaryLost or SqlError.
  * @param errno undefined when the server did not respond
  */
 export function failure(errno: number | undefined, message: string, cause: unknown): Problem {
   const isOfClient = errno === undefined || errno < 1000 || (errno >= 2000 && errno < 3000);
-  return isOfClient || DEMOTED.has(errno)
+  return isOfClient || DEMOTION_ERRORS.has(errno)
     ? new PrimaryLost(printable(message), { cause })
     : new SqlError(errno, message, { cause });
 }

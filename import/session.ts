@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
-import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import { openBinaryConnection } from '../common/mysql/binary-connection.ts';
 import { bytesOf, textOf } from '../common/sql/latin1.ts';
 import { quoted } from '../common/sql/quote.ts';
 import { streamOptions } from '../mysql-client/encryption.ts';
@@ -12,8 +13,6 @@ export interface Login {
   readonly password: string;
 }
 
-/** The ID of the `binary` collation. */
-const BINARY = 63;
 const SETUP = `SET character_set_results = utf8mb4, foreign_key_checks = 0, lock_wait_timeout = 30,
   restrict_fk_on_non_standard_key = OFF, sql_notes = 0`;
 
@@ -33,7 +32,7 @@ export class DumpSession {
   #database: string | undefined;
 
   private constructor(connection: Connection, socket: Socket) {
-    this.#connection = connection.on('error', () => undefined);
+    this.#connection = connection;
     this.#socket = socket;
   }
 
@@ -41,18 +40,13 @@ export class DumpSession {
   static async open({ host, port, tls }: MemberEndpoint, login: Login, signal: AbortSignal) {
     const stream = connect({ host, port, signal, noDelay: true });
     try {
-      const connection = await createConnection({
+      const connection = await openBinaryConnection({
         stream,
         ...login,
         ...streamOptions(tls),
         rowsAsArray: true,
         connectTimeout: 30_000,
-        charset: 'BINARY',
-        flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
       });
-      // Pin the character set. The driver tracks SET character_set_client, and would re-encode the
-      // dump's bytes.
-      Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
       await connection.query(SETUP);
       return new DumpSession(connection, stream);
     } catch (error) {

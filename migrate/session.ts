@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
-import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import { openBinaryConnection } from '../common/mysql/binary-connection.ts';
+import { RETRYABLE, UNAVAILABLE_ERRORS } from '../common/mysql/retryable-errors.ts';
 import { bytesOf, textOf } from '../common/sql/latin1.ts';
 import { driverOptions, NO_TLS } from '../mysql-client/encryption.ts';
 import type { DriverError } from '../mysql-client/errors.ts';
 import { Rejected, Unavailable } from './errors.ts';
 import type { Access, Server } from './server.ts';
 
-/** The ID of the `binary` collation. */
-const BINARY = 63;
 const CONNECT_TIMEOUT_MS = 5000;
 
 /**
@@ -26,11 +26,7 @@ export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_
  */
 export const OWN_SESSION_LOCK = 'holdfast.session.';
 
-/**
- * Retryable MySQL errors: too many connections, shutdown, deadlock, read-only (two codes), query
- * interrupted, offline mode, session killed, connection closed.
- */
-const TRANSIENT = new Set([1040, 1053, 1213, 1290, 1836, 1317, 3032, 3169, 4031]);
+const TRANSIENT = new Set<number>([...UNAVAILABLE_ERRORS, RETRYABLE.deadlock]);
 
 /**
  * Describes a connection error, omitting driver internals and Node's advice about options that have
@@ -61,7 +57,7 @@ export class MigrationSession {
 
   private constructor(server: Server, connection: Connection, socket: Socket) {
     this.server = server;
-    this.connection = connection.on('error', () => undefined);
+    this.connection = connection;
     this.#socket = socket;
   }
 
@@ -89,17 +85,12 @@ export class MigrationSession {
       CONNECT_TIMEOUT_MS,
     );
     try {
-      const connection = await createConnection({
+      const connection = await openBinaryConnection({
         ...access.login,
         stream,
         connectTimeout: 0,
-        charset: 'BINARY',
-        flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
         typeCast: (field) => field.string('utf8'),
       });
-      // Pin the character set. The driver tracks SET character_set_client, and would re-encode the
-      // bytes.
-      Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
       const session = new MigrationSession(server, connection, stream);
       await connection.query(SESSION_DEFAULTS);
       if (server.kind === 'source')

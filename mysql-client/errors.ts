@@ -1,3 +1,5 @@
+import { RETRYABLE, UNAVAILABLE_ERRORS } from '../common/mysql/retryable-errors.ts';
+
 /** The category of an error, which determines whether and where to retry. */
 export type Failure =
   /** The attempt conflicted with another transaction. The member is healthy. */
@@ -19,12 +21,12 @@ export type Failure =
   /** An error that a failover does not explain. It is logged, and the attempt is retried. */
   | 'unexpected';
 
-const CONTENDED = new Set([
-  1205, // ER_LOCK_WAIT_TIMEOUT
-  1213, // ER_LOCK_DEADLOCK
-  1412, // ER_TABLE_DEF_CHANGED
-  1615, // ER_NEED_REPREPARE
-  3058, // ER_USER_LOCK_DEADLOCK
+const CONTENDED = new Set<number>([
+  RETRYABLE.lockWaitTimeout,
+  RETRYABLE.deadlock,
+  RETRYABLE.tableDefinitionChanged,
+  RETRYABLE.needReprepare,
+  RETRYABLE.userLockDeadlock,
 ]);
 
 /** MySQL's error when a trigger or a procedure refuses something with SIGNAL. */
@@ -32,32 +34,25 @@ const ER_SIGNAL_EXCEPTION = 1644;
 /** The message of the only SIGNAL error that is retried. See once.ts. */
 export const KEY_DELETED = 'The key was deleted in this moment; try again';
 
-const LEAVING = new Set([
-  1040, // ER_CON_COUNT_ERROR
-  1053, // ER_SERVER_SHUTDOWN
-  1077,
-  1079, // ER_NORMAL_SHUTDOWN, ER_SHUTDOWN_COMPLETE
-  1152,
-  1158,
-  1159,
-  1160,
-  1161,
-  1184, // aborted connections and network errors, as the server sees them
-  1180, // ER_ERROR_DURING_COMMIT
-  1203,
-  1226, // too many connections of one user
-  1290, // ER_OPTION_PREVENTS_STATEMENT: read-only
-  1317, // ER_QUERY_INTERRUPTED
-  1792, // ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION
-  1836, // ER_READ_ONLY_MODE
-  1927, // ER_CONNECTION_KILLED (MariaDB's number, kept by proxies)
-  2006,
-  2013, // gone away, lost (client library numbers)
-  3032, // ER_SERVER_OFFLINE_MODE
-  3100,
-  3101, // a plugin's before_commit hook failed or rolled the transaction back
-  3169, // ER_SESSION_WAS_KILLED
-  4031, // ER_CLIENT_INTERACTION_TIMEOUT
+const LEAVING = new Set<number>([
+  ...UNAVAILABLE_ERRORS,
+  RETRYABLE.normalShutdown,
+  RETRYABLE.shutdownComplete,
+  RETRYABLE.abortingConnection,
+  RETRYABLE.netReadError,
+  RETRYABLE.netReadTimeout,
+  RETRYABLE.netWriteError,
+  RETRYABLE.netWriteTimeout,
+  RETRYABLE.errorDuringCommit,
+  RETRYABLE.newAbortingConnection,
+  RETRYABLE.tooManyUserConnections,
+  RETRYABLE.userLimitReached,
+  RETRYABLE.readOnlyTransaction,
+  RETRYABLE.connectionKilled,
+  RETRYABLE.serverGone,
+  RETRYABLE.serverLost,
+  RETRYABLE.commitHookFailed,
+  RETRYABLE.rollbackDuringCommit,
 ]);
 
 const UNREADY = new Set([

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../common/errors/problem.ts';
+import { RETRYABLE, UNAVAILABLE_ERRORS } from '../../common/mysql/retryable-errors.ts';
 import { NO_TLS } from '../../mysql-client/encryption.ts';
 import type { DriverError } from '../../mysql-client/errors.ts';
 import type { Credentials, Address, Databases } from './home.ts';
@@ -25,11 +26,7 @@ const ATTEMPT_MS = 25_000;
 const RETRY_FOR_MS = 60_000;
 const PAUSE_MS = 500;
 
-/**
- * Retryable MySQL errors: too many connections, shutdown, lock wait timeout, read-only (two codes),
- * query interrupted, offline mode, session killed, connection closed.
- */
-const TRANSIENT = new Set([1040, 1053, 1205, 1290, 1836, 1317, 3032, 3169, 4031]);
+const TRANSIENT = new Set<number>([...UNAVAILABLE_ERRORS, RETRYABLE.lockWaitTimeout]);
 
 /** The session settings that all statements here rely on. */
 export const SETUP = `SET autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',

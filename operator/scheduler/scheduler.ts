@@ -1,3 +1,4 @@
+import { RETRYABLE } from '../../common/mysql/retryable-errors.ts';
 import type { Context } from '../act/context.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { printable } from '../diagnose/text.ts';
@@ -22,7 +23,12 @@ import { trace } from './trace.ts';
 
 const POLL_MS = 1000;
 /** Transient errors: a lock wait timeout, or the member is being closed or stopped. */
-const PASSING = new Set([1205, 1290, 1053, 1317]);
+const TRANSIENT = new Set<number>([
+  RETRYABLE.serverShutdown,
+  RETRYABLE.lockWaitTimeout,
+  RETRYABLE.readOnlyOption,
+  RETRYABLE.queryInterrupted,
+]);
 
 /** Runs scheduled events on the primary and nowhere else, until the signal is aborted. */
 export function keepEventsRunning(
@@ -130,7 +136,7 @@ class EventKeeper {
     try {
       await setStatus(session, event, enabled);
     } catch (error) {
-      if (errnoOf(error) === undefined || PASSING.has(errnoOf(error) ?? 0)) throw error;
+      if (errnoOf(error) === undefined || TRANSIENT.has(errnoOf(error) ?? 0)) throw error;
       // One event that cannot be altered must not hold up the others.
       return this.report(error as Error);
     }
@@ -145,7 +151,7 @@ class EventKeeper {
   /** Logs each non-transient MySQL error once. The control loop reports unreachable members. */
   report(error: Error): void {
     const errno = errnoOf(error) ?? 0;
-    const isRefusal = errno > 0 && !PASSING.has(errno);
+    const isRefusal = errno > 0 && !TRANSIENT.has(errno);
     if (!isRefusal || !this.#mayWrite || this.#reported.has(error.message)) return;
     this.#reported.add(error.message);
     this.#context.journal.warn(
