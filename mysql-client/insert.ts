@@ -1,4 +1,5 @@
 import { escapeId } from 'mysql2';
+import { quoted } from '../common/sql/quote.ts';
 import { unlessAborted } from './async.ts';
 import { type BatchPace, Batches } from './batches.ts';
 import { type DriverError, KEY_DELETED, classify, isRefusal } from './errors.ts';
@@ -18,7 +19,6 @@ import {
   type TableKey,
   describeTable,
   generatedColumn,
-  quoted,
   rowNotFound,
   toTableKey,
   whereInserted,

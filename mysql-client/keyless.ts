@@ -1,8 +1,9 @@
 import { escape, escapeId, raw } from 'mysql2';
+import { quoted } from '../common/sql/quote.ts';
 import type { Row } from './connections.ts';
 import { type Returning, toJsonObject } from './once.ts';
 import type { Write } from './retry.ts';
-import { type Column, quoted, valueOf } from './table-key.ts';
+import { type Column, valueOf } from './table-key.ts';
 
 /** Describes how to find a newly inserted row in a table without a key. */
 export interface KeylessLookup {

@@ -1,4 +1,5 @@
 import { escape, escapeId } from 'mysql2';
+import { quoted } from '../common/sql/quote.ts';
 import type { Results, Row } from './connections.ts';
 import { InvalidInput } from './errors.ts';
 import type { Returning } from './once.ts';
@@ -19,8 +20,6 @@ export interface TableKey {
   /** The default result of an insert into this table. */
   readonly returning: Returning;
 }
-
-export const quoted = (column: string): string => escapeId(column, true);
 
 /**
  * Returns the SQL whose results {@link toTableKey} parses.

@@ -1,10 +1,10 @@
 import { Problem } from '../../common/errors/problem.ts';
 import { qualifiersIn } from '../../common/sql/qualifiers.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import {
   definitionOf,
   hasOwnGrants,
-  identifier,
   importedObjects,
   nextTrigger,
   type Definition,
@@ -55,7 +55,7 @@ export async function finishAdoption(query: Query, user: string): Promise<void> 
   const [database, statement] = JSON.parse(
     Buffer.from(row.saved, 'base64').toString(),
   ) as readonly [string, Definition];
-  await query(`USE ${identifier(database)}`);
+  await query(`USE ${quoted(database)}`);
   await run(query, statement);
   await save(query, { user, database }, null);
 }
@@ -70,15 +70,15 @@ async function statementFor(
   sql: string,
   user: string,
 ): Promise<string> {
-  const definer = `DEFINER=${identifier(user)}@\`%\``;
-  if (type === 'EVENT') return `ALTER ${definer} EVENT ${identifier(name)} ON COMPLETION ${detail}`;
+  const definer = `DEFINER=${quoted(user)}@\`%\``;
+  if (type === 'EVENT') return `ALTER ${definer} EVENT ${quoted(name)} ON COMPLETION ${detail}`;
   if (type === 'VIEW') return sql.replace('CREATE', 'ALTER').replace(DEFINER, () => definer);
   const create = sql
     .replace(` ${type} `, ` ${type} IF NOT EXISTS `)
     .replace(DEFINER, () => definer);
   const next = type === 'TRIGGER' ? await nextTrigger(query, name) : undefined;
   if (next === undefined) return create;
-  return create.replace(TRIGGER_HEAD, (head) => `${head}PRECEDES ${identifier(next)} `);
+  return create.replace(TRIGGER_HEAD, (head) => `${head}PRECEDES ${quoted(next)} `);
 }
 
 /**
@@ -115,8 +115,8 @@ async function adoptOne(
   if (type === 'VIEW' || type === 'EVENT') return undefined;
   await save(query, owner, statement);
   // Lock the table so that no write runs while the trigger is missing.
-  if (type === 'TRIGGER') await query(`LOCK TABLES ${identifier(detail)} WRITE`);
-  await query(`DROP ${type} ${identifier(name)}`);
+  if (type === 'TRIGGER') await query(`LOCK TABLES ${quoted(detail)} WRITE`);
+  await query(`DROP ${type} ${quoted(name)}`);
   await run(query, statement);
   await query('UNLOCK TABLES');
   await save(query, owner, null);
@@ -139,7 +139,7 @@ export async function adopt(query: Query, owner: Owner): Promise<readonly string
   );
   const foreign = granted.map(({ db }) => db).filter((name) => !own.includes(name));
   await query('SET lock_wait_timeout = 5, sql_quote_show_create = ON');
-  await query(`USE ${identifier(database)}`);
+  await query(`USE ${quoted(database)}`);
   const kept: string[] = [];
   for (const object of objects) {
     const reason = await adoptOne(query, object, owner, foreign);

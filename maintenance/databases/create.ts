@@ -1,5 +1,6 @@
 import { Problem } from '../../common/errors/problem.ts';
 import { newSecret } from '../../common/security/secrets.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { refuseCopies } from '../../import/migrating.ts';
 import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
@@ -186,7 +187,7 @@ export async function ensureDatabase(
   const { password, isStored } = await storeLogin(primary, { ...wanted, database }, fresh);
 
   if (role === undefined && !(await hasDatabase(query, database)))
-    await query(`CREATE DATABASE IF NOT EXISTS \`${database}\``);
+    await query(`CREATE DATABASE IF NOT EXISTS ${quoted(database)}`);
 
   const fingerprint = fingerprintOf(user, password);
   const setPassword = (option: string): Promise<unknown> =>

@@ -1,5 +1,6 @@
 import type { Role } from '../../common/mysql/database-names.ts';
 import { FOLLOW_DATABASE, OPERATOR_DATABASE } from '../../common/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Wanted } from './home.ts';
 import type { Account } from './observe.ts';
 import type { Query } from './primary.ts';
@@ -48,7 +49,7 @@ function privilegesOf(role: Role | undefined): string {
  */
 export async function grantInitial(query: Query, { database, user, role }: Wanted): Promise<void> {
   // With partial_revokes, _ is not a wildcard here, and escaping it would name another database.
-  const all = role === undefined ? [`GRANT ALL ON \`${database}\`.* TO ?@'%'`] : GLOBAL[role];
+  const all = role === undefined ? [`GRANT ALL ON ${quoted(database)}.* TO ?@'%'`] : GLOBAL[role];
   for (const sql of all) await query(sql, [user]);
 }
 

@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Query } from './primary.ts';
 
 /*
@@ -26,9 +26,6 @@ const CATALOG = [
   "'EVENT' AS type, event_name AS name, on_completion AS detail FROM information_schema.events WHERE event_schema",
 ];
 
-/** Quotes an identifier with backticks, treating a dot as part of the name. */
-export const identifier = (name: string): string => escapeId(name, true);
-
 /** Lists the objects in a database that are still owned by an import's definer account. */
 export async function importedObjects(
   query: Query,
@@ -53,7 +50,7 @@ export async function definitionOf(
   query: Query,
   { type, name }: ImportedObject,
 ): Promise<Definition | undefined> {
-  const [row = {}] = await query<Record<string, string>>(`SHOW CREATE ${type} ${identifier(name)}`);
+  const [row = {}] = await query<Record<string, string>>(`SHOW CREATE ${type} ${quoted(name)}`);
   const [, sql = ''] = Object.entries(row).find(([key]) => /^(?:Create |SQL )/.test(key)) ?? [];
   const {
     sql_mode: mode = '',

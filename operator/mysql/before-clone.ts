@@ -1,5 +1,5 @@
+import { quoted } from '../../common/sql/quote.ts';
 import type { MemberControl } from './control.ts';
-import { quoted } from './identifier.ts';
 
 /*
  * CLONE begins by dropping the recipient's tables and databases. These steps remove objects that
@@ -27,7 +27,10 @@ export async function dropNamesWithBackticks(control: MemberControl): Promise<vo
       QUICK_MS,
     );
     for (const { db, name } of rows) {
-      const what = name === null ? `DATABASE ${quoted(db)}` : `TABLE ${quoted(db)}.${quoted(name)}`;
+      const what =
+        name === null
+          ? `DATABASE ${quoted(String(db))}`
+          : `TABLE ${quoted(String(db))}.${quoted(name as string)}`;
       await session.query(`DROP ${what}`, SLOW_MS);
     }
   });

@@ -1,7 +1,7 @@
 import { EPOCH_CHANNEL, USERS } from '../../common/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Bypass, ForeignTable, Inspection } from '../decide/inspection.ts';
 import { printable } from '../diagnose/text.ts';
-import { quoted } from './identifier.ts';
 import { readKeylessTables } from './keyless-tables.ts';
 import { errnoOf, type Row } from './session.ts';
 
@@ -107,7 +107,7 @@ export async function readVariables(run: Run): Promise<Variables> {
 export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> {
   const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
   const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
-  const qualified = ({ db, name }: Row): string => `${quoted(db)}.${quoted(name)}`;
+  const qualified = ({ db, name }: Row): string => `${quoted(String(db))}.${quoted(String(name))}`;
   const foreignTables: ForeignTable[] = [];
   for (const row of of('engine')) {
     const name = qualified(row);

@@ -1,6 +1,6 @@
+import { quoted } from '../../common/sql/quote.ts';
 import type { KeylessTable } from '../decide/inspection.ts';
 import { addKeyStatement } from './add-key.ts';
-import { quoted } from './identifier.ts';
 import { errnoOf, type Row } from './session.ts';
 
 type Run = (sql: string) => Promise<readonly Row[]>;
@@ -65,11 +65,11 @@ async function describe(run: Run, { db, name, size }: Row): Promise<KeylessTable
     CONCAT_WS(',', PARTITION_EXPRESSION, SUBPARTITION_EXPRESSION) AS expression
     FROM information_schema.partitions WHERE ${where} LIMIT 1`);
   const columns = rows.map(({ field, extra }) => ({
-    name: quoted(field),
+    name: quoted(String(field)),
     isAutoIncrement: String(extra).includes('auto_increment'),
-    isPartitioning: String(partition?.['expression']).includes(quoted(field)),
+    isPartitioning: String(partition?.['expression']).includes(quoted(String(field))),
   }));
-  const table = `${quoted(db)}.${quoted(name)}`;
+  const table = `${quoted(String(db))}.${quoted(String(name))}`;
   return {
     table: printable(table),
     rows: Number(size),

@@ -1,5 +1,5 @@
 import { OPERATOR_DATABASE } from '../../common/names.ts';
-import { quoted } from '../mysql/identifier.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
 

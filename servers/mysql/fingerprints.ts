@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { escapeId } from 'mysql2';
 import { UNSAFE_ROLE, USERS } from '../../common/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Row } from '../../mysql-client/connections.ts';
 
 /* Computes a fingerprint of each database, table, stored object and account, to verify backups. */
@@ -21,7 +21,7 @@ export interface Table {
 const qualified = (...parts: readonly unknown[]): string =>
   parts
     .filter((part) => typeof part === 'string')
-    .map((part) => escapeId(part, true))
+    .map(quoted)
     .join('.');
 
 const SERVER_SCHEMAS = "('information_schema', 'performance_schema', 'sys')";
@@ -140,7 +140,7 @@ async function objects(query: Query): Promise<readonly Part[]> {
  */
 const OWN_ACCOUNTS = new Set([
   '`root`@`localhost`',
-  ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `\`${user}\`@\`%\``),
+  ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `${quoted(user)}@\`%\``),
 ]);
 
 /** Selects the columns to compare. Timestamps and grantors differ between primary and replicas. */

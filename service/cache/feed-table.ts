@@ -1,4 +1,5 @@
 import { TABLES } from '../../common/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import {
   type Position,
   type Primary,
@@ -51,7 +52,7 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   const trigger = (name: string, when: string, action: string): readonly string[] => [
     `DROP TRIGGER IF EXISTS ${table}_${name}`,
     // Without BEGIN and END, MySQL stores the trailing semicolon, which breaks importing a dump.
-    `CREATE TRIGGER ${table}_${name} ${when} ON \`${table}\` FOR EACH ROW BEGIN ${action} END`,
+    `CREATE TRIGGER ${table}_${name} ${when} ON ${quoted(table)} FOR EACH ROW BEGIN ${action} END`,
   ];
   return [
     // In a BEFORE INSERT trigger, NEW.id is 0 if MySQL will generate the id.
@@ -150,7 +151,7 @@ export async function readFeed(
 ): Promise<FeedResult> {
   const selects = queries.map(({ source: { table, number, columns }, gaps, most }) => {
     const where = [`${number} > ?`, ...gaps.map(() => `${number} BETWEEN ? AND ?`)].join(' OR ');
-    return `SELECT ${columns} FROM \`${table}\` WHERE ${where}
+    return `SELECT ${columns} FROM ${quoted(table)} WHERE ${where}
       ORDER BY ${number} DESC LIMIT ${most}`;
   });
   const values = queries.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
@@ -232,7 +233,7 @@ export async function openGaps(
   gaps: readonly Gap[],
 ): Promise<readonly Gap[]> {
   const checked = gaps.slice(0, GAPS_AT_ONCE);
-  const row = `SELECT 1 FROM \`${table}\` WHERE ${number} BETWEEN ? AND ?`;
+  const row = `SELECT 1 FROM ${quoted(table)} WHERE ${number} BETWEEN ? AND ?`;
   const sql = `SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
     ${checked.map(() => `SELECT EXISTS (${row}) AS is_open`).join(' UNION ALL ')}`;
   const { sets } = await primary.pool.run(sql, endsOf(checked), { deadlineMs: READ_MS });

@@ -2,6 +2,7 @@ import type { RequestListener } from 'node:http';
 import { Router } from '@koa/router';
 import Koa, { type Middleware } from 'koa';
 import type { Logger } from 'pino';
+import { quoted } from '../../common/sql/quote.ts';
 import type { AuthMode } from '../../config/sections/api.ts';
 import { type Client, Semaphore, endOfTurn } from '../../mysql-client/index.ts';
 import { type Access, OPEN_ACCESS } from '../access/access.ts';
@@ -207,7 +208,7 @@ function addHealthRoutes(router: Router, stopping: AbortSignal): void {
 
 /** A query that fails until the resource's table has all its columns. */
 export const startupQuery = ({ columns, name }: Resource): string =>
-  `SELECT ${columns} FROM \`${name}\` LIMIT 1`;
+  `SELECT ${columns} FROM ${quoted(name)} LIMIT 1`;
 
 /** Adds `/startupz`, which succeeds once every table has been read. It needs no token. */
 function addStartupRoute(router: Router, { db, resources, tuning, startupProbe }: AppParts): void {

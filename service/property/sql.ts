@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Client, Row, Written } from '../../mysql-client/index.ts';
 import { END, type Extent, type Place, START } from '../cache/changes.ts';
 import type { Fill, Select } from '../cache/pages.ts';
@@ -9,8 +10,8 @@ import { withEitherHash } from '../upgrade.ts';
 import { type StoredValues, resource } from './fields-and-order.ts';
 
 const { name, path, columns, etag, sortedBy } = resource;
-const TABLE = `\`${name}\``;
-const BY = `\`${sortedBy}\``;
+const TABLE = quoted(name);
+const BY = quoted(sortedBy);
 const ORDER = `ORDER BY ${BY}, id`;
 const INDEX = `${TABLE} FORCE INDEX (${name}_by_${sortedBy})`;
 /**

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Migration, Row } from '../../mysql-client/index.ts';
 import { type FollowedTable, feedTriggers } from '../cache/feed-table.ts';
 import { type FieldError, invalid, pointerTo } from '../http/errors.ts';
@@ -198,6 +199,3 @@ function migrationOf(definition: Definition<Fields>): Migration {
   ];
   return { name: `${name}-${hash('sha256', JSON.stringify(statements)).slice(0, 12)}`, statements };
 }
-
-/** Quotes an identifier, since a table or field name may be an SQL keyword. */
-const quoted = (name: string): string => `\`${name}\``;

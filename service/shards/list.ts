@@ -1,3 +1,4 @@
+import { quoted } from '../../common/sql/quote.ts';
 import type { Row } from '../../mysql-client/index.ts';
 import { START } from '../cache/changes.ts';
 import type { Fill, Select } from '../cache/pages.ts';
@@ -7,7 +8,7 @@ import type { Cursor, Cursors, PageRequest } from '../resource/parameters.ts';
 
 /** The number of index entries read per query from each shard while skipping to an offset. */
 const CHUNK = 5000;
-const INDEX_COLUMNS = `id, \`${resource.sortedBy}\``;
+const INDEX_COLUMNS = `id, ${quoted(resource.sortedBy)}`;
 /** A cursor before every row: NULL sorts first, and ids start at 1. */
 const BEFORE_ALL: Cursor = { sortedBy: null, id: 0 };
 

@@ -1,5 +1,6 @@
 import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
+import { quoted } from '../../common/sql/quote.ts';
 import { type Client, type DriverError, systemClock } from '../../mysql-client/index.ts';
 import type { AppParts } from '../http/app.ts';
 import { notNow } from '../http/errors.ts';
@@ -72,7 +73,7 @@ export class PlacementGuard {
     if (pool === undefined) return;
     for (const resource of this.#placed) {
       const result = await pool
-        .run(`SELECT 1 FROM \`${resource.name}\` LIMIT 1`, [], { deadlineMs: QUERY_MS })
+        .run(`SELECT 1 FROM ${quoted(resource.name)} LIMIT 1`, [], { deadlineMs: QUERY_MS })
         .catch((error: unknown) => {
           if ((error as DriverError).errno !== ER_NO_SUCH_TABLE) throw error;
         });
