@@ -34,6 +34,7 @@ const CODE = { flags: 0, timeZone: 5, invoker: 11, databases: 12, microseconds: 
 const NO_FOREIGN_KEY_CHECKS = 1 << 26;
 const THREAD_SPECIFIC = 1 << 2;
 const TOO_MANY_DATABASES = 254;
+const listedDatabases = (count: number): number => (count === TOO_MANY_DATABASES ? 0 : count);
 
 /**
  * Numeric status variables by code: the size of each value in bytes, then the names of their
@@ -81,7 +82,7 @@ function readStatus<Bytes extends Uint8Array>(bytes: Bytes): ReadonlyMap<number,
     else if (STRINGS[code] !== undefined) read(STRINGS[code], () => take(byte()));
     else if (code === CODE.databases)
       read(
-        byte() % TOO_MANY_DATABASES,
+        listedDatabases(byte()),
         () => take(bytes.indexOf(0, at) + 1 - at).subarray(0, -1) as Bytes,
       );
     else break;
@@ -104,10 +105,11 @@ export function splitQuery<Bytes extends Uint8Array>(
 
 /**
  * Whether the status variables include an XID. Atomic DDL has one, because it takes part in the
- * two-phase commit.
+ * two-phase commit. MySQL writes higher codes after it, so any other order is not trusted.
  * @throws RangeError if they are incomplete
  */
-export const hasXid = (status: Uint8Array): boolean => readStatus(status).has(CODE.xid);
+export const hasXid = (status: Uint8Array): boolean =>
+  [...readStatus(status).keys()].find((code) => code >= CODE.xid) === CODE.xid;
 
 const numberOf = (bytes?: Buffer): number => bytes?.readUIntLE(0, Math.min(bytes.length, 6)) ?? 0;
 

@@ -27,10 +27,9 @@ export async function dropNamesWithBackticks(control: MemberControl): Promise<vo
       QUICK_MS,
     );
     for (const { db, name } of rows) {
-      const what =
-        name === null
-          ? `DATABASE ${quoted(String(db))}`
-          : `TABLE ${quoted(String(db))}.${quoted(name as string)}`;
+      const database = quoted(String(db));
+      const table = quoted(String(name));
+      const what = name === null ? `DATABASE ${database}` : `TABLE ${database}.${table}`;
       await session.query(`DROP ${what}`, SLOW_MS);
     }
   });
