@@ -11,7 +11,7 @@ const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
 slowTest('a database-only stack shows each outcome of a failover', OPTIONS, async (context) => {
   const stack = await TestStack.start('--set', 'databaseOnly=true');
-  context.after(() => stack.stop());
+  context.after(() => stack.discard());
   const browser = await openBrowser();
   context.after(() => browser.close());
   const page = await openPage(browser);

@@ -31,7 +31,7 @@ before(async () => {
 after(async () => {
   visitor?.leave();
   await browser?.close();
-  await stack?.stop();
+  await stack?.discard();
   assert.deepEqual(errors, []);
 });
 

@@ -78,7 +78,7 @@ before(async () => {
 });
 
 afterEach(() => stack.disconnect());
-after(stack.stop);
+after(stack.discard);
 
 test('the mysql client logs in to a newly started gateway, and can verify its certificate', async () => {
   const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });

@@ -24,7 +24,7 @@ const DUMP =
 /** A database-only installation, with ports for two shards. */
 async function startStack(t: TestContext, ...settings: readonly string[]) {
   const first = await TestStack.create({ maxShards: 2 });
-  t.after(first.stop);
+  t.after(first.discard);
   const { output: holdfast, logIn: connect } = await first.start(
     ...set('databaseOnly=true', ...settings),
   );

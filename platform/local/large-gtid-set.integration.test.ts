@@ -79,7 +79,7 @@ async function assertNoRestarts(of = stack): Promise<void> {
  */
 async function restored(t: TestContext, ...target: readonly string[]): Promise<Set<string>> {
   const copy = await TestStack.create();
-  t.after(copy.stop);
+  t.after(copy.discard);
   await stdoutOf(
     startCli(['restore', '--data', copy.dataDir, '--of', stack.dataDir, ...target], BACKUPS),
   );
@@ -97,7 +97,7 @@ async function restored(t: TestContext, ...target: readonly string[]): Promise<S
 const LIMIT = { timeout: 900_000 };
 
 slowTest('failover, backup and restore work with 25,000 GTID tags', LIMIT, async (t) => {
-  t.after(stack.stop);
+  t.after(stack.discard);
   const written = new Set<string>();
   async function underLoad(what: string, work: () => Promise<unknown>): Promise<void> {
     const size = { writers: 2, readers: 2, pauseMs: 100 };

@@ -23,7 +23,7 @@ async function assertMode(stack: TestStack, mode: string, replica: string): Prom
 
 slowTest('a reload changes mysql.durability in both directions', OPTIONS, async (t) => {
   const stack = await TestStack.create({ env });
-  t.after(() => stack.stop());
+  t.after(() => stack.discard());
   await stack.start();
   await stack.output('reload', '--set', 'mysql.durability=received');
   await assertMode(stack, 'received', '10001 mysql-_');
@@ -35,7 +35,7 @@ slowTest('restores a backup that was taken with mysql.durability=received', OPTI
   const repository = join(temporaryDirectory('holdfast-durability-'), 'backups');
   const stack = await TestStack.create({ env: { ...env, BACKUP_REPOSITORY: repository } });
   const copy = await TestStack.create({ env });
-  t.after(() => Promise.all([stack.stop(), copy.stop()]));
+  t.after(() => Promise.all([stack.discard(), copy.discard()]));
   await stack.start('--set', 'mysql.durability=received');
   await stack.healthy();
   // Makes mysql-2 the guarantor in the backup. The restored cluster must elect its first primary

@@ -21,7 +21,7 @@ slowTest('an installation keeps lower_case_table_names = 1', { timeout: 600_000 
   const backups = { ...env, BACKUP_REPOSITORY: join(directory, 'backups') };
   const stack = await TestStack.create({ env: backups });
   const copy = await TestStack.create({ env, maxShards: 2 });
-  t.after(() => Promise.all([stack.stop(), copy.stop()]));
+  t.after(() => Promise.all([stack.discard(), copy.discard()]));
   const refusesChange = async (command: string): Promise<void> => {
     const { code, stderr } = await stack.run(command, '--set', `${OPTION}=0`);
     assert.match(stderr, /lower_case_table_names cannot change to 0: .* Remove the option/);

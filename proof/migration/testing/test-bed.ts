@@ -17,7 +17,7 @@ export async function startStack(shards = 1): Promise<TestStack> {
   await stack.start(...STACK_OPTIONS, ...set(`mysql.shards=${shards}`));
   // Also stop the stack on exit, because an error at the top level skips the `after` hooks.
   process.once('exit', () => stack.supervisor.child.kill());
-  after(shards === 1 ? stack.kill : stack.stop);
+  after(stack.kill);
   return stack;
 }
 
