@@ -1,11 +1,15 @@
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { argvOf, run, type Program } from '../../common/system/run.ts';
+import { seriesOf } from '../../common/mysql/series.ts';
+import { argvOf, type Program } from '../../common/system/run.ts';
 import { sourceServer, type Server } from '../../migrate/server.ts';
+import { askVersion } from '../../servers/programs/version.ts';
 import { freePorts } from './ports.ts';
 import { ServerProcess, startGuardian } from './process.ts';
 import { testPrograms } from './servers.ts';
 import { connectSql } from './sql.ts';
+import { createStockData } from './stock-data.ts';
 import { waitFor } from './wait.ts';
 
 export type Series = '8.0' | '8.4' | '9.7';
@@ -16,17 +20,47 @@ const VARIABLES = { '8.0': 'MYSQL_80_DIR', '8.4': 'MYSQL_84_DIR' };
 export const skipWithout = (series: Series): string | false =>
   series !== '9.7' && !process.env[VARIABLES[series]] && `needs the setting ${VARIABLES[series]}`;
 
-async function mysqldOf(series: Series): Promise<Program> {
-  const { mysqld } = await testPrograms();
-  if (series === '9.7') return mysqld;
-  const command = [join(process.env[VARIABLES[series]] ?? '', 'bin/mysqld')];
-  return { version: series, command, extraArgs: [], env: {} };
+/** @throws Error if the program belongs to another series */
+async function mysqldOf(series: Series | 'any'): Promise<Program> {
+  const { mysqld: installed } = await testPrograms();
+  if (series === 'any') return installed;
+  const mysqld = series === '9.7' ? installed : await mysqldIn(VARIABLES[series]);
+  if (seriesOf(mysqld.version) === series) return mysqld;
+  const remedy = series === '9.7' ? 'Put it on PATH' : `Set ${VARIABLES[series]} to its directory`;
+  throw new Error(
+    `MySQL ${series} is required, but the version of ${mysqld.command.at(-1)} is ${mysqld.version}. ${remedy}.`,
+  );
 }
 
+async function mysqldIn(variable: string): Promise<Program> {
+  const command = [join(process.env[variable] ?? '', 'bin/mysqld')];
+  const mysqld = { version: 'unknown', command, extraArgs: [], env: {} };
+  return { ...mysqld, version: (await askVersion('mysql', mysqld)) ?? mysqld.version };
+}
+
+const defaults = (): string => `[mysqld]
+user = ${userInfo().username}
+# The default directory exists only where a package has installed MySQL.
+secure_file_priv = NULL
+# MySQL's defaults, which some builds replace with utf8mb3.
+character_set_server = utf8mb4
+collation_server = utf8mb4_0900_ai_ci
+# All servers on a machine share the low fs.aio-max-nr limit.
+innodb_use_native_aio = OFF
+loose_mysqlx = OFF
+`;
+
 export interface PlainOptions {
-  readonly series?: Series;
-  readonly gtids?: boolean;
+  /** `any` accepts the MySQL that holdfast itself runs, whatever its version. Default: 9.7. */
+  readonly series?: Series | 'any';
+  /** `default` leaves `gtid_mode` and `enforce_gtid_consistency` unset. Default: true. */
+  readonly gtids?: boolean | 'default';
+  /** Arguments of mysqld. */
   readonly options?: readonly string[];
+  /** Further lines of my.cnf. They do not apply to the initialization. */
+  readonly config?: string;
+  /** Default: a free port. */
+  readonly port?: number;
 }
 
 /** A stock MySQL server on loopback that can be killed. Its root has no password. */
@@ -34,30 +68,25 @@ export async function startPlainServer({
   series = '9.7',
   gtids = true,
   options = [],
+  config = '',
+  port: chosenPort,
 }: PlainOptions = {}) {
   const mysqld = await mysqldOf(series);
   const guardian = startGuardian('plain');
-  const [port = 0] = await freePorts(1);
+  const port = chosenPort ?? (await freePorts(1))[0] ?? 0;
   const socketPath = join(guardian.directory, 'mysqld.sock');
+  const dataDir = join(guardian.directory, 'data');
+  const optionFile = join(guardian.directory, 'my.cnf');
+  const mode = gtids === true ? 'ON' : 'OFF';
   const common = [
-    '--no-defaults',
-    `--user=${userInfo().username}`,
-    `--datadir=${join(guardian.directory, 'data')}`,
-    '--secure-file-priv=NULL',
-    '--character-set-server=utf8mb4',
-    '--collation-server=utf8mb4_0900_ai_ci',
-    '--innodb-use-native-aio=OFF',
-    `--gtid-mode=${gtids ? 'ON' : 'OFF'}`,
-    `--enforce-gtid-consistency=${gtids ? 'ON' : 'OFF'}`,
+    `--defaults-file=${optionFile}`,
+    `--datadir=${dataDir}`,
+    ...(gtids === 'default' ? [] : [`--gtid-mode=${mode}`, `--enforce-gtid-consistency=${mode}`]),
     ...options,
   ];
-  const listen = [
-    '--bind-address=127.0.0.1',
-    `--port=${port}`,
-    `--socket=${socketPath}`,
-    '--loose-mysqlx=OFF',
-  ];
-  const process = new ServerProcess(guardian, join(guardian.directory, 'mysqld.log'));
+  const listen = ['--bind-address=127.0.0.1', `--port=${port}`, `--socket=${socketPath}`];
+  const log = join(guardian.directory, 'mysqld.log');
+  const process = new ServerProcess(guardian, log);
   const connect = () => connectSql({ socketPath, user: 'root', multipleStatements: true });
   /** Runs statements as root, in a new session. @returns the rows, or for several a list of results */
   async function sql<Row = Record<string, unknown>>(statements: string): Promise<Row[]> {
@@ -66,9 +95,15 @@ export async function startPlainServer({
   }
   async function start(): Promise<void> {
     process.spawn(argvOf(mysqld, [...common, ...listen]), { ...mysqld.env, TZ: 'UTC' });
-    await waitFor(`MySQL ${series}`, () => sql('DO 1').then(() => true), 90_000, 100);
+    const isSettled = async (): Promise<boolean> =>
+      !process.running || (await sql('DO 1').then(() => true));
+    await waitFor(`MySQL ${mysqld.version}`, isSettled, 90_000);
+    if (!process.running)
+      throw new Error(`mysqld exited during startup:\n${readFileSync(log, 'utf8').slice(-2000)}`);
   }
-  await run(argvOf(mysqld, [...common, '--initialize-insecure']), { env: mysqld.env });
+  writeFileSync(optionFile, defaults(), { mode: 0o600 });
+  await createStockData(dataDir, { mysqld, optionFile, options });
+  appendFileSync(optionFile, `${config}\n`);
   await start();
   const login = { host: '127.0.0.1', port, user: 'root', password: '' };
   return {

@@ -1,13 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { LOOPBACK } from '../../../common/names.ts';
-import { CACHE_DIR } from '../../../common/paths.ts';
-import { argvOf } from '../../../common/system/run.ts';
-import { findMysql } from '../../../platform/local/programs/programs.ts';
-import { memberDirectory } from '../../../servers/mysql/files.ts';
-import { initializeMember } from '../../../servers/mysql/initialize.ts';
 import { freePorts } from '../../harness/ports.ts';
 import { connectSql } from '../../harness/sql.ts';
+import { startPlainServer } from '../../harness/stock-server.ts';
 import { createApplication } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, PeerMember } from './cluster.ts';
@@ -22,8 +18,7 @@ export const ADMIN: { readonly user: string; readonly password: string } = {
 
 const ACCOUNTS = `SET sql_log_bin = 0;
 CREATE USER IF NOT EXISTS ${ADMIN.user} IDENTIFIED BY '${ADMIN.password}';
-GRANT ALL ON *.* TO ${ADMIN.user} WITH GRANT OPTION;
-`;
+GRANT ALL ON *.* TO ${ADMIN.user} WITH GRANT OPTION`;
 
 const TUNING =
   /^(loose_)?(innodb_|performance_schema|table_|temptable_|key_buffer|thread_cache|max_connections|replica_parallel)/;
@@ -41,34 +36,27 @@ export async function startServer(
   port: number,
   options = '',
 ): Promise<PeerMember> {
-  const { mysqld } = await testBed.find(findMysql);
-  const name = `mysql-${port}`;
-  const directory = memberDirectory(testBed.directory(name));
-  await initializeMember({ mysqld, directory, cacheDir: CACHE_DIR });
-  writeFileSync(directory.accounts, ACCOUNTS);
-  writeFileSync(
-    directory.settings,
-    `[mysqld]
-${process.getuid?.() === 0 ? 'user = root' : ''}
-datadir = ${directory.data}
-socket = ../mysqld.sock
-init_file = ${directory.accounts}
-bind_address = ${LOOPBACK}
-port = ${port}
-server_id = ${port}
+  testBed.signal.throwIfAborted();
+  let isNew = false;
+  const server = await testBed.part(`mysql-${port}`, async () => {
+    isNew = true;
+    const config = `server_id = ${port}
 skip_name_resolve = ON
-secure_file_priv = NULL
-mysqlx = OFF
 ${tuningIn((await holdfast(testBed)).optionFile)}
 sync_binlog = 1
 innodb_flush_log_at_trx_commit = 1
-${options}\n`,
-  );
-  rmSync(`${directory.socket}.lock`, { force: true });
+${options}`;
+    return testBed.use(await startPlainServer({ series: 'any', gtids: 'default', port, config }));
+  });
+  if (isNew) await server.sql(ACCOUNTS);
+  else {
+    await server.process.ended;
+    await server.start();
+  }
   const root = () => connectSql({ host: LOOPBACK, port, ...ADMIN, allowPublicKeyRetrieval: true });
-  const argv = argvOf(mysqld, [`--defaults-file=${directory.settings}`]);
-  const pid = await testBed.start(name, argv, mysqld.env, async () => (await root()).end());
-  return { port, pid, root };
+  // The first login fills the server's authentication cache.
+  await (await root()).end();
+  return { port, pid: server.process.pid, root };
 }
 
 /** One server with a binary log and no replicas. */
