@@ -7,7 +7,7 @@
  * - diagnose/: blocked writes and replication lag, for the status and metrics
  * - scheduler/: keeps MySQL's scheduled events running on the primary
  * - local/, kubernetes/: the platform adapters
- * - operator.ts: starts these parts and the HTTP API (http.ts)
+ * - operator.ts: starts these parts and the HTTP API
  */
 
 import { once } from 'node:events';
