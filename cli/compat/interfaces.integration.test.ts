@@ -12,7 +12,8 @@ const OF_0_2 = [
   'service/resource/resource.ts',
   'service/resource/field-types.ts',
 ];
-const MODULES = { '9b3843c': OF_0_2, '033fbba': [...OF_0_2, 'charts-ts/index.ts'] };
+const SINCE_0_3 = [...OF_0_2, 'charts-ts/index.ts'];
+const MODULES = { '9b3843c': OF_0_2, '033fbba': SINCE_0_3, a998e23a: SINCE_0_3 };
 
 function commandLines(command: Command): readonly string[] {
   const flags = command.options.flatMap(({ long, short }) => [long ?? '', short ?? '']);
@@ -42,15 +43,16 @@ for (const [commit, modules] of Object.entries(MODULES))
     },
   );
 
-test('keeps every setting of the release at 033fbba', requiring('033fbba'), async () => {
-  const schemaOf = (root: string): string =>
-    readFileSync(join(root, 'config/holdfast.schema.json'), 'utf8');
-  const missing = missingFields(schemaOf(await checkOut('033fbba')), schemaOf(ROOT));
-  assert.deepEqual(
-    missing.filter((path) => /properties\.\w+$/.test(path)),
-    [],
-  );
-});
+for (const commit of ['033fbba', 'a998e23a'])
+  test(`keeps every setting of the release at ${commit}`, requiring(commit), async () => {
+    const schemaOf = (root: string): string =>
+      readFileSync(join(root, 'config/holdfast.schema.json'), 'utf8');
+    const missing = missingFields(schemaOf(await checkOut(commit)), schemaOf(ROOT));
+    assert.deepEqual(
+      missing.filter((path) => /properties\.\w+$/.test(path)),
+      [],
+    );
+  });
 
 for (const commit of ['beffd0c', ...Object.keys(MODULES)])
   test(

@@ -34,7 +34,7 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
   assert.equal(created.status, 201);
   const before = await rows();
   assert.equal(before.length, 151);
-  const oldStatus = await archived(data, createdAt, env, main);
+  const oldStatus = await archived(data, createdAt, { env, main });
   await stop();
   assert.deepEqual(missingFields(await json('backup list', main), await json('backup list')), []);
   await succeed(['restore', '--data', restored, '--of', data], env);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { test } from 'node:test';
 import { createConnection } from 'mysql2/promise';
 import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
 import { value } from '../../proof/harness/replication.ts';
-import { slowTest } from '../../testing/tiers.ts';
 import {
   archived,
   checkOut,
@@ -48,65 +48,60 @@ async function query(uri: string, sql: string): Promise<unknown> {
   return await value(connection, sql);
 }
 
-slowTest(
-  'works with a script, settings, data and backups of 0.3.0',
-  requiring(COMMIT),
-  async (t) => {
-    const main = join(await checkOut(COMMIT), 'cli/main.ts');
-    const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
-    const data = join(directory, 'data');
-    const restored = join(directory, 'restored');
-    Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), INIT_CWD: directory });
-    env['BACKUP_UPLOAD_SECONDS'] = '1';
-    writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
-    const runScript = (cli: string, name: string): Promise<unknown> =>
-      run(['sh', '-c', SCRIPT], {
-        env: { ...env, NODE: process.execPath, MAIN: cli, DATA: data, OUT: join(directory, name) },
-      });
-    const output = (name: string): string => readFileSync(join(directory, name), 'utf8');
+test('works with a script, settings, data and backups of 0.3.0', requiring(COMMIT), async (t) => {
+  const main = join(await checkOut(COMMIT), 'cli/main.ts');
+  const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
+  const data = join(directory, 'data');
+  const restored = join(directory, 'restored');
+  Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), INIT_CWD: directory });
+  env['BACKUP_UPLOAD_SECONDS'] = '1';
+  writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
+  const runScript = (cli: string, name: string): Promise<unknown> =>
+    run(['sh', '-c', SCRIPT], {
+      env: { ...env, NODE: process.execPath, MAIN: cli, DATA: data, OUT: join(directory, name) },
+    });
+  const output = (name: string): string => readFileSync(join(directory, name), 'utf8');
 
-    await start(data, main);
-    await healthy(data, main);
-    const url = (
-      await succeed(['database', 'url', 'shop', '--data', data], env, main)
-    ).stdout.trim();
-    await query(url, 'CREATE TABLE visit (page TEXT)');
-    await query(url, "INSERT INTO visit VALUES ('home')");
-    assert.equal(await query(url, HAS_TAGS), 1);
-    const created = await post('1 Größe Street');
-    assert.equal(created.status, 201);
-    const before = await rows();
-    await runScript(main, 'old');
-    // These changes follow the full backup, so only the archived binary log contains them.
-    await query(url, "INSERT INTO visit VALUES ('cart')");
-    await query(url, 'CREATE TABLE late SELECT page FROM visit');
-    await archived(data, Date.now(), env, main);
-    await stop();
-    await succeed(['restore', '--data', restored, '--of', data], env);
+  await start(data, main);
+  await healthy(data, main);
+  const url = (await succeed(['database', 'url', 'shop', '--data', data], env, main)).stdout.trim();
+  await query(url, 'CREATE TABLE visit (page TEXT)');
+  await query(url, "INSERT INTO visit VALUES ('home')");
+  assert.equal(await query(url, HAS_TAGS), 1);
+  const created = await post('1 Größe Street');
+  assert.equal(created.status, 201);
+  const before = await rows();
+  await runScript(main, 'old');
+  // These changes follow the full backup, so only the archived binary log contains them.
+  await query(url, "INSERT INTO visit VALUES ('cart')");
+  await query(url, 'CREATE TABLE late SELECT page FROM visit');
+  const write = () => query(url, 'DROP TABLE IF EXISTS absent');
+  await archived(data, Date.now(), { env, main, write });
+  await stop();
+  await succeed(['restore', '--data', restored, '--of', data], env);
 
-    await start(data);
-    await healthy(data);
-    assert.deepEqual([await rows(), await post('1 Größe Street')], [before, created]);
-    await runScript(programPath('cli/main.ts'), 'new');
-    for (const name of ['create', 'url', 'list', 'backups', 'status'])
-      assert.deepEqual(missingFields(output(`old-${name}.json`), output(`new-${name}.json`)), []);
-    assert.equal(output('new-mysql.txt'), '321\n');
-    for (const expected of ['namespace: shop', 'storefront', 'long_query_time = "0.5"'])
-      assert.ok(manifestsIn(`${data}-manifests`).includes(expected), expected);
-    {
-      await using app = await createConnection({ uri: url, allowPublicKeyRetrieval: true });
-      await app.query("INSERT INTO visit VALUES ('pay')");
-      await succeed(['switchover', '--data', data], env);
-      await app.query("INSERT INTO visit VALUES ('done')");
-      assert.equal(await value(app, VISITS), '1 home,2 cart,3 pay,4 done');
-    }
+  await start(data);
+  await healthy(data);
+  assert.deepEqual([await rows(), await post('1 Größe Street')], [before, created]);
+  await runScript(programPath('cli/main.ts'), 'new');
+  for (const name of ['create', 'url', 'list', 'backups', 'status'])
+    assert.deepEqual(missingFields(output(`old-${name}.json`), output(`new-${name}.json`)), []);
+  assert.equal(output('new-mysql.txt'), '321\n');
+  for (const expected of ['namespace: shop', 'storefront', 'long_query_time = "0.5"'])
+    assert.ok(manifestsIn(`${data}-manifests`).includes(expected), expected);
+  {
+    await using app = await createConnection({ uri: url, allowPublicKeyRetrieval: true });
+    await app.query("INSERT INTO visit VALUES ('pay')");
+    await succeed(['switchover', '--data', data], env);
+    await app.query("INSERT INTO visit VALUES ('done')");
+    assert.equal(await value(app, VISITS), '1 home,2 cart,3 pay,4 done');
+  }
 
-    env['BACKUP_REPOSITORY'] = '';
-    await start(restored);
-    await healthy(restored);
-    assert.deepEqual(await rows(), before);
-    await query(url, "INSERT INTO visit VALUES ('back')");
-    assert.equal(await query(url, VISITS), '1 home,2 cart,3 back');
-    assert.equal(await query(url, 'SELECT SUM(my_row_id) FROM late'), '3');
-  },
-);
+  env['BACKUP_REPOSITORY'] = '';
+  await start(restored);
+  await healthy(restored);
+  assert.deepEqual(await rows(), before);
+  await query(url, "INSERT INTO visit VALUES ('back')");
+  assert.equal(await query(url, VISITS), '1 home,2 cart,3 back');
+  assert.equal(await query(url, 'SELECT SUM(my_row_id) FROM late'), '3');
+});

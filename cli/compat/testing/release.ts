@@ -66,13 +66,14 @@ export async function openWorkspace(t: TestContext) {
   t.after(() => stop());
 
   /**
-   * Stops the running stack, starts another, and waits until it serves reads.
+   * Stops the running stack, starts another, and waits until its API, if any, serves reads.
    * @param main the CLI of a release; default: this checkout's
    */
   async function start(data: string, main?: string): Promise<void> {
     await stop();
     const { child, ended, output } = startCli(['start', '--data', data], env, main);
     stop = () => (child.kill('SIGTERM'), ended);
+    if (env['HOLDFAST_DATABASE_ONLY'] === 'true') return;
     const hasExited = (): boolean => child.exitCode !== null;
     const serves = async (): Promise<boolean> =>
       hasExited() || (await fetch(`${url}/api/property`, { signal: AbortSignal.timeout(5000) })).ok;
@@ -142,6 +143,14 @@ export async function succeed(
   return ended;
 }
 
+interface Archiving {
+  readonly env: Readonly<Record<string, string>>;
+  /** The CLI of the running release. */
+  readonly main: string;
+  /** Commits a transaction before each poll, which triggers another upload. */
+  readonly write?: () => Promise<unknown>;
+}
+
 /**
  * Waits until point-in-time recovery is possible up to the timestamp `at`.
  * @returns the last output of `status --json`
@@ -149,19 +158,19 @@ export async function succeed(
 export async function archived(
   data: string,
   at: number,
-  env: Readonly<Record<string, string>>,
-  main: string,
+  { env, main, write }: Archiving,
 ): Promise<string> {
   let status = '';
   const isArchived = async (): Promise<boolean> => {
+    await write?.();
     status = (await succeed(['status', '--json', '--data', data], env, main)).stdout;
     const { backup } = JSON.parse(status) as {
       readonly backup: { readonly restorableUntil: string };
     };
     return Date.parse(backup.restorableUntil) > at;
   };
-  // An upload can contain a write but carry an earlier timestamp. The test then has to wait for the
-  // next upload, a minute later.
+  // An upload can contain a write but carry an earlier timestamp. Without another write, the next
+  // upload comes a minute later.
   await waitFor('the last write to be archived', isArchived, 150_000, 500);
   return status;
 }

@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startPrivateMysqld } from '../../backup/private-mysqld.ts';
+import { recordFile } from '../../platform/local/stack/file-store.ts';
+import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { startCli } from '../../proof/harness/cli.ts';
+import { untilState, value } from '../../proof/harness/replication.ts';
+import { testPrograms } from '../../proof/harness/servers.ts';
+import { connectAsRoot } from '../../proof/harness/stack.ts';
+import { startPlainServer } from '../../proof/harness/stock-server.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
+import { memberDirectory } from '../../servers/mysql/files.ts';
+import { archived, checkOut, openWorkspace, requiring, succeed } from './testing/release.ts';
+
+const COMMIT = 'a998e23a';
+
+const SETTINGS = `platforms: [local]
+mysql: { durability: received }
+`;
+const SOURCE = `CREATE DATABASE shop; CREATE TABLE shop.visit (id INT PRIMARY KEY, views INT);
+  INSERT INTO shop.visit VALUES (1, 0);
+  CREATE USER mover IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO mover WITH GRANT OPTION`;
+const VISITS = 'SELECT GROUP_CONCAT(id ORDER BY id) AS ids FROM shop.visit';
+
+/** Waits until both replicas name the primary as their guarantor, where 0.4.0 stores that name. */
+function untilGuarantorsStored(data: string): Promise<void> {
+  const read = async (member: string): Promise<string> => {
+    using root = await connectAsRoot(data, member);
+    return await value(
+      root,
+      `SELECT IF(@@read_only, SSL_CRL_PATH, ?)
+        FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = 'epoch'`,
+      [member],
+    );
+  };
+  const agree = async (): Promise<boolean> =>
+    /^(mysql-\d),\1,\1$/.test(
+      (await Promise.all(['mysql-0', 'mysql-1', 'mysql-2'].map(read))).join(),
+    );
+  return waitFor('the guarantors', agree, 60_000, 200);
+}
+
+test(
+  'resumes a migration and an operation of 0.4.0, and works with its data and backups',
+  requiring(COMMIT),
+  async (t) => {
+    const main = join(await checkOut(COMMIT), 'cli/main.ts');
+    const { directory, env, start, stop, healthy } = await openWorkspace(t);
+    const data = join(directory, 'data');
+    Object.assign(env, {
+      BACKUP_REPOSITORY: join(directory, 'backups'),
+      BACKUP_UPLOAD_SECONDS: '1',
+      HOLDFAST_DATABASE_ONLY: 'true',
+      HOLDFAST_SOURCE_PASSWORD: 'secret',
+      INIT_CWD: directory,
+    });
+    writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
+    const holdfast = async (...args: string[]) =>
+      (await succeed(['--data', data, ...args], env)).stdout;
+    const operation = async () => (await recordFile(data).read()).value ?? assert.fail();
+    await using source = await startPlainServer();
+    await source.sql(SOURCE);
+
+    await start(data, main);
+    await healthy(data, main);
+    const url = `mysql://mover@127.0.0.1:${source.port}/shop`;
+    await succeed(['--data', data, 'migrate', 'start', url], env, main);
+    const write = () => source.sql('UPDATE shop.visit SET views = views + 1');
+    await archived(data, Date.now(), { env, main, write });
+    await untilGuarantorsStored(data);
+    {
+      // Stop 0.4.0 while a table lock blocks its verification.
+      using root = await source.connect();
+      await root.query('LOCK TABLES shop.visit WRITE');
+      const { child } = startCli(['--data', data, 'migrate', 'verify'], env, main);
+      await untilState(root, 'Waiting for table metadata lock').finally(() =>
+        child.kill('SIGKILL'),
+      );
+      await stop();
+    }
+    assert.equal((await operation()).outcome, null);
+    await source.sql('INSERT INTO shop.visit VALUES (2, 0)');
+
+    const restored = join(directory, 'restored');
+    await succeed(['restore', '--data', restored, '--of', data], env);
+    const copy = await startPrivateMysqld({
+      mysqld: (await testPrograms()).mysqld,
+      directory: memberDirectory(pathsIn(restored).process('mysql-0')),
+      signal: t.signal,
+    });
+    assert.deepEqual(await copy.query(VISITS), [{ ids: '1' }]);
+    await copy.kill();
+
+    await start(data);
+    await healthy(data);
+    await waitFor(
+      'the verification',
+      async () => (await operation()).outcome !== null,
+      120_000,
+      200,
+    );
+    assert.match((await operation()).outcome?.reason ?? '', /^All tables are equal/);
+    await holdfast('switchover');
+    await untilGuarantorsStored(data);
+    await holdfast('migrate', 'cutover', '--yes');
+    assert.equal(await holdfast('mysql', '-u', 'root', '-Ne', VISITS), '1,2\n');
+  },
+);
