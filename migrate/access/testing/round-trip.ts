@@ -34,6 +34,8 @@ const ACCOUNTS = `CREATE USER mover IDENTIFIED BY 'pw', app@localhost IDENTIFIED
 
 const WRITE = 'INSERT INTO my_shop.t VALUES ()';
 const LOCKED = { errno: 3118 };
+/** The error of a killed session depends on when the driver notices that its socket is closed. */
+const DISCONNECTED = /closed state|Connection lost|ECONNRESET|EPIPE/;
 
 /** A server's application port, and a function that runs SQL on it as root. */
 interface Side {
@@ -98,7 +100,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     assert.deepEqual(await executed(source), before);
     await assert.rejects(run(cluster, 'app'), LOCKED);
     await assert.rejects(run(cluster, 'boss'), { errno: 1142 });
-    await assert.rejects(early.query(WRITE));
+    await assert.rejects(early.query(WRITE), DISCONNECTED);
   },
 
   async 'rejects a cutover while a writer on the source cannot be locked out'({
@@ -144,7 +146,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     await waitFor('the event to run', async () => (await sleeping()).length > 0);
     using early = await connect(source, 'wide');
     await handOver(bed, 'source');
-    await assert.rejects(early.query(WRITE));
+    await assert.rejects(early.query(WRITE), DISCONNECTED);
     await assert.rejects(run(source, 'app'), LOCKED);
     await run(source, 'unrelated', 'DO 1');
     assert.deepEqual(
@@ -206,7 +208,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     await run(source, 'app', 'INSERT INTO my_shop.later VALUES (100)', 'rotated');
     await run(source, 'late');
     for (const user of ['former', 'wide']) await assert.rejects(run(source, user), LOCKED);
-    await assert.rejects(early.query(WRITE));
+    await assert.rejects(early.query(WRITE), DISCONNECTED);
     await assert.rejects(run(cluster, 'boss'), { errno: 1142 });
     assert.deepEqual([await enabledOn(source), await enabledOn(cluster)], [DAILY, []]);
     await syncAccounts(bed.sides, bed.signal);

@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../../../common/paths.ts';
+import { canFetch } from '../../../platform/local/programs/fetch.ts';
 import { findWrk } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { trafficOf } from './traffic.ts';
@@ -19,7 +20,8 @@ const TRAFFIC = trafficOf([
 
 test('wrk sends every request, and counts those that failed', LIMIT, async (t) => {
   const program = await findWrk({ cacheDir: CACHE_DIR, report: () => undefined, signal: t.signal });
-  if (program === undefined) return t.skip('wrk cannot be had here');
+  if (program === undefined && !canFetch()) return t.skip('requires wrk, or apt to download it');
+  assert.ok(program, 'The download of wrk failed');
   const directory = temporaryDirectory('holdfast-bench-test-');
   const seen = new Map<string, number>();
   const server = createServer((request, response) => {
