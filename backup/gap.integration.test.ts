@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { signalGroup } from '../common/system/processes.ts';
 import { requireRunning } from '../platform/local/commands/running.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { runCli } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { testPrograms } from '../proof/harness/servers.ts';
+import { SLOW, waitFor } from '../proof/harness/wait.ts';
 import { memberDirectory } from '../servers/mysql/files.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
@@ -30,7 +31,7 @@ const SCHEMA = [
 
 async function startStack(t: TestContext): Promise<TestStack> {
   const BACKUP_REPOSITORY = join(temporaryDirectory('holdfast-gap-'), 'backups');
-  const stack = await TestStack.create({ env: { BACKUP_REPOSITORY } });
+  const stack = await TestStack.create({ env: { BACKUP_REPOSITORY, BACKUP_UPLOAD_SECONDS: '1' } });
   t.after(stack.kill);
   await stack.start(...set('databaseOnly=true'));
   for (const sql of SCHEMA) await stack.query(sql);
@@ -40,11 +41,15 @@ async function startStack(t: TestContext): Promise<TestStack> {
 
 async function restorableNow(stack: TestStack): Promise<BackupView> {
   const now = new Date().toISOString();
-  const status = await stack.until(
-    'the upload',
-    ({ backup }) => (backup?.restorableUntil ?? '') > now,
-  );
-  return status.backup ?? assert.fail();
+  let backup: BackupView | null | undefined;
+  const isUploaded = async (): Promise<boolean> => {
+    // An idle archive is uploaded only once a minute, so log a statement that changes no data.
+    await stack.query('DROP TABLE IF EXISTS shop.absent');
+    ({ backup } = await stack.status());
+    return (backup?.restorableUntil ?? '') > now;
+  };
+  await waitFor('the upload', isUploaded, { ...SLOW, everyMs: 1000 });
+  return backup ?? assert.fail();
 }
 
 /** Runs `work`, then waits until both replicas have been re-seeded. */
@@ -100,7 +105,7 @@ async function assertGap(stack: TestStack, after: string, signal: AbortSignal): 
   assert.equal(await restored(stack, from, signal), '1,2');
 }
 
-slowTest('a transaction that stops the appliers leaves a gap', OPTIONS, async (t) => {
+test('a transaction that stops the appliers leaves a gap', OPTIONS, async (t) => {
   const stack = await startStack(t);
   await breakAppliers(stack);
   await assertGap(stack, '2', t.signal);

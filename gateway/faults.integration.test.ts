@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { anotherPrimary } from '../proof/harness/cluster.ts';
 import { GatewayBed } from '../proof/harness/gateway.ts';
@@ -121,7 +121,7 @@ async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: stri
   return sent;
 }
 
-slowTest("a commit's OK is not trusted if the primary is shutting down", OPTIONS, async (t) => {
+test("a commit's OK is not trusted if the primary is shutting down", OPTIONS, async (t) => {
   const bed = await start(t);
   const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
   assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');

@@ -14,6 +14,7 @@ import {
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { STRICT, waitFor } from '../proof/harness/wait.ts';
+import { slowTest } from '../testing/tiers.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
 
@@ -102,13 +103,14 @@ const refused = (): Promise<void> =>
   );
 
 for (const [what, damage] of Object.entries(DAMAGES)) {
-  test(`a replica rejoins if its relay log ${what}`, async () => {
+  slowTest(`a replica rejoins if its relay log ${what}`, {}, async () => {
     const { primary, replicas } = await roles();
     await cutPower(primary, replicas.slice(1), damage);
     await healed();
   });
 
-  test(`a failover waits for the last primary if each relay log ${what}`, async () => {
+  const declare = what === 'has only its header' ? test : slowTest;
+  declare(`a failover waits for the last primary if each relay log ${what}`, {}, async () => {
     const { primary, replicas } = await roles();
     await cutPower(primary, replicas, damage);
     await takeDown(cluster, primary);
@@ -118,15 +120,19 @@ for (const [what, damage] of Object.entries(DAMAGES)) {
   });
 }
 
-test('an administrator can accept the loss of writes that the replicas had not synced', async () => {
-  const { primary, replicas } = await roles();
-  await cutPower(primary, replicas, (log, applied) => log.subarray(0, applied));
-  await takeDown(cluster, primary);
-  for (const { name } of replicas) cluster.down.delete(name);
-  await refused();
-  const plan = operator.loop.planLoss();
-  assert.match(plan.text, /had not synced may be lost/);
-  await operator.loop.acceptLoss(plan.id);
-  await cluster.member(await anotherPrimary(operator, primary.name)).run(...INSERTS);
-  await sameEverywhere(replicas);
-});
+slowTest(
+  'an administrator can accept the loss of writes that the replicas had not synced',
+  {},
+  async () => {
+    const { primary, replicas } = await roles();
+    await cutPower(primary, replicas, (log, applied) => log.subarray(0, applied));
+    await takeDown(cluster, primary);
+    for (const { name } of replicas) cluster.down.delete(name);
+    await refused();
+    const plan = operator.loop.planLoss();
+    assert.match(plan.text, /had not synced may be lost/);
+    await operator.loop.acceptLoss(plan.id);
+    await cluster.member(await anotherPrimary(operator, primary.name)).run(...INSERTS);
+    await sameEverywhere(replicas);
+  },
+);

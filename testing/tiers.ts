@@ -33,11 +33,12 @@ const RELEASE_FILES: readonly string[] = [
   '{backup,import}/kubernetes.*',
   'charts-ts/damaged-member.*',
   'dashboard/{recording,scaling,shards,virtual-ip}.*',
-  'operator/{durability,overload,reseed}.*',
+  'operator/{overload,reseed}.*',
   'platform/kubernetes/databases.*',
   'platform/kubernetes/doctor/*',
   'proof/{bench,compatibility,conformance,migration,site,suites,workloads}/**',
-  'proof/drills/{alerts,rewind,upgrade}/**',
+  'proof/drills/{alerts,upgrade}/**',
+  'proof/drills/rewind/load.*',
   'proof/drills/shards/operating.*',
 ];
 

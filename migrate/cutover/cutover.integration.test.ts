@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitFor } from '../../proof/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
+import { ABORTED, LAST_FENCE, UNLOCK } from './testing/patterns.ts';
 import { Rig, startServers } from './testing/rig.ts';
 
 const servers = await startServers();
@@ -41,6 +42,36 @@ test('rejects a cutover when data differs, aborts one that is blocked, then cuts
   assert.deepEqual(await cluster.sql("SHOW DATABASES LIKE 'shop%'"), []);
   assert.deepEqual(await source.sql("SHOW DATABASES LIKE 'holdfast%'"), []);
   assert.deepEqual((await rig.logins.read()).value, {});
+});
+
+test("the source stays writable when a killed reconciler's fence statement arrives after the abort", async () => {
+  await using rig = await Rig.create(servers, 'queued');
+  await rig.follow();
+  const fencing = rig.links.source.hold(LAST_FENCE);
+  const result = rig.step('cutover');
+  const { release } = await fencing;
+  await rig.killReconciler();
+  assert.equal(await rig.writable(), 'source');
+  rig.startReconciler();
+  assert.match(await result, ABORTED);
+  await release();
+  assert.equal(await rig.writable(), 'source source');
+});
+
+test('a cutover completes if the source becomes unreachable after the decision', async () => {
+  await using rig = await Rig.create(servers, 'decided', true);
+  await rig.follow();
+  const opening = rig.links.reconciler.hold(UNLOCK);
+  const result = rig.step('cutover');
+  await opening;
+  await rig.killReconciler();
+  rig.links.source.cut();
+  rig.startReconciler();
+  assert.match(await result, /^The cluster accepts writes.*\nWarning: Retiring/);
+  assert.equal(await rig.writable(), 'cluster cluster');
+  await rig.write('cluster', 'INSERT INTO decided_a.t VALUES (2, 0)');
+  rig.links.source.target = source.port;
+  await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
 });
 
 slowTest('a check and a refused start leave nothing behind', {}, async () => {

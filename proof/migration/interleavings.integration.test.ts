@@ -2,6 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applierOn } from '../../migrate/access/applier.ts';
 import { follow } from '../../migrate/apply/follow.ts';
+import {
+  ABORTED,
+  APPLY,
+  DECISION,
+  FENCE,
+  LAST_FENCE,
+  PROMOTED,
+  UNLOCK,
+} from '../../migrate/cutover/testing/patterns.ts';
 import { Rig, NO_TLS, startServers } from '../../migrate/cutover/testing/rig.ts';
 import { sourceServer } from '../../migrate/server.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
@@ -9,14 +18,6 @@ import { waitFor } from '../harness/wait.ts';
 
 const servers = await startServers();
 const { source, cluster } = servers;
-
-const FENCE = 'READ ONLY = 1';
-const LAST_FENCE = `_b\` ${FENCE}`;
-const APPLY = "GET_LOCK('holdfast.follow'";
-const DECISION = Buffer.from('"opening"').toString('hex');
-const UNLOCK = 'ACCOUNT UNLOCK';
-const PROMOTED = /^The cluster accepts writes/;
-const ABORTED = /^failed: The cutover was aborted/;
 
 for (const [name, change, inFlight] of [
   ['dml', 'DELETE FROM dml_a.t', "BINLOG '"],
@@ -124,20 +125,6 @@ test('the fence of an aborted cutover does not count for the next one when it re
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test("the source stays writable when a killed reconciler's fence statement arrives after the abort", async () => {
-  await using rig = await Rig.create(servers, 'queued');
-  await rig.follow();
-  const fencing = rig.links.source.hold(LAST_FENCE);
-  const result = rig.step('cutover');
-  const { release } = await fencing;
-  await rig.killReconciler();
-  assert.equal(await rig.writable(), 'source');
-  rig.startReconciler();
-  assert.match(await result, ABORTED);
-  await release();
-  assert.equal(await rig.writable(), 'source source');
-});
-
 test("a frozen reconciler that resumes after its successor's cutover does not leave the source unfenced", async () => {
   await using rig = await Rig.create(servers, 'sleeper');
   await rig.follow();
@@ -168,22 +155,6 @@ test('a new reconciler makes the source writable again while the cluster is down
   rig.startReconciler(2000);
   assert.match(await result, ABORTED);
   assert.equal(await rig.writable(), 'source source');
-});
-
-test('a cutover completes if the source becomes unreachable after the decision', async () => {
-  await using rig = await Rig.create(servers, 'decided', true);
-  await rig.follow();
-  const opening = rig.links.reconciler.hold(UNLOCK);
-  const result = rig.step('cutover');
-  await opening;
-  await rig.killReconciler();
-  rig.links.source.cut();
-  rig.startReconciler();
-  assert.match(await result, /^The cluster accepts writes.*\nWarning: Retiring/);
-  assert.equal(await rig.writable(), 'cluster cluster');
-  await rig.write('cluster', 'INSERT INTO decided_a.t VALUES (2, 0)');
-  rig.links.source.target = source.port;
-  await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
 });
 
 test('migrate back is aborted if interrupted before its decision, and completed if interrupted after it', async () => {

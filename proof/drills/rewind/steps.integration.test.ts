@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { isSameLineage } from '../../../common/mysql/lineage.ts';
-import { run } from '../../../common/system/run.ts';
 import { hangCommits } from '../../../operator/testing/hung-commits.ts';
 import { readKeptBinlogs } from '../../../operator/testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere } from '../../../operator/testing/load.ts';
+import { moveToOwnDisks } from '../../../operator/testing/own-disks.ts';
 import { valueOnEach } from '../../../operator/testing/root.ts';
 import {
   cluster,
@@ -18,6 +18,7 @@ import {
 } from '../../../operator/testing/shared-cluster.ts';
 import { runOnFiles } from '../../../servers/mysql/files.ts';
 import { rewindDefinitions } from '../../../servers/mysql/rewind.ts';
+import { slowTest } from '../../../testing/tiers.ts';
 import { anotherPrimary, primaryOf, takeDown, waitUntilHealthy } from '../../harness/cluster.ts';
 import { outside, run as simulate } from '../../simulation/run.ts';
 import { REWINDS } from '../../simulation/scenarios/rewind.ts';
@@ -30,20 +31,8 @@ const missing = Disks.missingPrerequisite();
 const WITH_DISK = { ...LIMIT, skip: missing !== undefined && `requires ${missing}` };
 const victim = cluster.member('mysql-0');
 const others = replicas(victim);
-const disks = missing === undefined ? await moveToOwnDisk() : undefined;
+const disks = missing === undefined ? await moveToOwnDisks(cluster, [victim]) : undefined;
 after(() => disks?.close());
-
-async function moveToOwnDisk(): Promise<Disks> {
-  const { root } = victim.directory;
-  await takeDown(cluster, victim);
-  renameSync(root, `${root}-moved`);
-  const opened = await Disks.open(dirname(root), [victim.name]);
-  await run(['cp', '-a', `${root}-moved/.`, root]);
-  await run(['sync', '-f', root]);
-  rmSync(`${root}-moved`, { recursive: true });
-  cluster.down.clear();
-  return opened;
-}
 
 async function cutPower(): Promise<void> {
   await disks?.powerOff();
@@ -116,10 +105,13 @@ async function assertAsModeled(scenario: string): Promise<void> {
 
 /** The steps of the rewind script. Each one ends with a call of `sync`. */
 const STEPS = ['saving the tail', 'writing the UUID', 'replacing auto.cnf', 'the truncation'];
+/** These fail if the binary log is truncated before the new UUID is durable. */
+const IN_CI = new Set(['a kill after writing the UUID', 'a power cut after replacing auto.cnf']);
 
 for (const [index, step] of STEPS.entries()) {
   for (const fault of ['a kill', 'a power cut']) {
-    test(
+    const declare = IN_CI.has(`${fault} after ${step}`) ? test : slowTest;
+    declare(
       `a member recovers when its rewind is interrupted by ${fault} after ${step}`,
       fault === 'a kill' ? LIMIT : WITH_DISK,
       async () => {
@@ -141,7 +133,7 @@ for (const [index, step] of STEPS.entries()) {
   }
 }
 
-test(
+slowTest(
   'a member recovers from power cuts before the rewind, after it, and during the next start',
   WITH_DISK,
   async () => {
@@ -165,7 +157,7 @@ test(
   },
 );
 
-test(
+slowTest(
   'rewinds a long tail that fills a new binary log and includes a large transaction and DDL',
   LIMIT,
   async () => {
@@ -193,7 +185,7 @@ test(
   },
 );
 
-test(
+slowTest(
   're-seeds instead of rewinding an XA transaction, whose XID may have been committed before',
   LIMIT,
   async () => {
@@ -206,7 +198,7 @@ test(
   },
 );
 
-test(
+slowTest(
   're-seeds instead of rewinding DISCARD TABLESPACE, even if a long comment precedes it',
   LIMIT,
   async () => {
@@ -218,7 +210,7 @@ test(
   },
 );
 
-test('a frozen primary is killed and rewound', LIMIT, async () => {
+slowTest('a frozen primary is killed and rewound', LIMIT, async () => {
   await hang();
   await victim.freeze();
   replaceOperator();
@@ -228,7 +220,7 @@ test('a frozen primary is killed and rewound', LIMIT, async () => {
   await assertAsModeled('rewound-after-freeze');
 });
 
-test('does not truncate the binary log after an outage of all members', LIMIT, async () => {
+slowTest('does not truncate the binary log after an outage of all members', LIMIT, async () => {
   await hang();
   await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
   replaceOperator();
@@ -239,7 +231,7 @@ test('does not truncate the binary log after an outage of all members', LIMIT, a
   assert.equal((await rowsOn(victim)).get(hung), 1);
 });
 
-test(
+slowTest(
   'a member starts without waiting for a rewind command when both replicas are fenced and lag far behind',
   LIMIT,
   async () => {
@@ -282,7 +274,7 @@ test(
   },
 );
 
-test('re-seeds instead of truncating a binary log that was closed cleanly', LIMIT, async () => {
+slowTest('re-seeds instead of truncating a binary log that was closed cleanly', LIMIT, async () => {
   await hang();
   cluster.down.add(victim.name);
   await victim.kill('SIGTERM');
@@ -292,24 +284,32 @@ test('re-seeds instead of truncating a binary log that was closed cleanly', LIMI
   await assertAsModeled('stopped-with-hung-commits');
 });
 
-test('re-seeds instead of truncating the binary log once startup has begun', LIMIT, async () => {
-  await hang();
-  await crashAndFailOver();
-  await runScript('prepare_start /dev/null');
-  assert.equal(await heal(), 're-seeded');
-});
+slowTest(
+  're-seeds instead of truncating the binary log once startup has begun',
+  LIMIT,
+  async () => {
+    await hang();
+    await crashAndFailOver();
+    await runScript('prepare_start /dev/null');
+    assert.equal(await heal(), 're-seeded');
+  },
+);
 
-test('a rewind that wrongly removes a committed transaction ends in a re-seed', LIMIT, async () => {
-  const outcomes = await hang();
-  await victim.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
-  await outcomes();
-  await victim.run('FLUSH LOCAL ENGINE LOGS');
-  await crashAndFailOver();
-  assert.equal(await heal(), 're-seeded');
-  await assertAsModeled('wrong-cut');
-});
+slowTest(
+  'a rewind that wrongly removes a committed transaction ends in a re-seed',
+  LIMIT,
+  async () => {
+    const outcomes = await hang();
+    await victim.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+    await outcomes();
+    await victim.run('FLUSH LOCAL ENGINE LOGS');
+    await crashAndFailOver();
+    assert.equal(await heal(), 're-seeded');
+    await assertAsModeled('wrong-cut');
+  },
+);
 
-test(
+slowTest(
   'a wrong truncation in the middle of an acknowledged transaction loses no data',
   LIMIT,
   async () => {

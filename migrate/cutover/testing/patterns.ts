@@ -1,0 +1,10 @@
+// Parts of the statements at which `Link.hold` can pause a cutover.
+export const FENCE = 'READ ONLY = 1';
+export const LAST_FENCE = `_b\` ${FENCE}`;
+export const APPLY = "GET_LOCK('holdfast.follow'";
+export const DECISION = Buffer.from('"opening"').toString('hex');
+export const UNLOCK = 'ACCOUNT UNLOCK';
+
+// The results of `Rig.step`.
+export const PROMOTED = /^The cluster accepts writes/;
+export const ABORTED = /^failed: The cutover was aborted/;

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { renameSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { run } from '../../common/system/run.ts';
+import { Disks } from '../../proof/drills/stack/disks.ts';
+import { takeDown, type TestCluster } from '../../proof/harness/cluster.ts';
+import type { TestMember } from '../../proof/harness/servers.ts';
+
+/** Restarts each of the members on a disk that can lose power. The caller must close the disks. */
+export async function moveToOwnDisks(
+  cluster: TestCluster,
+  members: readonly TestMember[],
+): Promise<Disks> {
+  const roots = members.map(({ directory }) => directory.root);
+  const names = members.map(({ name }) => name);
+  await Promise.all(members.map((member) => takeDown(cluster, member)));
+  for (const root of roots) renameSync(root, `${root}-moved`);
+  const disks = await Disks.open(dirname(roots[0] ?? assert.fail()), names);
+  for (const root of roots) {
+    await run(['cp', '-a', `${root}-moved/.`, root]);
+    await run(['sync', '-f', root]);
+    rmSync(`${root}-moved`, { recursive: true });
+  }
+  cluster.down.clear();
+  return disks;
+}
