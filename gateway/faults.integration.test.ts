@@ -125,6 +125,7 @@ test("a commit's OK is not trusted if the primary is shutting down", OPTIONS, as
   const bed = await start(t);
   const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
   assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');
+  assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), [[1]]);
   assert.deepEqual(await rows(connection, 'TABLE one'), [[1]]);
 });
 
