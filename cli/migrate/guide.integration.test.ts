@@ -8,7 +8,7 @@ import { startPlainServer } from '../../proof/harness/stock-server.ts';
 import { grantsIn, startStack, TestBed } from '../../proof/migration/testing/test-bed.ts';
 
 const GUIDE = readFileSync(join(ROOT, 'docs/guides/migrate.md'), 'utf8');
-const [account = '', ...commands] = [...GUIDE.matchAll(/^```\w+\n(.*?)\n```$/gms)].flatMap(
+const [account = '', ...commands] = [...GUIDE.matchAll(/^```(?:sql|sh)\n(.*?)\n```$/gms)].flatMap(
   ([, block = '']) => block.split('\n'),
 );
 
