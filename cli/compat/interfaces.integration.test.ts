@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ROOT } from '../../common/paths.ts';
+import { loadHarness } from '../../proof/oracle/servers/cluster.ts';
 import { checkOut, missingFields, requiring } from './testing/release.ts';
 
 /** The public modules of release 0.2, which the manuals tell users to import. */
@@ -70,3 +71,9 @@ for (const commit of ['beffd0c', ...Object.keys(MODULES)])
       );
     },
   );
+
+test("the oracle's --checkout loads the harness of a release", requiring('a998e23a'), async () => {
+  const released = await loadHarness(await checkOut('a998e23a'));
+  assert.equal(typeof released.start, 'function');
+  assert.notEqual(released, await loadHarness(ROOT));
+});

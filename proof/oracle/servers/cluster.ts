@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Connection } from 'mysql2/promise';
@@ -12,11 +13,22 @@ const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4
   GLOBAL stored_program_definition_cache = 2000, GLOBAL innodb_file_per_table = OFF`;
 const ROOT_CONNECTIONS = 8;
 
+/** The path of the gateway harness in this version, then in earlier releases. */
+const HARNESS_PATHS = ['proof/harness/gateway.ts', 'gateway/testing/bed.ts'];
+
+/** Imports the gateway harness of the version in `checkout`. */
+export async function loadHarness(checkout: string): Promise<typeof GatewayBed> {
+  const path = HARNESS_PATHS.map((one) => resolve(checkout, one)).find((one) => existsSync(one));
+  if (path === undefined) throw new Error(`${checkout} has no ${HARNESS_PATHS.join(' or ')}`);
+  const url = pathToFileURL(path);
+  const module = (await import(url.href)) as { readonly GatewayBed: typeof GatewayBed };
+  return module.GatewayBed;
+}
+
 /** Starts the members, the operator and two gateways from the code in `checkout`. */
 export async function startBed(checkout: string): Promise<GatewayBed> {
-  const url = pathToFileURL(resolve(checkout, 'proof/harness/gateway.ts'));
-  const module = (await import(url.href)) as { readonly GatewayBed: typeof GatewayBed };
-  const bed = await module.GatewayBed.start();
+  const harness = await loadHarness(checkout);
+  const bed = await harness.start();
   await Promise.all([bed.startGateway(0), bed.startGateway(1), settle(bed)]);
   return bed;
 }
