@@ -83,7 +83,7 @@ async function takeover(): Promise<void> {
 /** Starts a scenario, and waits until a component is down. */
 async function startScenario(scenario: Scenario): Promise<void> {
   const broken = page.waitForSelector('.part:not([data-state=up])');
-  await Promise.all([broken, page.click(`[data-story=${scenario}]`)]);
+  await Promise.all([broken, page.click(`[data-scenario=${scenario}]`)]);
 }
 
 test(
@@ -109,7 +109,7 @@ const killAndSee = (primary: string): Promise<void> =>
   new MutationObserver(() => {
     if (card.dataset.state === 'dead') resolve();
   }).observe(card, { attributes: true });
-  document.querySelector('[data-story=primary-kill]').click();
+  document.querySelector('[data-scenario=primary-kill]').click();
 })`);
 
 test('killing the primary from the dashboard causes no client errors', OPTIONS, async (context) => {

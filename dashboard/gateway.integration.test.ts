@@ -34,7 +34,7 @@ slowTest('a database-only stack shows each outcome of a failover', OPTIONS, asyn
 
   // The primary is lost while this statement runs, so it is held and sent again.
   const held = reader.query('SELECT SLEEP(5) AS interrupted');
-  await page.evaluate("document.querySelector('[data-story=primary-kill]').click()");
+  await page.evaluate("document.querySelector('[data-scenario=primary-kill]').click()");
   assert.deepEqual((await held)[0], [{ interrupted: 0 }]);
   await page.waitForSelector('#log span:has-text("The gateway held 1 statement and ")');
   await page.waitForSelector('[data-figure=errors]:text-is("2")');

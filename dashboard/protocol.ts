@@ -1,6 +1,6 @@
 /**
  * The protocol between the dashboard's server and the browser. The browser renders a stream of
- * events (`News`) and sends commands (`Order`). The types are independent of the platform, so they
+ * events (`DashboardEvent`) and sends commands (`Order`). The types are independent of the platform, so they
  * contain no PIDs or process ports.
  */
 
@@ -166,7 +166,7 @@ export interface Hello {
 }
 
 /** An event: one line of the stream. `at` is its time in Unix ms, by the sender's clock. */
-export type News = OfShard & Content;
+export type DashboardEvent = OfShard & Content;
 
 type Content =
   /** The first event. It resets all state from earlier events. */

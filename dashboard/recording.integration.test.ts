@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { News } from './protocol.ts';
+import type { DashboardEvent } from './protocol.ts';
 import { replayed } from './server/recording.ts';
 import { serveDashboard } from './server/server.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
@@ -11,7 +11,7 @@ const OPTIONS = { timeout: 120_000, skip: findChromium() === undefined ? NO_BROW
 const AT = Date.UTC(2026, 0, 1);
 
 /** A failover of 120 ms. */
-const RECORDING: readonly News[] = [
+const RECORDING: readonly DashboardEvent[] = [
   { kind: 'hello', at: AT, where: 'machine', faults: [], hint: 'A drill', log: [] },
   {
     kind: 'parts',
@@ -33,7 +33,7 @@ test('replays a recorded drill without offering fault injection', OPTIONS, async
   const page = await browser.newPage();
   await page.goto(`http://127.0.0.1:${port}/`);
   await page.waitForSelector('#headline:has-text("A drill")');
-  assert.equal(await page.isVisible('.stories'), false);
+  assert.equal(await page.isVisible('.scenarios'), false);
   await page.waitForSelector('#headline:has-text("mysql-1 took over after 120")');
   assert.equal(await page.getAttribute('#mysql-1', 'data-role'), 'primary');
 });

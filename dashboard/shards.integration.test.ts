@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { waitFor } from '../proof/harness/wait.ts';
 import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import type { News } from './protocol.ts';
+import type { DashboardEvent } from './protocol.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 import { Visitor } from './testing/visitor.ts';
 
@@ -56,7 +56,7 @@ async function finalVerdict() {
   const isEmpty = async (): Promise<boolean> => (await rowsOn(0)) + (await rowsOn(1)) === 0;
   await waitFor('the checker to delete all rows', isEmpty, WAIT_MS, POLL_MS);
   const now = Date.now();
-  const isIdle = ({ at, verdict }: News & { kind: 'verdict' }): boolean =>
+  const isIdle = ({ at, verdict }: DashboardEvent & { kind: 'verdict' }): boolean =>
     at > now && verdict.comparedRows === 0;
   return (await visitor.heard('verdict', isIdle, WAIT_MS)).verdict;
 }
@@ -119,7 +119,7 @@ slowTest(
     await load();
     const first = await statusOf(0);
     const second = await statusOf(1);
-    await page.click('[data-story=one-of-everything]');
+    await page.click('[data-scenario=one-of-everything]');
     await logged(`Shard 1: ${second.operator?.primary} was killed`);
     await page.waitForSelector('#log span:text-is("web-1 was killed")');
     const { lost, twice } = await finalVerdict();

@@ -27,7 +27,7 @@ export interface ShardOptions extends Pick<
 }
 
 /** The part of a session that a shard uses. */
-export interface Guest {
+export interface ShardClient {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
   readonly releaseIfIdle: () => void;
@@ -39,8 +39,8 @@ export class Shard {
   readonly context: Context;
   /** The members' MySQL version, once {@link readVersion} has resolved. */
   version: string | undefined;
-  readonly #sessions = new Set<Guest>();
-  readonly #writers = new Set<Guest>();
+  readonly #sessions = new Set<ShardClient>();
+  readonly #writers = new Set<ShardClient>();
   readonly #logins = new Map<string, LoginQueue>();
   #reading: Promise<void> | undefined;
 
@@ -91,14 +91,14 @@ export class Shard {
     });
   }
 
-  add(session: Guest, isReadOnly: boolean): void {
+  add(session: ShardClient, isReadOnly: boolean): void {
     this.#sessions.add(session);
     if (!isReadOnly) this.#writers.add(session);
     void this.context.switchover.watch();
     void this.context.programs.watch(() => this.#sessions.size > 0);
   }
 
-  remove(session: Guest): void {
+  remove(session: ShardClient): void {
     this.#sessions.delete(session);
     this.#writers.delete(session);
   }

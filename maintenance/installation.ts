@@ -28,7 +28,7 @@ export interface Installation {
    * Sends a command to the operator.
    * @throws Problem when the operator rejects it
    */
-  readonly tellOperator: (command: Order) => Promise<OperatorResponse>;
+  readonly sendToOperator: (command: Order) => Promise<OperatorResponse>;
   /**
    * Runs a statement on the primary, with the privileges to alter every account and to read every
    * stored object.

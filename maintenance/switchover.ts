@@ -19,7 +19,7 @@ export interface SwitchoverCheckpoint {
  * Builds the operator command for a switchover.
  * @param to the member to promote; by default, the operator chooses
  */
-export const switchoverOrder = (to?: string): Order => ({
+export const switchoverCommand = (to?: string): Order => ({
   path: OPERATOR_API.switchover,
   body: to === undefined ? {} : { to },
   timeoutMs: SWITCHOVER_MS,
@@ -32,12 +32,12 @@ export const switchoverOrder = (to?: string): Order => ({
  * a switchover when a busy member responds slowly
  */
 export async function switchOver(
-  installation: Pick<Installation, 'tellOperator'>,
+  installation: Pick<Installation, 'sendToOperator'>,
   { checkpoint, save, signal }: Context<Request, SwitchoverCheckpoint>,
   to?: string,
 ): Promise<string> {
   try {
-    return (await installation.tellOperator(switchoverOrder(to))).text;
+    return (await installation.sendToOperator(switchoverCommand(to))).text;
   } catch (cause) {
     const failedSwitchovers = (checkpoint.failedSwitchovers ?? 0) + 1;
     await save({ failedSwitchovers });

@@ -25,7 +25,7 @@ export interface Sender<W, A> {
 interface Waiting<W, A> {
   readonly write: W;
   readonly signal: AbortSignal;
-  readonly answer: PromiseWithResolvers<A>;
+  readonly response: PromiseWithResolvers<A>;
 }
 
 /**
@@ -54,7 +54,7 @@ export class Batches<W, A> {
    */
   add(write: W, signal: AbortSignal): Promise<A> {
     const response = withResolvers<A>();
-    this.#queue.push({ write, signal, answer: response });
+    this.#queue.push({ write, signal, response });
     this.#onAdd?.();
     void this.#next();
     return unlessAborted(response.promise, signal);
@@ -100,16 +100,14 @@ export class Batches<W, A> {
         first !== undefined && second === undefined
           ? [await this.#sender.alone(first.write, first.signal)]
           : await this.#sender.together(batch.map(({ write }) => write));
-      for (const [index, { answer: response }] of batch.entries())
-        response.resolve(responses[index] as A);
+      for (const [index, { response }] of batch.entries()) response.resolve(responses[index] as A);
       return true;
     } catch (error) {
       // If the member is lost, fail the queued writes too, because they would go to the same
       // member.
       const isLost = ['leaving', 'superseded'].includes(classify(error));
       const failed = isLost ? [...batch, ...this.#queue.splice(0)] : batch;
-      if (isLost || second === undefined)
-        for (const { answer: response } of failed) response.reject(error);
+      if (isLost || second === undefined) for (const { response } of failed) response.reject(error);
       else this.#split(batch, error);
       return false;
     }
@@ -117,7 +115,7 @@ export class Batches<W, A> {
 
   #split(batch: readonly Waiting<W, A>[], error: unknown): void {
     this.#sender.onSplit(error);
-    for (const { write, signal, answer: response } of batch)
+    for (const { write, signal, response } of batch)
       if (!signal.aborted) response.resolve(this.#sender.alone(write, signal));
   }
 }

@@ -159,13 +159,14 @@ test('accepts more values than placeholders, and integers beyond 2^53', LIMIT, a
   assert.deepEqual(await Promise.all(numbers.map(guests)), [1, 1]);
 });
 
-type Guest = { readonly id: number; readonly guest: string };
+type ShardClient = { readonly id: number; readonly guest: string };
 
 test('concurrent inserts share transactions, and each returns its own row', LIMIT, async () => {
-  const insert = async (index: number): Promise<Guest> => {
+  const insert = async (index: number): Promise<ShardClient> => {
     const options = { once: `many ${index}`, returning: { id: 'id', guest: 'guest' } };
     const client = index % 2 === 0 ? db : other;
-    return (await client.insert<Guest>('booking', { guest: `guest ${index}` }, options)).result;
+    return (await client.insert<ShardClient>('booking', { guest: `guest ${index}` }, options))
+      .result;
   };
   sent.length = 0;
   const rows = await Promise.all(Array.from({ length: 300 }, (_, index) => insert(index)));

@@ -128,7 +128,7 @@ test('statements to a frozen member time out, on open and on new connections', L
   } finally {
     await member.thaw();
   }
-  await waitFor('an answer again', async () => (await run('SELECT 1')).sets.length === 1);
+  await waitFor('a response again', async () => (await run('SELECT 1')).sets.length === 1);
 });
 
 test(

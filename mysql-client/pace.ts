@@ -28,7 +28,7 @@ export const PACE = {
    */
   backoff: 2,
   /** Timeout of one poll. */
-  answer: 1000,
+  response: 1000,
   /** How long faster polling continues after a member was reported slow or failed. */
   suspicion: 2000,
   /** How long after the last read the interval changes from `calm` to `idle`. */

@@ -210,7 +210,7 @@ export class WatchedTopology implements Topology {
       const backoffMs = watch.problem === '' ? 0 : (now() - polledAt) * PACE.backoff;
       const pause = this.#mayBePromoted(status)
         ? this.#waitForPromotion(watch, status)
-        : this.#pause(watch, Math.min(backoffMs, PACE.answer));
+        : this.#pause(watch, Math.min(backoffMs, PACE.response));
       if (status !== undefined && this.#isShareDue(watch)) await this.#share(watch);
       await pause;
     }
@@ -222,7 +222,7 @@ export class WatchedTopology implements Topology {
   }
 
   async #waitForPromotion(watch: Watch, status: Status): Promise<void> {
-    const limits = { waitMs: PACE.promotion, deadlineMs: PACE.answer };
+    const limits = { waitMs: PACE.promotion, deadlineMs: PACE.response };
     await waitForPromotion(watch.probe, status, limits).catch(() => {
       delete watch.last;
       this.#conclude();
@@ -242,7 +242,7 @@ export class WatchedTopology implements Topology {
 
   async #share(watch: Watch): Promise<void> {
     watch.sharedAt = now();
-    const share = await this.#connectionShare.ask(watch.probe, PACE.answer);
+    const share = await this.#connectionShare.ask(watch.probe, PACE.response);
     if (share === undefined) return;
     for (const pool of [watch.pool, watch.writes])
       pool.resize(Math.min(share, this.#options.poolSize));
@@ -252,12 +252,12 @@ export class WatchedTopology implements Topology {
     const { probe, name, problem } = watch;
     try {
       const polledAt = now();
-      const status = await askStatus(probe, PACE.answer);
+      const status = await askStatus(probe, PACE.response);
       watch.latency.record(now() - polledAt);
       watch.problem = '';
       watch.isRefused = false;
       // A late response must not extend the time for which the primary counts as current.
-      return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.answer) };
+      return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.response) };
     } catch (error) {
       this.lastError = error;
       const { code } = error as { readonly code?: string };

@@ -88,7 +88,7 @@ test(
     const detach = await traceSyncs(first, 'relay');
     replaceOperator();
     await waitFor(
-      'acknowledgements',
+      'acknowledgments',
       async () => (await value(connection, MODE)) === '1 ON',
       STRICT,
     );

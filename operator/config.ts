@@ -57,7 +57,7 @@ const LOCAL = {
   ...COMMON,
   operatorPassword: OPERATOR_PASSWORD,
   replicationPassword: REPLICATION_PASSWORD,
-  initialisedMark: {
+  initializedMark: {
     variable: 'INITIALISED_MARK',
     parse: text,
     meaning: 'path of the marker file that records that the cluster was initialized',

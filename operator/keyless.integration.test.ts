@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
-import { judgeStatus } from '../platform/doctor/check-status.ts';
+import { checkStatus } from '../platform/doctor/check-status.ts';
 import { statusLines } from '../platform/status/status-lines.ts';
 import { waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { asRoot, valueOnEach } from './testing/root.ts';
@@ -100,7 +100,7 @@ test('reports large tables without a key, with SQL that keeps members equal', LI
     '`shop`.`parts`',
   ]);
   const view = { operator: status, processes: [], events: [], startedAt: '2026-01-01T00:00:00Z' };
-  const remedies = judgeStatus(view).map(({ remedy }) => remedy);
+  const remedies = checkStatus(view).map(({ remedy }) => remedy);
   const lines = statusLines(view, { events: 0, members: 'hidden' });
   const reports = [lines.join(), remedies.join(), await client.metrics()];
   for (const { table, statement } of keylessTables) {

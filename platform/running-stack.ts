@@ -16,7 +16,7 @@ export interface RunningStack {
   /** Only the `migration` field of the status, for polling. */
   readonly migration: () => Promise<StatusView['migration']>;
   /** @throws Problem with the operator's message if it refuses the command */
-  readonly tellOperator: (order: Order) => Promise<OperatorResponse>;
+  readonly sendToOperator: (order: Order) => Promise<OperatorResponse>;
   /**
    * Prints the last lines of a log.
    * @returns the exit code

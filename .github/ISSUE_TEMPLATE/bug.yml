@@ -19,4 +19,4 @@ body:
       label: Commit, system, and `node --version`
   - type: markdown
     attributes:
-      value: A write that was lost or done twice? Please keep the data folder, and the history in `drill-reports/` if there is one.
+      value: A write that was lost or done twice? Please keep the data directory, and the history in `drill-reports/` if there is one.

@@ -16,7 +16,7 @@ import { findStack, InstalledStack } from '../../platform/kubernetes/installed-s
 import { observeVirtualIp } from '../../platform/kubernetes/virtual-ip.ts';
 import { requireRunning } from '../../platform/local/commands/running.ts';
 import { baseOf, portsFrom } from '../../platform/local/stack/layout.ts';
-import { accessTo, rightsOf, ShardsOnKubernetes } from './shards.ts';
+import { accessTo, permissionsOf, ShardsOnKubernetes } from './shards.ts';
 import { LOAD_WORKER } from './workers.ts';
 
 interface Options {
@@ -120,7 +120,7 @@ async function openFor(
     directory: join(WORK_DIR, 'drill-reports'),
     ...(await accessTo(stack, () => platform)),
   };
-  const permissions = await rightsOf(stack, cuts);
+  const permissions = await permissionsOf(stack, cuts);
   const shards = new ShardsOnKubernetes(stack, cuts);
   const opened = await openDashboard(
     port,

@@ -39,7 +39,7 @@ export class ShardsOnKubernetes implements ShardSource {
       platform = new OnKubernetes({
         stack,
         cuts: this.#cuts,
-        ...(await rightsOf(stack, this.#cuts)),
+        ...(await permissionsOf(stack, this.#cuts)),
         // Only shard 0 runs nginx.
         addressOf: () => '',
         edgeBroken: () => undefined,
@@ -86,7 +86,7 @@ export async function accessTo(
  * Lists the faults that the current user has the RBAC permissions to inject, with a hint about
  * missing permissions.
  */
-export async function rightsOf(
+export async function permissionsOf(
   { kube }: InstalledStack,
   cuts: Cuts,
 ): Promise<Pick<Hello, 'faults' | 'hint'>> {

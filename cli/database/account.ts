@@ -7,12 +7,12 @@ import { listAccounts } from '../../maintenance/databases/observe.ts';
 import { credentialsOfUser } from '../../maintenance/databases/passwords.ts';
 import {
   hasAccount,
-  homeAt,
+  adapterAt,
   shardForAccount,
   shardOf,
 } from '../../maintenance/databases/placement.ts';
 import { onPrimary } from '../../maintenance/databases/primary.ts';
-import { homesOf, installationOf, listAll } from './adapters.ts';
+import { adaptersOf, installationOf, listAll } from './adapters.ts';
 import { createAccount } from './create.ts';
 import { checkCopy, databasesIn, type Options } from './options.ts';
 import { command, explain, hint, printTable, urlPrinter, whereStored } from './output.ts';
@@ -31,7 +31,7 @@ export async function create(given: CreateOptions, name: string): Promise<number
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
   await checkCopy(options, accountKey(name), false);
-  using adapters = await homesOf(options, options.copyTo);
+  using adapters = await adaptersOf(options, options.copyTo);
   const wanted = wantedAccount({ name, role: given.role, databases }, false);
   const shard = options.shard ?? (await shardForAccount(adapters, wanted));
   const created = await createAccount(options, adapters, { ...wanted, shard });
@@ -47,12 +47,12 @@ export async function url(given: Options, user: string): Promise<number> {
   checkUserName(user, 'npx holdfast account list shows the accounts.');
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
-  using adapters = await homesOf(options);
+  using adapters = await adaptersOf(options);
   const shard =
     options.shard ??
     (await shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user)));
   const { login, address } = await onPrimary(
-    homeAt(adapters, shard),
+    adapterAt(adapters, shard),
     `Reading the URL of ${user}`,
     async (primary) => ({
       login: await credentialsOfUser(primary, user),
@@ -67,7 +67,7 @@ export async function url(given: Options, user: string): Promise<number> {
 /** `holdfast account list`. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
-  using adapters = await homesOf(options);
+  using adapters = await adaptersOf(options);
   const accounts = await listAll(adapters, 'accounts', listAccounts, options.shard);
   if (options.json === true) {
     print(printable(JSON.stringify(accounts)));

@@ -7,7 +7,7 @@ import type { Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import type { Databases } from '../../maintenance/databases/home.ts';
 import { hasDatabase } from '../../maintenance/databases/observe.ts';
-import { homeAt, shardsWith } from '../../maintenance/databases/placement.ts';
+import { adapterAt, shardsWith } from '../../maintenance/databases/placement.ts';
 import { onPrimary, type Query } from '../../maintenance/databases/primary.ts';
 import { kubernetesDatabases } from '../../platform/kubernetes/databases.ts';
 import { installedShards } from '../../platform/kubernetes/shards.ts';
@@ -15,7 +15,7 @@ import { localHomes } from '../../platform/local/databases/home.ts';
 import { whereOf } from '../options/shard.ts';
 
 /** The database adapters, indexed by shard number. */
-export type Homes = readonly Databases[];
+export type DatabaseAdapters = readonly Databases[];
 
 /** Maps a shard's data directory or namespace, as set by `--shard`, back to the installation's. */
 export function installationOf<T extends Where>(where: T): T {
@@ -31,7 +31,10 @@ export function installationOf<T extends Where>(where: T): T {
  * @param where the result of {@link installationOf}
  * @param copyTo a namespace that gets a copy of each Secret that is written
  */
-export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Disposable> {
+export async function adaptersOf(
+  where: Where,
+  copyTo?: string,
+): Promise<DatabaseAdapters & Disposable> {
   const open = new DisposableStack();
   const closing = { [Symbol.dispose]: () => open.dispose() };
   if (where.target === 'local') return Object.assign(localHomes(where.data), closing);
@@ -47,7 +50,7 @@ export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Di
  * several shards, each entry gets a `shard` field.
  */
 export async function listAll<T extends object>(
-  adapters: Homes,
+  adapters: DatabaseAdapters,
   noun: string,
   list: (query: Query) => Promise<readonly T[]>,
   only?: number,
@@ -56,7 +59,7 @@ export async function listAll<T extends object>(
   for (const shard of only === undefined ? adapters.keys() : [only]) {
     const place = adapters.length === 1 ? undefined : { shard };
     const operation = `Listing the ${noun}${place === undefined ? '' : ` of shard ${shard}`}`;
-    const own = await onPrimary(homeAt(adapters, shard), operation, ({ query }) => list(query));
+    const own = await onPrimary(adapterAt(adapters, shard), operation, ({ query }) => list(query));
     for (const entry of own) all.push({ ...entry, ...place });
   }
   return all;
@@ -66,7 +69,7 @@ export async function listAll<T extends object>(
  * Finds the shards that have the database. If the shard `wanted` has it, no other shard is queried.
  */
 export async function holdersOf(
-  adapters: Homes,
+  adapters: DatabaseAdapters,
   name: string,
   wanted?: number,
 ): Promise<readonly number[]> {
@@ -74,7 +77,7 @@ export async function holdersOf(
   if (name === DATABASE) return [wanted ?? 0];
   const operation = `Finding the database ${printable(name)}`;
   if (wanted !== undefined) {
-    const adapter = homeAt(adapters, wanted);
+    const adapter = adapterAt(adapters, wanted);
     if (await onPrimary(adapter, operation, ({ query }) => hasDatabase(query, name)))
       return [wanted];
   }
@@ -88,7 +91,7 @@ export async function holdersOf(
  */
 export async function importTarget(given: Where, databases: readonly string[]): Promise<Where> {
   const where = installationOf(given);
-  using adapters = await homesOf(where);
+  using adapters = await adaptersOf(where);
   if (adapters.length === 1) return given;
   const places: (readonly [string, number])[] = [];
   for (const name of databases)

@@ -2,11 +2,11 @@ import type { Where } from '../../common/terminal/command.ts';
 import { changeText, type Created } from '../../maintenance/databases/create.ts';
 import { keyOf, type Wanted } from '../../maintenance/databases/home.ts';
 import type { DatabasesRequest } from '../../maintenance/databases/next.ts';
-import { createOnShard, homeAt } from '../../maintenance/databases/placement.ts';
+import { createOnShard, adapterAt } from '../../maintenance/databases/placement.ts';
 import { newRecord } from '../../maintenance/record.ts';
 import { follow } from '../../maintenance/request.ts';
 import { platformAt } from '../operations/running-stack.ts';
-import type { Homes } from './adapters.ts';
+import type { DatabaseAdapters } from './adapters.ts';
 
 /**
  * Requests the creation from the reconciler, unless another operation is running or has failed.
@@ -31,10 +31,10 @@ async function requestCreation(where: Where, request: DatabasesRequest): Promise
  */
 export async function createAccount(
   where: Where,
-  adapters: Homes,
+  adapters: DatabaseAdapters,
   wanted: Wanted & { readonly shard: number },
 ): Promise<Created & { readonly change: string | undefined }> {
-  const stored = await homeAt(adapters, wanted.shard).store.read(keyOf(wanted));
+  const stored = await adapterAt(adapters, wanted.shard).store.read(keyOf(wanted));
   // Only one login is stored per database. The password of a second account is only printed.
   const isStored = stored === undefined || stored.user === wanted.user;
   const change = isStored

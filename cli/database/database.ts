@@ -9,16 +9,26 @@ import {
   discardOldPassword,
   rotatePassword,
 } from '../../maintenance/databases/passwords.ts';
-import { hasAccount, homeAt, shardOf } from '../../maintenance/databases/placement.ts';
+import { hasAccount, adapterAt, shardOf } from '../../maintenance/databases/placement.ts';
 import { onPrimary } from '../../maintenance/databases/primary.ts';
-import { holdersOf, homesOf, installationOf, listAll, type Homes } from './adapters.ts';
+import {
+  holdersOf,
+  adaptersOf,
+  installationOf,
+  listAll,
+  type DatabaseAdapters,
+} from './adapters.ts';
 import { createAccount } from './create.ts';
 import { checkCopy, databasesIn, type Options } from './options.ts';
 import { command, explain, hint, printTable, urlPrinter, whereStored } from './output.ts';
 
 const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be shown again.';
 
-const shardFor = async ({ shard }: Options, adapters: Homes, database: string): Promise<number> =>
+const shardFor = async (
+  { shard }: Options,
+  adapters: DatabaseAdapters,
+  database: string,
+): Promise<number> =>
   shard ??
   (await shardOf(adapters, `the database ${database}`, (query) => hasDatabase(query, database)));
 
@@ -26,7 +36,11 @@ const shardFor = async ({ shard }: Options, adapters: Homes, database: string): 
  * Finds the shard that has the database.
  * @throws UsageError when `--shard` names a different shard
  */
-async function holderOf(options: Options, adapters: Homes, database: string): Promise<number> {
+async function holderOf(
+  options: Options,
+  adapters: DatabaseAdapters,
+  database: string,
+): Promise<number> {
   const { shard } = options;
   if (shard === undefined) return shardFor(options, adapters, database);
   const [holder = shard] = await holdersOf(adapters, database, shard);
@@ -40,9 +54,9 @@ export async function create(given: Options, database: string): Promise<number> 
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
   const access = databasesIn('--also', options.also);
-  using adapters = await homesOf(options, options.copyTo);
+  using adapters = await adaptersOf(options, options.copyTo);
   const shard = await shardFor(options, adapters, database);
-  const stored = await homeAt(adapters, shard).store.read(database);
+  const stored = await adapterAt(adapters, shard).store.read(database);
   const user = options.user ?? stored?.user ?? database;
   checkUserName(user, 'Choose another name with --user.');
   await checkCopy(options, database, stored !== undefined && stored.user !== user);
@@ -63,9 +77,9 @@ export async function url(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
-  using adapters = await homesOf(options);
+  using adapters = await adaptersOf(options);
   const { login, address } = await onPrimary(
-    homeAt(adapters, await holderOf(options, adapters, database)),
+    adapterAt(adapters, await holderOf(options, adapters, database)),
     `Reading the URL of ${database}`,
     async (primary) => ({
       login: await currentCredentials(primary, database),
@@ -80,7 +94,7 @@ export async function url(given: Options, database: string): Promise<number> {
 /** `holdfast database list`. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
-  using adapters = await homesOf(options);
+  using adapters = await adaptersOf(options);
   const databases = await listAll(adapters, 'databases', listDatabases, options.shard);
   if (options.json === true) {
     // Escapes the control characters that JSON allows in strings.
@@ -107,11 +121,11 @@ export async function rotate(given: Options, user: string): Promise<number> {
     "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
   );
   const options = installationOf(given);
-  using adapters = await homesOf(options);
+  using adapters = await adaptersOf(options);
   const shard =
     options.shard ??
     (await shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user)));
-  const adapter = homeAt(adapters, shard);
+  const adapter = adapterAt(adapters, shard);
   const operation = `Rotating the password of ${user}`;
   if (options.discardOld === true) {
     await onPrimary(adapter, operation, (primary) => discardOldPassword(primary, user));

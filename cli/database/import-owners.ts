@@ -5,9 +5,9 @@ import { printable } from '../../common/terminal/printable.ts';
 import type { Plan } from '../../import/plan.ts';
 import { adopt } from '../../maintenance/databases/adopt.ts';
 import { ownersOf } from '../../maintenance/databases/observe.ts';
-import { homeAt } from '../../maintenance/databases/placement.ts';
+import { adapterAt } from '../../maintenance/databases/placement.ts';
 import { onPrimary } from '../../maintenance/databases/primary.ts';
-import { homesOf, installationOf } from './adapters.ts';
+import { adaptersOf, installationOf } from './adapters.ts';
 
 /**
  * Transfers the imported views, routines, triggers and events to the accounts of their databases.
@@ -21,10 +21,10 @@ export async function transferToOwners(where: Where, plan: Plan): Promise<void> 
     );
     const transfer = { hasBegun: false };
     try {
-      using adapters = await homesOf(installationOf(where));
+      using adapters = await adaptersOf(installationOf(where));
       const operation = `Transferring the objects of ${printable(database)}`;
       const lines = await onPrimary(
-        homeAt(adapters, where.shard ?? 0),
+        adapterAt(adapters, where.shard ?? 0),
         operation,
         async ({ query, read }) => {
           const owners = await ownersOf(query, database);

@@ -1,10 +1,10 @@
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { serverOf } from '../../maintenance/databases/home.ts';
-import { homeAt } from '../../maintenance/databases/placement.ts';
+import { adapterAt } from '../../maintenance/databases/placement.ts';
 import { sourceName } from '../../maintenance/migrate/logins.ts';
 import { requestStep } from '../../maintenance/migrate/request.ts';
-import { homesOf } from '../database/adapters.ts';
+import { adaptersOf } from '../database/adapters.ts';
 import { parseReplica, splitNames } from './source.ts';
 import { detachOnInterrupt, targetAt, type Target } from './target.ts';
 import { statusText } from './watch.ts';
@@ -71,8 +71,8 @@ const redirectTo = (server: string): string =>
 async function clusterAddress({ root, shard }: Target): Promise<string> {
   const unknown = 'the MySQL address that npx holdfast status shows';
   try {
-    using adapters = await homesOf(root);
-    const address = (await homeAt(adapters, shard).primary())?.address;
+    using adapters = await adaptersOf(root);
+    const address = (await adapterAt(adapters, shard).primary())?.address;
     if (address === undefined) return unknown;
     const warning = ' (the current primary: only the gateway follows failovers)';
     return serverOf(address) + (address.followsFailovers ? '' : warning);

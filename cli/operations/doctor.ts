@@ -13,9 +13,9 @@ async function onThisMachine({ data, settings, set }: Options): Promise<Report> 
   const { localConfig } = await import('../../platform/local/stack/config.ts');
   const { withScaledCounts } = await import('../../platform/local/stack/scaled-counts.ts');
   const { observeMachine } = await import('../../platform/local/doctor/observe-machine.ts');
-  const { judgeMachine } = await import('../../platform/local/doctor/judge-machine.ts');
+  const { checkMachine } = await import('../../platform/local/doctor/judge-machine.ts');
   const config = withScaledCounts(localConfig({ settings, set }), data);
-  return judgeMachine(await observeMachine(data, config));
+  return checkMachine(await observeMachine(data, config));
 }
 
 async function onKubernetes(options: Options): Promise<Report> {

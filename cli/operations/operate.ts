@@ -9,7 +9,7 @@ import { Problem } from '../../common/errors/problem.ts';
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
-import { switchoverOrder } from '../../maintenance/switchover.ts';
+import { switchoverCommand } from '../../maintenance/switchover.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
 import { stackAt } from './running-stack.ts';
 
@@ -73,32 +73,36 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
 const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
   print(printableLines(withShard(text, shard)));
 
-async function tellOperator(where: Where, request: Order): Promise<number> {
-  show(where, await (await stackAt(where)).tellOperator(request));
+async function sendToOperator(where: Where, request: Order): Promise<number> {
+  show(where, await (await stackAt(where)).sendToOperator(request));
   return EXIT.ok;
 }
 
 /** `holdfast switchover`. */
 export const switchover = (where: Where, member?: string): Promise<number> =>
-  tellOperator(where, switchoverOrder(member));
+  sendToOperator(where, switchoverCommand(member));
 
 /** `holdfast pause`. */
 export const pause = (where: Where): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
+  sendToOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
 
 /** `holdfast resume`. */
 export const resume = (where: Where): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
+  sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
 
 /** `holdfast kill`. */
 export const kill = (where: Where, member: string, session: number): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.kill, body: { member, session }, timeoutMs: PAUSE_MS });
+  sendToOperator(where, {
+    path: OPERATOR_API.kill,
+    body: { member, session },
+    timeoutMs: PAUSE_MS,
+  });
 
 /** `holdfast failover --accept-loss`. */
 export async function failover(where: Where & { readonly yes?: boolean }): Promise<number> {
   const stack = await stackAt(where);
   const { text, plan, lostCount, away } = offerIn(
-    await stack.tellOperator({ path: OPERATOR_API.failover, timeoutMs: PLAN_MS }),
+    await stack.sendToOperator({ path: OPERATOR_API.failover, timeoutMs: PLAN_MS }),
   );
   show(where, { text });
   const consequence =
@@ -110,7 +114,7 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
     return EXIT.failed;
   }
   const request = { path: OPERATOR_API.failover, body: { plan }, timeoutMs: FAILOVER_MS };
-  show(where, await stack.tellOperator(request));
+  show(where, await stack.sendToOperator(request));
   return EXIT.ok;
 }
 
@@ -122,13 +126,13 @@ const decideOnData =
   (path: string) =>
   async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
     const stack = await stackAt(where);
-    show(where, await stack.tellOperator({ path, body: { member }, timeoutMs: PAUSE_MS }));
+    show(where, await stack.sendToOperator({ path, body: { member }, timeoutMs: PAUSE_MS }));
     if (where.yes !== true && !(await isConfirmed('This cannot be undone.'))) {
       print('Canceled. Nothing was changed.');
       return EXIT.failed;
     }
     const body = { member, confirm: 'yes' };
-    show(where, await stack.tellOperator({ path, body, timeoutMs: DATA_MS }));
+    show(where, await stack.sendToOperator({ path, body, timeoutMs: DATA_MS }));
     return EXIT.ok;
   };
 

@@ -5,8 +5,8 @@ import { bar, durationText, reasonOf, stampNow } from './reports.ts';
 
 test('an error is shown with its causes', () => {
   assert.equal(
-    reasonOf(new Error('no answer', { cause: new Error('closed', { cause: 'by a person' }) })),
-    'no answer ← closed ← by a person',
+    reasonOf(new Error('no response', { cause: new Error('closed', { cause: 'manually' }) })),
+    'no response ← closed ← manually',
   );
 });
 

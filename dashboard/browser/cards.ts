@@ -76,7 +76,7 @@ function drawFigures(verdict: Verdict, now: number, isSharded: boolean): void {
   figure('twice', twice, comparisonOf(verdict, now));
   if (longestPauseMs === null) return;
   const what = isSharded ? 'pause of all shards at once' : 'longest pause in writes';
-  drawSpan('pause', longestPauseMs, { what, more: 'between two acknowledgements' });
+  drawSpan('pause', longestPauseMs, { what, more: 'between two acknowledgments' });
 }
 
 function comparisonOf({ wrongReads, comparedAt, comparedRows }: Verdict, now: number): string {

@@ -3,7 +3,7 @@
  * the view model (`../world/`), draws each frame (`picture.ts`), and sends clicks as commands.
  */
 
-import type { Load, News, Order, Scenario } from '../protocol.ts';
+import type { Load, DashboardEvent, Order, Scenario } from '../protocol.ts';
 import { Playhead } from '../world/playhead.ts';
 import { Shards } from '../world/shards.ts';
 import { TrafficMemory } from '../world/traffic.ts';
@@ -38,7 +38,7 @@ const now = (): number => Date.now() + ahead;
 const deafSince = (): number | null =>
   Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
 
-function onEvent(news: News): void {
+function onEvent(news: DashboardEvent): void {
   lastEventAt = Date.now();
   if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - lastEventAt;
   if (news.kind === 'hello') isWelcome = true;
@@ -94,7 +94,7 @@ function select(shard: number): void {
 addEventListener('click', ({ target }) => {
   const button = (target as Element).closest('button');
   if (button === null) return;
-  const { do: action, part = '', story: scenario, shard: tile } = button.dataset;
+  const { do: action, part = '', scenario, shard: tile } = button.dataset;
   if (tile !== undefined) return select(Number(tile));
   const shard = shards.selected;
   if (button.matches('.part'))

@@ -1,4 +1,4 @@
-import type { Details, News, Order } from '../protocol.ts';
+import type { Details, DashboardEvent, Order } from '../protocol.ts';
 
 /**
  * The stream is considered disconnected after this long without data, even if the browser reports
@@ -11,7 +11,7 @@ const token = document.querySelector<HTMLMetaElement>('meta[name=holdfast-token]
 const headers = { 'x-holdfast-token': token };
 
 /** Reads the event stream while the tab is visible, and reconnects after an interruption. */
-export async function listen(onEvent: (news: News) => void): Promise<never> {
+export async function listen(onEvent: (news: DashboardEvent) => void): Promise<never> {
   while (true) {
     // A background tab stays disconnected, so that the server can stop its polls and test load.
     while (document.hidden) {
@@ -26,7 +26,7 @@ export async function listen(onEvent: (news: News) => void): Promise<never> {
   }
 }
 
-async function readOnce(onEvent: (news: News) => void): Promise<void> {
+async function readOnce(onEvent: (news: DashboardEvent) => void): Promise<void> {
   const silent = new AbortController();
   let silenceTimer = setTimeout(() => silent.abort(), SILENCE_MS);
   const leave = (): void => silent.abort();
@@ -42,7 +42,7 @@ async function readOnce(onEvent: (news: News) => void): Promise<void> {
       silenceTimer = setTimeout(() => silent.abort(), SILENCE_MS);
       const lines = (rest + part.value).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) onEvent(JSON.parse(line) as News);
+      for (const line of lines) onEvent(JSON.parse(line) as DashboardEvent);
     }
   } finally {
     clearTimeout(silenceTimer);

@@ -1,4 +1,4 @@
-import type { News } from '../protocol.ts';
+import type { DashboardEvent } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import { columnOf, heightFor, timelineSvg, type Column, type Mark } from '../world/timeline.ts';
 import type { TrafficMemory } from '../world/traffic.ts';
@@ -21,7 +21,7 @@ let holder: string | undefined;
  * Queues a marker for the next timeline column if the event is notable.
  * @param world used to name the shard if there are several
  */
-export function markNews(news: News, world?: World): void {
+export function markNews(news: DashboardEvent, world?: World): void {
   const shard = news.shard ?? 0;
   if (news.kind === 'fault') {
     const text = `${news.part} ${FAULTS[news.fault].done}`;

@@ -1,5 +1,5 @@
 import { throttlingIn } from '../../platform/status/throttling.ts';
-import type { GatewayCounts, GatewayView, News } from '../protocol.ts';
+import type { GatewayCounts, GatewayView, DashboardEvent } from '../protocol.ts';
 import { connectionsOf, counted, outcomesText } from '../world/gateway.ts';
 import type { Entry } from './event-log.ts';
 import type { Fact } from './facts.ts';
@@ -52,7 +52,7 @@ export class GatewayWatch {
   }
 
   /** @returns undefined when nothing has changed */
-  update(seen: SeenGateway | null, at: number): (News & { kind: 'gateway' }) | undefined {
+  update(seen: SeenGateway | null, at: number): (DashboardEvent & { kind: 'gateway' }) | undefined {
     const before = JSON.stringify(this.#view);
     const connections: Record<string, number> = {};
     let waiting = 0;

@@ -1,7 +1,7 @@
 import type { BackupView } from '../../backup/status.ts';
 import { PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { fetchJson } from '../../common/system/http.ts';
-import type { Report } from '../../migrate/process/keeper.ts';
+import type { Report } from '../../migrate/process/supervisor.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { Cuts } from '../../platform/kubernetes/cuts.ts';
 import type { InstalledStack } from '../../platform/kubernetes/installed-stack.ts';

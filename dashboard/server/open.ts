@@ -8,7 +8,7 @@
  * - `world/` builds the view model from the events, and `browser/` draws it.
  */
 
-import type { News, Order } from '../protocol.ts';
+import type { DashboardEvent, Order } from '../protocol.ts';
 import { Audience } from './audience.ts';
 import type { Platform } from './platform.ts';
 import { Proof, type EdgeFault, type LoadData, type LoadReport } from './proof.ts';
@@ -41,8 +41,8 @@ export async function openDashboard(
   platformFor: (edgeBroken: (fault: EdgeFault) => void) => Platform,
   source: ShardSource,
 ): Promise<OpenDashboard> {
-  const listeners = new Set<(news: News) => void>();
-  const tell = (news: News): void => {
+  const listeners = new Set<(news: DashboardEvent) => void>();
+  const tell = (news: DashboardEvent): void => {
     if (news.kind === 'virtual-ip') proof.followHolder(news.virtualIp?.holder ?? null);
     if (news.kind === 'parts') followEdge();
     for (const listen of listeners) listen(news);
@@ -78,7 +78,7 @@ export async function openDashboard(
       followEdge();
     },
   );
-  const join = (listen: (news: News) => void) => {
+  const join = (listen: (news: DashboardEvent) => void) => {
     const leave = audience.join();
     listeners.add(listen);
     const news = [...shards.news(), proof.news()];
@@ -111,7 +111,7 @@ export async function openDashboard(
 }
 
 interface Receivers {
-  readonly tell: (news: News) => void;
+  readonly tell: (news: DashboardEvent) => void;
   readonly stack: WatchedStack;
   readonly proof: Proof;
 }

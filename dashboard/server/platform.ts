@@ -1,5 +1,5 @@
 import type { BackupView } from '../../backup/status.ts';
-import type { Report } from '../../migrate/process/keeper.ts';
+import type { Report } from '../../migrate/process/supervisor.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { ProcessView } from '../../platform/status/process.ts';
 import type { Details, Fault, GatewayView, Hello, VirtualIp } from '../protocol.ts';

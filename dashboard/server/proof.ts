@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { TlsPeer } from '../../mysql-client/encryption.ts';
-import type { Load, Moment, News, Verdict } from '../protocol.ts';
+import type { Load, Moment, DashboardEvent, Verdict } from '../protocol.ts';
 
 /** How the checker reaches the primary of a shard. */
 export interface ShardAccess {
@@ -102,7 +102,7 @@ export class Proof {
     this.#onReport = onReport;
   }
 
-  news(): News {
+  news(): DashboardEvent {
     const refusal = this.#refusal;
     return {
       kind: 'load',

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Problem } from '../../common/errors/problem.ts';
-import type { News } from '../protocol.ts';
+import type { DashboardEvent } from '../protocol.ts';
 import type { World } from './server.ts';
 
 /** The timer interval of a replay, and so the maximum delay of a replayed event. */
@@ -9,10 +9,10 @@ const STEP_MS = 40;
 /** A dashboard event in a drill's history file. The history checker skips these lines. */
 interface RecordingLine {
   readonly type: 'news';
-  readonly news: News;
+  readonly news: DashboardEvent;
 }
 
-type Listener = (news: News) => void;
+type Listener = (news: DashboardEvent) => void;
 
 /** Handlers that refuse every command, because a recording is read-only. */
 const untouched = (why: string): Pick<World, 'obey' | 'details'> => ({
@@ -22,15 +22,15 @@ const untouched = (why: string): Pick<World, 'obey' | 'details'> => ({
 
 /** Records the dashboard events of a drill, for live viewers and for later replay. */
 export class Recording {
-  #news: News[] = [];
+  #news: DashboardEvent[] = [];
   readonly #listeners = new Set<Listener>();
 
   /** The events since the last `hello`, in order. */
-  get news(): readonly News[] {
+  get news(): readonly DashboardEvent[] {
     return this.#news;
   }
 
-  add(news: News): void {
+  add(news: DashboardEvent): void {
     if (news.kind === 'hello') this.#news = [];
     this.#news.push(news);
     for (const listen of this.#listeners) listen(news);
@@ -50,7 +50,7 @@ export class Recording {
 }
 
 /** Replays a recording from the start, at its original speed, for each viewer who connects. */
-export function replayed(recording: readonly News[]): World {
+export function replayed(recording: readonly DashboardEvent[]): World {
   const first = recording.find(({ kind }) => kind === 'hello');
   if (first === undefined) throw new Error('Invalid recording: it has no "hello" message.');
   const rest = recording.filter((news) => news !== first).toSorted((a, b) => a.at - b.at);
@@ -59,7 +59,8 @@ export function replayed(recording: readonly News[]): World {
     const now = (): number => first.at + performance.now() - begunMs;
     const waiting = [...rest];
     const timer = setInterval(() => {
-      while (waiting[0] !== undefined && waiting[0].at <= now()) listen(waiting.shift() as News);
+      while (waiting[0] !== undefined && waiting[0].at <= now())
+        listen(waiting.shift() as DashboardEvent);
     }, STEP_MS);
     return { news: [first], leave: () => clearInterval(timer), now };
   };
@@ -70,7 +71,7 @@ export function replayed(recording: readonly News[]): World {
  * Reads the dashboard events from a drill's history file.
  * @throws Problem if the file has none
  */
-export function readRecording(path: string): readonly News[] {
+export function readRecording(path: string): readonly DashboardEvent[] {
   const lines = textOf(path)
     .split('\n')
     .filter((line) => line.startsWith('{"type":"news"'));

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Problem } from '../../common/errors/problem.ts';
-import type { Details, News, Order } from '../protocol.ts';
+import type { Details, DashboardEvent, Order } from '../protocol.ts';
 import { servedFiles, type ServedFile } from './files.ts';
 import { refusal } from './guard.ts';
 
@@ -14,8 +14,8 @@ export interface World {
    * @returns the initial events, a function that unsubscribes, and optionally the backend's clock,
    * which defaults to `Date.now`
    */
-  readonly join: (tell: (news: News) => void) => {
-    readonly news: readonly News[];
+  readonly join: (tell: (news: DashboardEvent) => void) => {
+    readonly news: readonly DashboardEvent[];
     readonly leave: () => void;
     readonly now?: () => number;
   };
@@ -120,7 +120,7 @@ async function respond({ request, response, files, token, world }: Exchange): Pr
 /** Streams events as newline-delimited JSON. */
 function stream(response: ServerResponse, world: World): void {
   response.writeHead(200, { ...HEADERS, 'content-type': 'application/x-ndjson' });
-  const send = (news: News): void => {
+  const send = (news: DashboardEvent): void => {
     response.write(`${JSON.stringify(news)}\n`);
     // Disconnect a browser that has stopped reading. It gets the full state when it reconnects.
     if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();

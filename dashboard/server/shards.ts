@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isOfShard, type Details, type News, type Order, type Said } from '../protocol.ts';
+import {
+  isOfShard,
+  type Details,
+  type DashboardEvent,
+  type Order,
+  type Said,
+} from '../protocol.ts';
 import type { Platform } from './platform.ts';
 import type { ShardAccess } from './proof.ts';
 import { actionsOf } from './scenarios.ts';
@@ -19,7 +25,7 @@ export interface ShardSource {
 export interface ShardsOptions {
   readonly source: ShardSource;
   /** Called for every event. */
-  readonly tell: (news: News) => void;
+  readonly tell: (news: DashboardEvent) => void;
   /** Called once for each shard other than shard 0, after connecting to it. */
   readonly opened: (shard: number, access: ShardAccess) => void;
 }
@@ -45,7 +51,7 @@ export class WatchedShards {
   }
 
   /** Returns the events that give a new viewer the current state. */
-  news(): readonly News[] {
+  news(): readonly DashboardEvent[] {
     const further = [...this.#further].flatMap(([shard, stack]) =>
       stack.news().flatMap((news) => ofShard(shard, news)),
     );
@@ -125,7 +131,7 @@ export class WatchedShards {
   async #open(shard: number): Promise<void> {
     if (this.#further.has(shard) || this.#opening.has(shard)) return;
     const { source, tell, opened } = this.#options;
-    const pass = (news: News): void => {
+    const pass = (news: DashboardEvent): void => {
       if (news.kind === 'said') this.first.say(named(shard, news));
       for (const one of ofShard(shard, news)) tell(one);
     };
@@ -151,7 +157,7 @@ export class WatchedShards {
    * Prefixes shard 0's log entries with the shard number if there are several shards. The entries
    * are recognized by the component name at their start.
    */
-  #ofFirst(news: News): News {
+  #ofFirst(news: DashboardEvent): DashboardEvent {
     if ((this.#count ?? 1) === 1) return news;
     const own = <T extends Said>(said: T): T => (isOfShard(said.text) ? named(0, said) : said);
     if (news.kind === 'hello') return { ...news, log: news.log.map(own) };
@@ -167,7 +173,7 @@ const named = <T extends Said>(shard: number, said: T): T => ({
 /**
  * Tags an additional shard's event with its number, and drops events that are not shard-specific.
  */
-function ofShard(shard: number, news: News): readonly News[] {
+function ofShard(shard: number, news: DashboardEvent): readonly DashboardEvent[] {
   if (news.kind === 'hello') {
     const { at, faults, hint } = news;
     return [{ kind: 'faults', at, faults, hint, shard }];

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { signalGroup, stateOf } from '../../common/system/processes.ts';
 import { waitFor } from '../../proof/harness/wait.ts';
-import type { News, Part } from '../protocol.ts';
+import type { DashboardEvent, Part } from '../protocol.ts';
 import { WatchedStack } from './stack.ts';
 import { ThisMachine } from './this-machine.ts';
 
@@ -16,7 +16,7 @@ const NAMES = ['redis-0', 'sentinel-0', 'web-0'];
 const states = new Map<string, string>();
 const children = new Map<string, ChildProcess>();
 const events: { at: string; code: string; text: string }[] = [];
-const news: News[] = [];
+const news: DashboardEvent[] = [];
 let polls = 0;
 const server = createServer((request, response) => {
   polls += 1;
@@ -153,7 +153,8 @@ test('scaling a process up and down is not reported as a fault', async () => {
   // The process exits before the dashboard learns of its removal.
   NAMES.pop();
   signalGroup(pidOf('web-1'), 'SIGKILL');
-  const isGone = (one: News) => one.kind === 'parts' && one.gone?.includes('web-1') === true;
+  const isGone = (one: DashboardEvent) =>
+    one.kind === 'parts' && one.gone?.includes('web-1') === true;
   await waitFor('the removal', async () => news.some(isGone));
   const said = news.slice(before).flatMap((one) => (one.kind === 'said' ? [one.text] : []));
   assert.deepEqual(

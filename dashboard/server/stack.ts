@@ -3,7 +3,16 @@ import type { BackupView } from '../../backup/status.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { UNKNOWN_OPERATOR } from '../protocol.ts';
-import type { Details, Fault, Migration, News, Order, Part, Said, VirtualIp } from '../protocol.ts';
+import type {
+  Details,
+  Fault,
+  Migration,
+  DashboardEvent,
+  Order,
+  Part,
+  Said,
+  VirtualIp,
+} from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import { EventLog } from './event-log.ts';
 import { factsOfMember, factsOfOperator } from './facts.ts';
@@ -33,7 +42,7 @@ const STEPS_KNOW_BETTER_MS = 500;
 /** Polls a stack, publishes its changes as events, and injects faults, on any platform. */
 export class WatchedStack {
   readonly #platform: Platform;
-  readonly #tell: (news: News) => void;
+  readonly #tell: (news: DashboardEvent) => void;
   readonly #eventLog: EventLog;
   readonly #parts = new Map<string, Part>();
   readonly #roster = new Roster();
@@ -58,7 +67,7 @@ export class WatchedStack {
   #striking: Promise<unknown> = Promise.resolve();
 
   /** @param tell called for every event */
-  constructor(platform: Platform, tell: (news: News) => void) {
+  constructor(platform: Platform, tell: (news: DashboardEvent) => void) {
     this.#platform = platform;
     this.#tell = tell;
     this.#eventLog = new EventLog(({ at, sign, text, more }) =>
@@ -73,7 +82,7 @@ export class WatchedStack {
   }
 
   /** Returns the events that give a new viewer the current state. */
-  news(): readonly News[] {
+  news(): readonly DashboardEvent[] {
     const { where, faults, hint } = this.#platform;
     const at = Date.now();
     const log = [...this.#eventLog.said];
@@ -267,7 +276,7 @@ export class WatchedStack {
     for (const name of step.members) this.#parts.delete(name);
   }
 
-  #backupNews(): News {
+  #backupNews(): DashboardEvent {
     const { restorableUntil, provenAt, problem } = this.#backup ?? {};
     const time = (iso: string | null = null): number | null =>
       iso === null ? null : Date.parse(iso);
@@ -280,7 +289,7 @@ export class WatchedStack {
     };
   }
 
-  #operatorNews(): News & { kind: 'operator' } {
+  #operatorNews(): DashboardEvent & { kind: 'operator' } {
     // The lists are left out: members and events are published separately, and tables are not shown.
     const {
       members: _members,

@@ -1,7 +1,7 @@
 import type { BackupView } from '../../backup/status.ts';
 import { fetchJson } from '../../common/system/http.ts';
 import { signalGroup, stateOf } from '../../common/system/processes.ts';
-import type { Report } from '../../migrate/process/keeper.ts';
+import type { Report } from '../../migrate/process/supervisor.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { clientPortsOf } from '../../platform/local/links/connections.ts';
 import type { SupervisorEventCode } from '../../platform/local/supervisor/events.ts';

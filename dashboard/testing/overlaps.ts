@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
  * The browser script that finds overlaps. It is a string because this directory has no DOM types.
  */
 const SCRIPT = `(() => {
-  const BOXES = '.part, .clients, .operator, .store, .pool, .stories button, .load label, ' +
+  const BOXES = '.part, .clients, .operator, .store, .pool, .scenarios button, .load label, ' +
     '.shard, .shard i, .vrrp b, .sessions, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';
   const nameOf = (element) => element.id || element.className || element.textContent.trim();
   const isShown = (element) =>
@@ -44,7 +44,7 @@ const SCRIPT = `(() => {
     const beyond = Math.max(around.left - a.left, a.right - around.right, around.top - a.top,
       a.bottom - around.bottom);
     // The row of buttons extends into the gap beside it by design.
-    const isInGap = node.parentElement.matches('.stories li');
+    const isInGap = node.parentElement.matches('.scenarios li');
     if (beyond > 1 && !isInGap) found.push(name + ' overflows ' + nameOf(frame));
     for (const { node: other, name: otherName, box: b } of items.slice(index + 1)) {
       if (node.contains(other) || other.contains(node)) continue;

@@ -1,4 +1,4 @@
-import type { GatewayView, Moment, News, Order, Part, VirtualIp } from '../protocol.ts';
+import type { GatewayView, Moment, DashboardEvent, Order, Part, VirtualIp } from '../protocol.ts';
 import { Recording } from '../server/recording.ts';
 import { serveDashboard } from '../server/server.ts';
 
@@ -9,7 +9,7 @@ export interface Scene {
   readonly url: string;
   /** The commands that the browser has sent. */
   readonly orders: readonly Order[];
-  readonly tell: (news: News) => void;
+  readonly tell: (news: DashboardEvent) => void;
   /** Changes the numbers of processes. All of them are up afterward. */
   readonly scale: (counts: Counts) => void;
   /** Increases the number of shards. All shards other than shard 0 are reported as healthy. */
@@ -83,7 +83,7 @@ const VERDICT = {
 export async function openScene(): Promise<Scene> {
   const recording = new Recording();
   const orders: Order[] = [];
-  const tell = (news: News): void => recording.add(news);
+  const tell = (news: DashboardEvent): void => recording.add(news);
   tell({
     kind: 'hello',
     at: Date.now(),
@@ -122,7 +122,7 @@ export async function openScene(): Promise<Scene> {
   return { url: `http://127.0.0.1:${served.port}/`, orders, tell, scale, addShards, close };
 }
 
-function* shardEvents(count: number): Generator<News> {
+function* shardEvents(count: number): Generator<DashboardEvent> {
   const at = Date.now();
   const none = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 0 };
   yield { kind: 'shards', at, count };

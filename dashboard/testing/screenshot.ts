@@ -26,7 +26,7 @@ try {
   for (const connection of connections) void useUntilClosed(connection);
   await page.goto(stack.dashboardUrl);
   await page.waitForTimeout(BEFORE_MS);
-  await page.click('[data-story=primary-kill]');
+  await page.click('[data-scenario=primary-kill]');
   await page.waitForSelector('#steps li.done:nth-child(3)');
   await page.screenshot({ path: FILE, fullPage: true });
   process.stdout.write(`${FILE}\n`);

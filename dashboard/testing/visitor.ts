@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { News, Order } from '../protocol.ts';
+import type { DashboardEvent, Order } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
   /** All events received so far. */
-  readonly news: News[] = [];
+  readonly news: DashboardEvent[] = [];
   readonly #url: string;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #leaving = new AbortController();
@@ -39,14 +39,15 @@ export class Visitor {
    * Waits for a matching event.
    * @throws Error on timeout
    */
-  async heard<K extends News['kind']>(
+  async heard<K extends DashboardEvent['kind']>(
     kind: K,
-    is: (news: Extract<News, { kind: K }>) => boolean,
+    is: (news: Extract<DashboardEvent, { kind: K }>) => boolean,
     timeoutMs: number,
-  ): Promise<Extract<News, { kind: K }>> {
+  ): Promise<Extract<DashboardEvent, { kind: K }>> {
     for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await sleep(50)) {
       const found = this.news.find(
-        (news): news is Extract<News, { kind: K }> => news.kind === kind && is(news as never),
+        (news): news is Extract<DashboardEvent, { kind: K }> =>
+          news.kind === kind && is(news as never),
       );
       if (found !== undefined) return found;
     }
@@ -62,7 +63,7 @@ export class Visitor {
     for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
       const lines = (rest + chunk).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) this.news.push(JSON.parse(line) as News);
+      for (const line of lines) this.news.push(JSON.parse(line) as DashboardEvent);
     }
   }
 }

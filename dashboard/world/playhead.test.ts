@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { News } from '../protocol.ts';
+import type { DashboardEvent } from '../protocol.ts';
 import { Playhead } from './playhead.ts';
 
 const FRAME = 75;
@@ -22,7 +22,7 @@ function live(): {
   return { playhead, seen, run };
 }
 
-const step = (at: number, name: 'notice' | 'release'): News => ({
+const step = (at: number, name: 'notice' | 'release'): DashboardEvent => ({
   kind: 'step',
   at,
   step: name,

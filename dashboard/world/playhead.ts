@@ -1,4 +1,4 @@
-import type { News } from '../protocol.ts';
+import type { DashboardEvent } from '../protocol.ts';
 
 /** The slow-motion factor. A failover takes about 0.2 s, which is too fast to follow. */
 export const SLOWED = 30;
@@ -18,21 +18,21 @@ const AFTERMATH_MS = 40;
 const MAX_SLOW_MOTION_MS = 12_000;
 
 /** The event kinds that are applied immediately, regardless of the playback position. */
-const LIVE: ReadonlySet<News['kind']> = new Set(['hello', 'beat', 'load', 'verdict']);
+const LIVE: ReadonlySet<DashboardEvent['kind']> = new Set(['hello', 'beat', 'load', 'verdict']);
 
 /**
  * The dashboard's playback position. Events are buffered until playback reaches their time, which
  * takes longer in slow motion. Times are Unix milliseconds by the sender's clock.
  */
 export class Playhead {
-  readonly #apply: (news: News) => void;
-  #waiting: News[] = [];
+  readonly #apply: (news: DashboardEvent) => void;
+  #waiting: DashboardEvent[] = [];
   #at = 0;
   #lastFaultAt = -Infinity;
   #slow: { watchedMs: number; endsAt: number } | undefined;
 
   /** @param apply called with each event when playback reaches its time */
-  constructor(apply: (news: News) => void) {
+  constructor(apply: (news: DashboardEvent) => void) {
     this.#apply = apply;
   }
 
@@ -45,7 +45,7 @@ export class Playhead {
   }
 
   /** @param shard the selected shard. Only its failovers are played in slow motion. */
-  add(news: News, shard = 0): void {
+  add(news: DashboardEvent, shard = 0): void {
     if (news.kind === 'hello') {
       this.#waiting = [];
       this.#slow = undefined;

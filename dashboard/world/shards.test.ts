@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { News } from '../protocol.ts';
+import type { DashboardEvent } from '../protocol.ts';
 import { part } from '../testing/part.ts';
 import { Playhead } from './playhead.ts';
 import { healthOf, Shards } from './shards.ts';
@@ -8,8 +8,15 @@ import { headlineOf } from './words.ts';
 
 const CLUSTER = [part('mysql-0', 'primary'), part('mysql-1', 'replica'), part('operator')];
 const OPERATOR = { kind: 'operator', at: 0, epoch: 1, primary: 'mysql-0', reason: '' } as const;
-const HELLO: News = { kind: 'hello', at: 0, where: 'machine', faults: ['cut'], hint: '', log: [] };
-const kill = (name: string, shard = 0, at = 1): News => ({
+const HELLO: DashboardEvent = {
+  kind: 'hello',
+  at: 0,
+  where: 'machine',
+  faults: ['cut'],
+  hint: '',
+  log: [],
+};
+const kill = (name: string, shard = 0, at = 1): DashboardEvent => ({
   kind: 'fault',
   at,
   part: name,
@@ -17,9 +24,9 @@ const kill = (name: string, shard = 0, at = 1): News => ({
   shard,
 });
 
-function after(...news: readonly News[]): Shards {
+function after(...news: readonly DashboardEvent[]): Shards {
   const shards = new Shards();
-  const start: readonly News[] = [
+  const start: readonly DashboardEvent[] = [
     HELLO,
     { kind: 'parts', at: 0, parts: [...CLUSTER, part('web-0')] },
     OPERATOR,
@@ -31,7 +38,7 @@ function after(...news: readonly News[]): Shards {
   return shards;
 }
 
-const healths = (...news: readonly News[]): string =>
+const healths = (...news: readonly DashboardEvent[]): string =>
   after(...news)
     .view.shards.map(healthOf)
     .join(', ');
@@ -49,7 +56,12 @@ test('a fault changes the health of its own shard only', () => {
 });
 
 test("a new shard is reported as 'no primary' only after its operator has an epoch", () => {
-  const parts: News = { kind: 'parts', at: 1, shard: 2, parts: [part('mysql-0', '', 'starting')] };
+  const parts: DashboardEvent = {
+    kind: 'parts',
+    at: 1,
+    shard: 2,
+    parts: [part('mysql-0', '', 'starting')],
+  };
   assert.equal(healths({ kind: 'shards', at: 1, count: 3 }), 'healthy, healthy, unknown');
   assert.equal(healths(parts), 'healthy, healthy, starting');
   assert.equal(healths(parts, { ...OPERATOR, shard: 2 }), 'healthy, healthy, no primary');
@@ -75,7 +87,14 @@ test('each shard keeps its own list of supported faults after a reconnect', () =
 
 test('only failovers of the selected shard are played in slow motion', () => {
   const playhead = new Playhead(() => undefined);
-  const notice: News = { kind: 'step', at: 1, shard: 1, step: 'notice', members: [], text: '' };
+  const notice: DashboardEvent = {
+    kind: 'step',
+    at: 1,
+    shard: 1,
+    step: 'notice',
+    members: [],
+    text: '',
+  };
   playhead.add(notice, 0);
   assert.equal(playhead.isSlow, false);
   playhead.add(notice, 1);

@@ -1,4 +1,4 @@
-import { isOfShard, type News } from '../protocol.ts';
+import { isOfShard, type DashboardEvent } from '../protocol.ts';
 import { isAway, World } from './world.ts';
 
 /** Holds one `World` view model per shard. Shard 0's also contains the shared components. */
@@ -8,7 +8,7 @@ export class Shards {
   readonly #first = new World();
   readonly #all = [this.#first];
 
-  apply(news: News): void {
+  apply(news: DashboardEvent): void {
     const count = news.kind === 'shards' ? news.count : (news.shard ?? 0) + 1;
     while (this.#all.length < count) this.#all.push(new World());
     this.#all[news.shard ?? 0]?.apply(news);

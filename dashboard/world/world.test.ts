@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault, News, Step } from '../protocol.ts';
+import type { Fault, DashboardEvent, Step } from '../protocol.ts';
 import { part } from '../testing/part.ts';
 import { backupText, headlineOf } from './words.ts';
 import { World } from './world.ts';
 
-const HELLO: News = {
+const HELLO: DashboardEvent = {
   kind: 'hello',
   at: 0,
   where: 'machine',
@@ -13,7 +13,7 @@ const HELLO: News = {
   hint: '',
   log: [],
 };
-const START: News = {
+const START: DashboardEvent = {
   kind: 'parts',
   at: 0,
   parts: [
@@ -24,8 +24,8 @@ const START: News = {
     part('web-0', ''),
   ],
 };
-const KILL: News = { kind: 'fault', at: 1000, part: 'mysql-0', fault: 'kill' };
-const step = (at: number, name: Step, ...members: readonly string[]): News => ({
+const KILL: DashboardEvent = { kind: 'fault', at: 1000, part: 'mysql-0', fault: 'kill' };
+const step = (at: number, name: Step, ...members: readonly string[]): DashboardEvent => ({
   kind: 'step',
   at,
   step: name,
@@ -33,7 +33,7 @@ const step = (at: number, name: Step, ...members: readonly string[]): News => ({
   text: `${name}.`,
 });
 
-const after = (...news: readonly News[]): World => {
+const after = (...news: readonly DashboardEvent[]): World => {
   const world = new World();
   for (const one of [HELLO, START, ...news]) world.apply(one);
   return world;
@@ -74,8 +74,8 @@ test('shows a failover that the dashboard did not trigger', () => {
   assert.equal(titleOf(world, 5100), 'mysql-0 is gone. Writes wait, reads continue.');
 });
 
-const FREEZE: News = { kind: 'fault', at: 1000, part: 'mysql-0', fault: 'freeze' };
-const serves = (name: string): News => ({
+const FREEZE: DashboardEvent = { kind: 'fault', at: 1000, part: 'mysql-0', fault: 'freeze' };
+const serves = (name: string): DashboardEvent => ({
   kind: 'parts',
   at: 1900,
   parts: [part(name, 'primary')],
@@ -137,7 +137,7 @@ test('shows the latest restorable time and the last verified backup', () => {
 
 test('drops components that were removed while the stream was disconnected', () => {
   const world = new World();
-  const webs = (...names: string[]): News => ({
+  const webs = (...names: string[]): DashboardEvent => ({
     kind: 'parts',
     at: 0,
     parts: names.map((name) => part(name, '')),

@@ -4,7 +4,7 @@ import type {
   Hello,
   Load,
   Migration,
-  News,
+  DashboardEvent,
   OperatorSummary,
   Part,
   Said,
@@ -55,7 +55,7 @@ export class World {
   /** The reason for the operator's current decision. */
   reason = '';
   operator: OperatorSummary | null = null;
-  backup: Extract<News, { kind: 'backup' }> | null = null;
+  backup: Extract<DashboardEvent, { kind: 'backup' }> | null = null;
   where: Hello['where'] = 'machine';
   /** The faults that the user can inject on this platform. */
   faults: readonly Fault[] = [];
@@ -74,7 +74,7 @@ export class World {
   /** Whether `parts` predates the last `hello`, and so may include removed components. */
   #isStale = false;
 
-  apply(news: News): void {
+  apply(news: DashboardEvent): void {
     switch (news.kind) {
       case 'hello':
         // A different hint means that a new drill has started, so clear the previous drill's state.
@@ -178,7 +178,7 @@ export class World {
     return this.failover !== null && this.failover.to === null;
   }
 
-  #update({ parts, gone = [] }: News & { kind: 'parts' }): void {
+  #update({ parts, gone = [] }: DashboardEvent & { kind: 'parts' }): void {
     if (this.#isStale && parts.length > 0) {
       this.parts.clear();
       this.#isStale = false;
@@ -195,7 +195,7 @@ export class World {
     if (hasPrimary && this.isFailingOver && !this.#followsSteps) this.failover = null;
   }
 
-  #break({ part: name, fault, at }: News & { kind: 'fault' }): void {
+  #break({ part: name, fault, at }: DashboardEvent & { kind: 'fault' }): void {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
     this.fault = { part: name, fault, at };
@@ -203,7 +203,7 @@ export class World {
     if (role === 'primary' && fault !== 'delete') this.failover = begun(name, fault, at);
   }
 
-  #step({ step, at, members, text }: News & { kind: 'step' }): void {
+  #step({ step, at, members, text }: DashboardEvent & { kind: 'step' }): void {
     const [member = ''] = members;
     this.#followsSteps = step !== 'release';
     if (step === 'notice' && !this.isFailingOver) {

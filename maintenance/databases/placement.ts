@@ -22,7 +22,7 @@ export const hasAccount = async (query: Query, user: string): Promise<boolean> =
   (await accountsOf(query, user)).length > 0;
 
 /** @throws Problem when there is no such shard */
-export function homeAt<Adapter>(adapters: readonly Adapter[], shard: number): Adapter {
+export function adapterAt<Adapter>(adapters: readonly Adapter[], shard: number): Adapter {
   const adapter = adapters[shard];
   if (adapter !== undefined) return adapter;
   throw new Problem(
@@ -138,7 +138,7 @@ export async function createOnShard(
   wanted: Wanted,
   signal: AbortSignal = NEVER,
 ): Promise<Created> {
-  const adapter = homeAt(adapters, shard);
+  const adapter = adapterAt(adapters, shard);
   const { database, user, role } = wanted;
   const operation = `Creating the ${subjectOf(keyOf(wanted))}`;
   const exists = async ({ query }: { readonly query: Query }): Promise<boolean> => {
@@ -173,7 +173,7 @@ export async function createOnShard(
         const found = await conflictOn(query, other, wanted, shard);
         if (found !== undefined) throw found;
       }
-      return ensureDatabase(homeAt(primaries, shard), wanted, fresh);
+      return ensureDatabase(adapterAt(primaries, shard), wanted, fresh);
     },
     signal,
   );

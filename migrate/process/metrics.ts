@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
-import type { Report } from './keeper.ts';
+import type { Report } from './supervisor.ts';
 
 /** Builds the metrics for one scrape. They have no samples if no migration is in progress. */
 export function migrationMetrics(report: Report): Registry {

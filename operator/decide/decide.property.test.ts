@@ -99,7 +99,7 @@ function checkFailover(observation: ClusterObservation, decision: Failover): str
     fenced.length !== new Set(decision.fence).size ||
     fenced.some(({ contact }) => contact.kind !== 'answers')
   ) {
-    return 'fences a member twice, or one that does not answer';
+    return 'fences a member twice, or one that does not respond';
   }
   const drained = decision.drain ? named(members, [decision.from ?? '']) : [];
   if ([...fenced, ...drained].filter(counting).length < 2) {
@@ -125,7 +125,7 @@ function problemOf(observation: ClusterObservation, decision: Decision): string 
       );
       return empty && (!initialized || members.every(counting))
         ? undefined
-        : 'begins anew where data may be';
+        : 'starts a new cluster where data may be';
     }
     case 'repair':
       return decision.repairs.every((repair) =>
@@ -135,7 +135,7 @@ function problemOf(observation: ClusterObservation, decision: Decision): string 
         ),
       ) && members.some(isOpen)
         ? undefined
-        : 'repairs what does not answer, or without a primary';
+        : 'repairs what does not respond, or without a primary';
     case 'refuse':
       return decision.remedy === '' ? 'refuses without a remedy' : undefined;
     case 'nothing':

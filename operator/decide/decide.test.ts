@@ -228,7 +228,7 @@ const REPAIRS: readonly Case[] = [
     'rejoin mysql-1',
   ],
   [
-    'a commit hangs though a replica has it: its acknowledgement was lost',
+    'a commit hangs though a replica has it: its acknowledgment was lost',
     [primary(0, { stalledMs: 400 }), member(1, { received: '0:1-11' }), member(2)],
     'release commits mysql-0',
   ],
@@ -286,12 +286,12 @@ const REPAIRS: readonly Case[] = [
     'fix settings mysql-0',
   ],
   [
-    'a replica has a setting that makes its acknowledgements worthless',
+    'a replica has a setting that makes its acknowledgments worthless',
     [primary(0), member(1, { unsafe: ['sync_binlog must be 1'] }), member(2)],
     'fix settings mysql-1',
   ],
   [
-    'the primary waits for as few acknowledgements as in a smaller cluster',
+    'the primary waits for as few acknowledgments as in a smaller cluster',
     [
       primary(0, { unsafe: ['rpl_semi_sync_source_wait_for_replica_count must be 2'] }),
       member(1),

@@ -39,7 +39,7 @@ export function repairsFor(
     if (member.name === primary.name) {
       if (isAcknowledgmentLost(members, member)) {
         const reason =
-          'a replica received its last commit, but the semisynchronous acknowledgement was lost';
+          'a replica received its last commit, but the semisynchronous acknowledgment was lost';
         repairs.push({ member: member.name, action: 'release commits', reason });
       }
       repairs.push(...repairOfPrimary(member, needed));

@@ -185,7 +185,7 @@ function stuckCommits(sample: MemberSample): readonly Suspect[] {
     .toSorted((a, b) => b.rowsModified - a.rowsModified);
   const states = new Set(inCommit.map(({ state }) => state));
   const awaited = states.has('Waiting for semi-sync ACK from replica')
-    ? "a replica's acknowledgement"
+    ? "a replica's acknowledgment"
     : 'the disk';
   const who =
     largest === undefined

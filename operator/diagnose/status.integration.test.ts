@@ -235,7 +235,7 @@ test('names the commit that no replica acknowledges while the operator is paused
   const { decision } = await blockedBy('commit', writer.threadId);
   assert.match(
     decision?.reason ?? '',
-    /commits wait for a replica's acknowledgement.*the operator is paused$/,
+    /commits wait for a replica's acknowledgment.*the operator is paused$/,
   );
   assert.match(decision?.remedy ?? '', /npx holdfast resume/);
   for (const replica of replicas) await root(replica, "START REPLICA IO_THREAD FOR CHANNEL ''");

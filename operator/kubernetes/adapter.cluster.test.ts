@@ -9,7 +9,7 @@ import { SECRET_KEYS } from '../../common/security/secrets.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { operatorConfig } from '../config.ts';
 import { type Host, CLOCK, startOperator, type Operator } from '../operator.ts';
-import { CertificateKeeper } from './certificate.ts';
+import { CertificateReconciler } from './certificate.ts';
 import { openKubernetes } from './host.ts';
 import { replacePod } from './replace.ts';
 import { ensureSecret } from './secret.ts';
@@ -109,7 +109,7 @@ test(
 
 test('a deleted certificate is reissued by the same CA', LIMIT, async () => {
   const { api, paths, name } = namespace;
-  const keeper = new CertificateKeeper(account, { paths, namespace: name, mysql: 'operator' });
+  const keeper = new CertificateReconciler(account, { paths, namespace: name, mysql: 'operator' });
   const { ca } = await keeper.keep();
   assert.deepEqual(await keeper.keep(), { ca, changed: false });
   await api.call({ verb: 'delete', path: paths.secrets('holdfast-tls') });

@@ -71,7 +71,7 @@ export function planCertificates(stored: Values, servers: Names, now: number): V
 }
 
 /** Issues and renews the servers' TLS certificates, and stores them in a Secret. */
-export class CertificateKeeper {
+export class CertificateReconciler {
   readonly #api: Api;
   readonly #path: string;
   readonly #names: Names;

@@ -7,9 +7,9 @@ import type { KubernetesConfig } from '../config.ts';
 import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
-import { CertificateKeeper } from './certificate.ts';
+import { CertificateReconciler } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
-import { LeaseKeeper } from './lease-keeper.ts';
+import { LeaseRenewer } from './lease-renewer.ts';
 import { ownSecrets } from './ownership.ts';
 import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
@@ -38,7 +38,7 @@ interface Dependencies extends Found {
   readonly namespace: string;
   readonly paths: Paths;
   readonly state: State;
-  readonly certificates: CertificateKeeper;
+  readonly certificates: CertificateReconciler;
 }
 
 /**
@@ -55,7 +55,7 @@ export async function openKubernetes(
   const { namespace, certificatesBy } = config;
   const paths = pathsOf(namespace);
   const state = new State(api, paths);
-  const certificates = new CertificateKeeper(api, { paths, namespace, mysql: certificatesBy });
+  const certificates = new CertificateReconciler(api, { paths, namespace, mysql: certificatesBy });
   const dependencies = { log, api, namespace, paths, state, certificates };
   const host = new KubernetesHost(config, {
     ...dependencies,
@@ -73,7 +73,7 @@ class KubernetesHost implements Host {
   readonly #parts: Dependencies;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
-  readonly lease: LeaseKeeper;
+  readonly lease: LeaseRenewer;
   /** The operator's own pod. */
   readonly #pod: Subject;
   #operator: Operator | undefined;
@@ -102,7 +102,7 @@ class KubernetesHost implements Host {
       },
       trouble: onceEach(log, 'the API server is reachable again'),
     });
-    this.lease = new LeaseKeeper({
+    this.lease = new LeaseRenewer({
       api,
       path: paths.leases(),
       name: LEASE,

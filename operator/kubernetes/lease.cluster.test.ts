@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import type { Api } from '../../common/kubernetes-client/api.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { CLOCK } from '../operator.ts';
-import { LeaseKeeper } from './lease-keeper.ts';
+import { LeaseRenewer } from './lease-renewer.ts';
 import { cuttableApi, makeNamespace, type TestNamespace } from './testing/cluster.ts';
 
 const LIMIT = { timeout: 60_000 };
@@ -17,14 +17,14 @@ after(async () => {
 }, LIMIT);
 
 interface Candidate {
-  readonly keeper: LeaseKeeper;
+  readonly keeper: LeaseRenewer;
   acts: boolean;
 }
 
 function candidate(name: string, me: string, api: Api = namespace.api): Candidate {
   const state: Candidate = {
     acts: false,
-    keeper: new LeaseKeeper({
+    keeper: new LeaseRenewer({
       api,
       path: namespace.paths.leases(),
       name,

@@ -4,17 +4,17 @@ import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { type Api, type Paths, type Pod } from '../../common/kubernetes-client/api.ts';
 import type { Operator } from '../operator.ts';
 import type { Clock } from '../ports.ts';
-import type { CertificateKeeper } from './certificate.ts';
+import type { CertificateReconciler } from './certificate.ts';
 import { applyCounts } from './counts.ts';
 import { publishRedis } from './discovery.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
+import type { LeaseRenewer } from './lease-renewer.ts';
 import { ownSecrets } from './ownership.ts';
 import { endPlaintext } from './plaintext.ts';
 import type { Pods } from './pods.ts';
 import { isReady } from './prober.ts';
 import { hasLostNode, replacePod, whyNotReplace } from './replace.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
-import { SentinelKeeper } from './sentinels.ts';
+import { SentinelReconciler } from './sentinels.ts';
 import type { State } from './state.ts';
 import { VolumeExpander } from './volumes.ts';
 
@@ -30,11 +30,11 @@ export interface ReconcilerOptions {
   readonly pods: Pods;
   readonly namespace: string;
   readonly state: State;
-  readonly lease: LeaseKeeper;
+  readonly lease: LeaseRenewer;
   readonly log: Logger;
   readonly operator: Operator;
   readonly passwords: Passwords;
-  readonly certificates: CertificateKeeper;
+  readonly certificates: CertificateReconciler;
   readonly clock: Clock;
   /** Called after each round with its last error message, or with undefined if it succeeded. */
   readonly trouble: (problem: string | undefined) => void;
@@ -53,7 +53,7 @@ export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
-  readonly #sentinels: SentinelKeeper;
+  readonly #sentinels: SentinelReconciler;
   readonly #volumes: VolumeExpander;
   #rounds = 0;
   #at = -Infinity;
@@ -61,7 +61,7 @@ export class Reconciler {
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
-    this.#sentinels = new SentinelKeeper(options);
+    this.#sentinels = new SentinelReconciler(options);
     this.#volumes = new VolumeExpander(options, options.operator.context.journal);
   }
 

@@ -13,7 +13,7 @@ import {
 import type { Api, Paths } from '../../common/kubernetes-client/api.ts';
 import { reconcileSentinels } from '../../servers/redis/sentinel-group.ts';
 import { replicasOf, type RedisSets, type Scalable } from './counts.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
+import type { LeaseRenewer } from './lease-renewer.ts';
 import type { Pods } from './pods.ts';
 import { readSecret } from './secret.ts';
 import type { Entries, State } from './state.ts';
@@ -26,7 +26,7 @@ interface Dependencies {
   readonly namespace: string;
   readonly pods: Pods;
   readonly state: State;
-  readonly lease: LeaseKeeper;
+  readonly lease: LeaseRenewer;
   readonly log: Logger;
 }
 
@@ -43,7 +43,7 @@ function isSettled(set: Scalable): boolean {
  * Updates the Sentinels' quorum and peers after scaling, and after a pod was replaced. That takes
  * up to 10 s for each Sentinel, so it runs in the background.
  */
-export class SentinelKeeper {
+export class SentinelReconciler {
   readonly #parts: Dependencies;
   /**
    * The latest reconciliation. `key` identifies the StatefulSet generations and pods that it

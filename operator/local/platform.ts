@@ -8,7 +8,7 @@ import type { Platform } from '../ports.ts';
 
 type Settings = Pick<
   LocalConfig,
-  'members' | 'initialisedMark' | 'operatorPassword' | 'replicationPassword'
+  'members' | 'initializedMark' | 'operatorPassword' | 'replicationPassword'
 > & { readonly outdated?: string };
 
 /** The adapter for a single machine. Events go only to the log, and there is nothing to close. */
@@ -25,7 +25,7 @@ export const localHost = (settings: Settings): Host => ({
  * Locally, the members come from the settings, the initialized marker is a file, and there is no
  * lease.
  */
-function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings): Platform {
+function platformOf({ members, initializedMark: mark, outdated = '' }: Settings): Platform {
   let known = false;
   let paused = false;
   return {

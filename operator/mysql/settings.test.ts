@@ -49,7 +49,7 @@ const WRONG: readonly (readonly [
     'innodb_flush_log_at_trx_commit must be 1',
   ],
   [
-    'raised-A: five members, one acknowledgement',
+    'raised-A: five members, one acknowledgment',
     {},
     'rpl_semi_sync_source_wait_for_replica_count must be 2',
     5,
@@ -75,7 +75,7 @@ const WRONG: readonly (readonly [
     'skip_replica_start must be ON (replication must not start before the GTID sets are compared)',
   ],
   [
-    'acknowledgements of unsynced relay logs',
+    'acknowledgments of unsynced relay logs',
     { sync_relay_log: 10_000 },
     'sync_relay_log must be 1',
   ],

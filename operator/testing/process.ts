@@ -51,6 +51,6 @@ export async function spawnOperator(
     }).catch(() => undefined);
     return response?.ok === true ? ((await response.json()) as OperatorView) : undefined;
   };
-  await waitFor(`${name} to answer`, async () => (await status()) !== undefined, STRICT);
+  await waitFor(`${name} to respond`, async () => (await status()) !== undefined, STRICT);
   return { kill: (signal) => void child.kill(signal), ended, status };
 }

@@ -18,7 +18,7 @@ function judgeSeries(members: OperatorView['members']): readonly Finding[] {
 }
 
 /** Turns the operator's own diagnosis into findings. */
-export function judgeOperator(operator: OperatorView | null): readonly Finding[] {
+export function checkOperator(operator: OperatorView | null): readonly Finding[] {
   if (operator === null) {
     const remedy = 'Fix the other findings first. Otherwise read npx holdfast logs operator.';
     return [error('operator', 'No operator responds, so no failover can happen.', remedy)];
@@ -87,7 +87,7 @@ const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
 /**
  * Reports local processes that are down or unresponsive. Pods have a separate, more detailed check.
  */
-export const judgeProcesses = ({ processes }: StatusView): readonly Finding[] =>
+export const checkProcesses = ({ processes }: StatusView): readonly Finding[] =>
   orOk(
     processes
       .filter(({ state, health }) => state !== 'running' || health === 'silent')
@@ -102,8 +102,8 @@ export const judgeProcesses = ({ processes }: StatusView): readonly Finding[] =>
     `All ${processes.length} processes run.`,
   );
 
-export const judgeStatus = (status: StatusView): readonly Finding[] => [
-  ...judgeOperator(status.operator),
+export const checkStatus = (status: StatusView): readonly Finding[] => [
+  ...checkOperator(status.operator),
   ...status.processes.flatMap(({ name, problem }) =>
     problem === undefined
       ? []

@@ -40,7 +40,7 @@ export async function observeKindHost(): Promise<KindHost | undefined> {
   };
 }
 
-export function judgeKindHost(host: KindHost | undefined): readonly Finding[] {
+export function checkKindHost(host: KindHost | undefined): readonly Finding[] {
   if (host === undefined) return [];
   return [
     ...judged('apparmor', host.confinesMysqld, (isConfined) => [

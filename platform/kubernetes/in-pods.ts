@@ -42,7 +42,7 @@ export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Or
 }
 
 /** @throws Problem with the operator's reason when it refuses */
-export async function tellOperator(kube: Kube, order: Order): Promise<OperatorResponse> {
+export async function sendToOperator(kube: Kube, order: Order): Promise<OperatorResponse> {
   try {
     const { ok, ...response } = await queryOperator<OperatorResponse & { ok: boolean }>(
       kube,

@@ -12,8 +12,8 @@ import { print } from '../../common/terminal/command.ts';
 import { readConfig, text } from '../../config/environment.ts';
 import { OPERATIONS } from '../../maintenance/operations.ts';
 import { Reconciler } from '../../maintenance/reconciler.ts';
-import { FollowerKeeper } from '../../migrate/process/keeper.ts';
 import { sendMetrics } from '../../migrate/process/metrics.ts';
+import { FollowerSupervisor } from '../../migrate/process/supervisor.ts';
 import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';
@@ -26,7 +26,7 @@ const { namespace } = readConfig(
   process.env,
 );
 
-const follower = new FollowerKeeper(loginStore(new Kube(namespace)), PORTS.follower);
+const follower = new FollowerSupervisor(loginStore(new Kube(namespace)), PORTS.follower);
 
 async function respond({ url, socket }: IncomingMessage, response: ServerResponse): Promise<void> {
   // /status is served only inside the pod: its errors can quote SQL from the migration source,

@@ -28,7 +28,7 @@ import {
   podsIn,
   primaryIn,
   queryOperator,
-  tellOperator,
+  sendToOperator,
 } from './in-pods.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
@@ -60,7 +60,7 @@ export function kubernetesStack(namespace: string): RunningStack {
   return {
     status: () => statusOfAll(kube),
     migration: async () => migrationStatus(kube, await podsIn(kube)),
-    tellOperator: (order) => tellOperator(kube, order),
+    sendToOperator: (order) => sendToOperator(kube, order),
     logs: (name, { follow = false }) => logs(kube, name, follow ? ['--follow'] : []),
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('./scale.ts')).currentCounts(kube),

@@ -7,7 +7,7 @@ import { Problem } from '../../common/errors/problem.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import type { Installation, Unit } from '../../maintenance/installation.ts';
 import { memberDirectory } from '../../servers/mysql/files.ts';
-import { tellOperator } from './commands/running.ts';
+import { sendToOperator } from './commands/running.ts';
 import { localDatabases } from './databases/home.ts';
 import { askRedis } from './redis/ask.ts';
 import { storedShards } from './shards/paths.ts';
@@ -48,7 +48,7 @@ export function localInstallation(root: Host, shard = 0): Installation {
     shard: (other) => localInstallation(root, other),
     secrets: jsonStore(pathsIn(host.dataDir).secrets, storedSecrets),
     migration: loginFile(root.dataDir),
-    tellOperator: (order) => tellOperator(host.dataDir, order),
+    sendToOperator: (order) => sendToOperator(host.dataDir, order),
     sql: (statement, timeoutMs) => asRoot(host, statement, timeoutMs),
     async redis(kind, commands) {
       const request = { commands, password: secretsOf(host).redis.password, timeoutMs: REDIS_MS };

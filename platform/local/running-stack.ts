@@ -3,14 +3,14 @@ import { requestCounts } from '../../maintenance/scale/request.ts';
 import { checkGrowth } from '../../maintenance/shards/next.ts';
 import type { RunningStack } from '../running-stack.ts';
 import { logs } from './commands/logs.ts';
-import { requireStatus, tellOperator } from './commands/running.ts';
+import { requireStatus, sendToOperator } from './commands/running.ts';
 
 /** The stack that runs on a data directory of this machine. */
 export function localStack(data: string): RunningStack {
   return {
     status: () => requireStatus(data),
     migration: async () => (await requireStatus(data)).migration,
-    tellOperator: (order) => tellOperator(data, order),
+    sendToOperator: (order) => sendToOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
       const { processes, databaseOnly, shards } = await requireStatus(data);

@@ -42,7 +42,7 @@ test('a run within all limits has no violations', () => {
     complaints: [],
     evidence: [
       'web-0 was killed.',
-      'The longest gap between write acknowledgements was 200 ms. It began 150 ms before the ' +
+      'The longest gap between write acknowledgments was 200 ms. It began 150 ms before the ' +
         'fault.',
       '4 writes and 0 reads of 4 rows were checked. The history is in x.jsonl.',
     ],
@@ -63,7 +63,7 @@ test('reports a violation for each limit that is exceeded', () => {
   assert.deepEqual(complaints, [
     'lost: Row 2: it is missing.',
     'A request failed after 3100 ms (create by writer-0): ECONNRESET.',
-    'The longest gap between write acknowledgements was 550 ms; the limit is 300 ms.',
+    'The longest gap between write acknowledgments was 550 ms; the limit is 300 ms.',
     'The maximum request latency was 3100 ms; the limit is 3000 ms.',
     'The stack did not become healthy: mysql-0 is closed.',
     'mysql-2 differs.',

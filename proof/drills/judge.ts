@@ -63,7 +63,7 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
       ...(outageMs === undefined
         ? []
         : [`New connections got no response for at most ${Math.round(outageMs)} ms.`]),
-      `The longest gap between write acknowledgements was ${Math.round(gapMs)} ms. ` +
+      `The longest gap between write acknowledgments was ${Math.round(gapMs)} ms. ` +
         `It began ${Math.abs(gapAfterFaultMs)} ms ` +
         `${gapAfterFaultMs < 0 ? 'before' : 'after'} the fault.`,
       `${sizeOf(history)} The history is in ${seen.file}.`,
@@ -82,7 +82,7 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
           : [],
       ),
       ...over('The wait for the locked rows', damage.lockedMs ?? 0, bounds.lockedMs ?? null),
-      ...over('The longest gap between write acknowledgements', gapMs, bounds.longestWriteGapMs),
+      ...over('The longest gap between write acknowledgments', gapMs, bounds.longestWriteGapMs),
       ...over('The maximum request latency', slowestMs, bounds.slowestRequestMs),
       ...(healMs === null
         ? [`The stack did not become healthy: ${seen.unhealthy.join('; ')}.`]

@@ -31,7 +31,7 @@ import { checkPrerequisites, CONDITIONS } from './production/conditions.ts';
 import { RECEIVED_SCENARIOS } from './received.ts';
 import { details, isPassed, sumsOf, table, verdictsOf, type Outcome } from './results.ts';
 import { newMarker, removeFleetOf, removeRowsOf, runOnce } from './run.ts';
-import { withoutTimeLimits, type Bounds, type Ground, type Scenario } from './scenario.ts';
+import { withoutTimeLimits, type Bounds, type DrillContext, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
 
@@ -104,7 +104,7 @@ async function withDashboard<T>(outDir: string, run: (common: Common) => Promise
   return await run({ now: sharedNow, signal, note: say, recording }).finally(close);
 }
 
-async function runAll<S extends Ground>(
+async function runAll<S extends DrillContext>(
   scenarios: readonly Scenario<S>[],
   options: DrillOptions,
   stages: Stages<S>,
@@ -144,7 +144,7 @@ function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): r
 }
 
 /** Runs a drill once, prints its result, and removes its rows. */
-export async function runOne<S extends Ground>(
+export async function runOne<S extends DrillContext>(
   scenario: Scenario<S>,
   run: number,
   { runs, out, minutes, slowdown }: Pick<DrillOptions, 'runs' | 'out' | 'minutes' | 'slowdown'>,
@@ -184,7 +184,7 @@ export async function chaos(options: ChaosOptions): Promise<number> {
   );
 }
 
-async function chaosOn<S extends Ground>(
+async function chaosOn<S extends DrillContext>(
   stages: Stages<S>,
   plan: ChaosPlan<S>,
   { json = false }: ChaosOptions,

@@ -11,7 +11,7 @@ import { judge, type Observation, type Verdict } from './judge.ts';
 import { startBackground } from './production/background.ts';
 import { Recorder } from './recorder.ts';
 import type { Outcome } from './results.ts';
-import type { Calm, Damage, Ground, Scenario } from './scenario.ts';
+import type { Calm, Damage, DrillContext, Scenario } from './scenario.ts';
 import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
 import { Unhealthy } from './stack/under-test.ts';
 
@@ -47,7 +47,7 @@ interface RunResult {
 }
 
 /** Runs a drill once. An error, other than an interruption, is returned as a `broken` outcome. */
-export async function runOnce<S extends Ground>(
+export async function runOnce<S extends DrillContext>(
   scenario: Scenario<S>,
   stage: S,
   { run, marker, file }: RunIdentity,
@@ -67,7 +67,7 @@ export async function runOnce<S extends Ground>(
  * @param file the path to which the history of all requests is written
  * @throws Error if the stack is not healthy beforehand, or if the fault had no effect
  */
-async function execute<S extends Ground>(
+async function execute<S extends DrillContext>(
   scenario: Scenario<S>,
   stage: S,
   marker: string,
@@ -129,7 +129,7 @@ async function execute<S extends Ground>(
 
 /** Removes the rows of a run, whatever state the stack is in. */
 export async function removeRowsOf(
-  { stack, own, signal, note }: Ground,
+  { stack, own, signal, note }: DrillContext,
   marker: string,
 ): Promise<void> {
   // Skip the cleanup on a temporary stack that is about to be deleted.
@@ -149,7 +149,7 @@ export async function removeRowsOf(
 }
 
 /** Removes the database and the account of a drill's fleet from a stack that outlives the drill. */
-export async function removeFleetOf({ stack, own, note }: Ground): Promise<void> {
+export async function removeFleetOf({ stack, own, note }: DrillContext): Promise<void> {
   if (own !== null) return;
   await dropFleetDatabase({ stack, signal: AbortSignal.timeout(CLEAN_UP_MS) }).catch(
     (error: unknown) =>
@@ -162,7 +162,7 @@ export async function removeFleetOf({ stack, own, note }: Ground): Promise<void>
 type FaultResult = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;
 
 /** Injects the fault under load, and waits for recovery. Always stops the load, even on error. */
-async function strike<S extends Ground>(
+async function strike<S extends DrillContext>(
   scenario: Scenario<S>,
   stage: S,
   load: Pick<Load, 'stop'>,
@@ -183,7 +183,7 @@ async function strike<S extends Ground>(
 
 /** Waits for recovery. A timeout is returned for the verdict instead of being thrown. */
 async function healed(
-  { stack, now, signal }: Ground,
+  { stack, now, signal }: DrillContext,
   { lastMs }: Damage,
   timeoutMs: number,
 ): Promise<Pick<FaultResult, 'healMs' | 'unhealthy'>> {

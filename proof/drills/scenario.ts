@@ -10,7 +10,7 @@ import type { Stack } from './stack/stack.ts';
 import type { StackUnderTest } from './stack/under-test.ts';
 
 /** The context that a fault runs in, on any platform. */
-export interface Ground {
+export interface DrillContext {
   readonly stack: StackUnderTest;
   /** The temporary stack that the drill started, or null if it uses an existing installation. */
   readonly own: OwnStack | null;
@@ -29,7 +29,7 @@ export interface Ground {
 }
 
 /** The context that a fault runs in on a local stack. */
-export interface Stage extends Ground {
+export interface Stage extends DrillContext {
   readonly stack: Stack;
 }
 
@@ -53,7 +53,7 @@ export interface Damage {
  * itself.
  * @throws Error if the fault had no effect, which makes the run invalid
  */
-export type Fault<S extends Ground = Stage> = (stage: S) => Promise<Damage>;
+export type Fault<S extends DrillContext = Stage> = (stage: S) => Promise<Damage>;
 
 /** Which requests may fail: none, those on connections of the nginx that was broken, or any. */
 export type AllowedFailures = 'none' | 'on the broken nginx' | 'any';
@@ -111,7 +111,7 @@ export interface Clients {
 }
 
 /** The definition of a drill: its fault, load and limits. */
-export interface Scenario<S extends Ground = Stage> {
+export interface Scenario<S extends DrillContext = Stage> {
   readonly name: string;
   /** A one-line description, shown in the list of drills. */
   readonly says: string;
@@ -142,10 +142,13 @@ export const titleOf = ({ name, durability }: Pick<Scenario, 'name' | 'durabilit
   durability === 'received' ? `received/${name}` : name;
 
 /** A drill definition that may omit the defaults, which {@link scenariosOf} fills in. */
-export type Written<S extends Ground = Stage> = Omit<Scenario<S>, 'bounds' | 'load' | 'needs'> &
+export type Written<S extends DrillContext = Stage> = Omit<
+  Scenario<S>,
+  'bounds' | 'load' | 'needs'
+> &
   Partial<Pick<Scenario<S>, 'needs' | 'load'>> & { readonly bounds?: Partial<Bounds> };
 
-export const scenariosOf = <S extends Ground>(
+export const scenariosOf = <S extends DrillContext>(
   written: readonly Written<S>[],
   { bounds, load }: Pick<Scenario, 'bounds' | 'load'>,
 ): readonly Scenario<S>[] =>

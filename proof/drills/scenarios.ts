@@ -210,7 +210,7 @@ const NETWORK: readonly Written[] = (
   [
     {
       name: 'acknowledgements-lost',
-      says: 'one-way partition: acknowledgements from the replicas do not reach the primary',
+      says: 'one-way partition: acknowledgments from the replicas do not reach the primary',
       fault: cutOff({ from: 'replicas', to: 'primary', way: 'to', forMs: 15_000 }, [primaryMoved]),
       bounds: { longestWriteGapMs: 5000 },
     },

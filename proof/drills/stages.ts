@@ -1,18 +1,18 @@
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { applyConditions } from './production/conditions.ts';
-import type { Ground, Scenario, Stage } from './scenario.ts';
+import type { DrillContext, Scenario, Stage } from './scenario.ts';
 import { OwnStack } from './stack/own.ts';
 import { Stack } from './stack/stack.ts';
 
 /** The parts of a drill's context that do not depend on the stack. */
-export type Common = Pick<Ground, 'now' | 'signal' | 'note' | 'recording'>;
+export type Common = Pick<DrillContext, 'now' | 'signal' | 'note' | 'recording'>;
 
 /** A drill's requirements for its stack. */
 export type Needs = Pick<Scenario, 'name' | 'needs' | 'cache' | 'durability'>;
 
 /** Provides the stack for each drill in a sequence. */
-export interface Stages<S extends Ground = Stage> {
+export interface Stages<S extends DrillContext = Stage> {
   /**
    * Returns the context, including the stack, for the next drill.
    * @throws Problem if the stack does not meet the drill's requirements

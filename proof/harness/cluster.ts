@@ -59,7 +59,7 @@ export async function startCluster(
   const { members, passwords } = servers;
   const local = localHost({
     members,
-    initialisedMark: mark,
+    initializedMark: mark,
     operatorPassword: passwords.operator,
     replicationPassword: passwords.replication,
   });

@@ -1,4 +1,4 @@
-import type { News } from '../../dashboard/protocol.ts';
+import type { DashboardEvent } from '../../dashboard/protocol.ts';
 
 /**
  * The history file format, in JSON lines: a header, one line per request and per response, and
@@ -91,7 +91,7 @@ export interface Final {
 /** A dashboard event, recorded so that the drill can be replayed. The checks ignore it. */
 interface RecordedEvent {
   readonly type: 'news';
-  readonly news: News;
+  readonly news: DashboardEvent;
 }
 
 export type Entry = Head | Invocation | End | Final | RecordedEvent;

@@ -40,7 +40,7 @@ const input: fc.Arbitrary<Input> = fc.oneof(
     action: fc.constant('change' as const),
     value: fc.constantFrom(null, 2, 3),
     expects: fc.constantFrom(null, null, 1, 2),
-    answer: fc.constantFrom(
+    result: fc.constantFrom(
       'done' as const,
       'done' as const,
       'not found' as const,
@@ -53,7 +53,7 @@ const timed: fc.Arbitrary<Timed> = fc
   .tuple(input, fc.nat(20), fc.integer({ min: 1, max: 12 }), fc.nat(5))
   .map(([asked, startMs, ms, dice]) =>
     dice === 0 && asked.action === 'change'
-      ? { input: { ...asked, answer: null }, startMs, endMs: Infinity }
+      ? { input: { ...asked, result: null }, startMs, endMs: Infinity }
       : { input: asked, startMs, endMs: startMs + ms },
   );
 
@@ -74,7 +74,7 @@ test('the linearizability search agrees with brute force', () => {
 
 test('returns undecided when the search reaches its step limit', () => {
   const change: Timed = {
-    input: { action: 'change', value: 2, expects: null, answer: null },
+    input: { action: 'change', value: 2, expects: null, result: null },
     startMs: 0,
     endMs: Infinity,
   };

@@ -20,7 +20,7 @@ export type Input =
       /** The value that a conditional write expects, or null for an unconditional write. */
       readonly expects: number | null;
       /** The response, or null if the outcome is unknown. */
-      readonly answer: 'done' | 'not found' | 'precondition failed' | null;
+      readonly result: 'done' | 'not found' | 'precondition failed' | null;
     };
 
 /** One operation on one row. */
@@ -43,7 +43,7 @@ export function apply(state: State, input: Input): State | undefined {
   if (input.action === 'read') return input.value === value ? state : undefined;
   const isExpected = input.expects === null || input.expects === value;
   const right = value === null ? 'not found' : isExpected ? 'done' : 'precondition failed';
-  if (input.answer !== null && input.answer !== right) return undefined;
+  if (input.result !== null && input.result !== right) return undefined;
   return right === 'done' ? (input.value ?? 'deleted') : state;
 }
 
@@ -156,9 +156,9 @@ function inputOf(write: Write, etags: Operations['etags']): Input | null {
   // No response shows which value this ETag represents, so the rejection cannot be checked.
   if (ifMatch !== null && expects === null && outcome === 'fail') return null;
   const change = { action: 'change', value, expects } as const;
-  if (outcome !== 'fail') return { ...change, answer: outcome === 'ok' ? 'done' : null };
-  if (status === 404) return { ...change, answer: 'not found' };
-  return status === 412 ? { ...change, answer: 'precondition failed' } : null;
+  if (outcome !== 'fail') return { ...change, result: outcome === 'ok' ? 'done' : null };
+  if (status === 404) return { ...change, result: 'not found' };
+  return status === 412 ? { ...change, result: 'precondition failed' } : null;
 }
 
 const SHOWN_BEFORE = 8;
@@ -177,5 +177,5 @@ function words({ input, startMs, endMs }: Timed): string {
   if (input.action !== 'change') return `${input.action} ${input.value ?? 'nothing'} ${when}`;
   const verb = input.value === null ? 'delete' : `replace by ${input.value}`;
   const condition = input.expects === null ? '' : ` if ${input.expects}`;
-  return `${verb}${condition} → ${input.answer ?? 'unknown'} ${when}`;
+  return `${verb}${condition} → ${input.result ?? 'unknown'} ${when}`;
 }

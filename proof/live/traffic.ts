@@ -1,4 +1,9 @@
-import { MOMENT_MS, type Moment, type News, type Verdict } from '../../dashboard/protocol.ts';
+import {
+  MOMENT_MS,
+  type Moment,
+  type DashboardEvent,
+  type Verdict,
+} from '../../dashboard/protocol.ts';
 import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import type { Notes } from '../history/notes.ts';
 import { isOnBroken, isWrite, type TimedRequest } from '../load/requests.ts';
@@ -64,7 +69,7 @@ export class Traffic {
   }
 
   /** Returns a traffic event with the intervals finalized since the last call, if there are any. */
-  news(): Extract<News, { kind: 'traffic' }> | undefined {
+  news(): Extract<DashboardEvent, { kind: 'traffic' }> | undefined {
     const { fromMs, moments } = this.take();
     if (moments.length === 0) return undefined;
     return { kind: 'traffic', at: Date.now() - (this.#now() - fromMs), moments };

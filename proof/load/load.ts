@@ -163,7 +163,7 @@ async function send(
   const response = await client.ask({ ...move.request, headers });
   note(response);
   const endedMs = now();
-  workload.answered(worker, move, response);
+  workload.onResponse(worker, move, response);
   const { connection } = response;
   return {
     action: actionOf(move.request),

@@ -40,21 +40,21 @@ test('a later row sorts before the earlier ones, and no value is written twice',
 
 test('one writer at a time updates a row, and none does after an unknown outcome', () => {
   const { load, dice } = workload();
-  load.answered('writer-0', load.write(), respond(201));
+  load.onResponse('writer-0', load.write(), respond(201));
   dice.at = 0.2;
   const replacement = load.write();
   assert.equal(sent(replacement), 'PUT /api/property/7');
   assert.equal(sent(load.write()), 'POST /api/property');
-  load.answered('writer-0', replacement, respond(200));
+  load.onResponse('writer-0', replacement, respond(200));
   const again = load.write();
   assert.equal(sent(again), 'PUT /api/property/7');
-  load.answered('writer-0', again, broken);
+  load.onResponse('writer-0', again, broken);
   assert.equal(sent(load.write()), 'POST /api/property');
 });
 
 test("a reader sends the last write's cookie, and does not request a deleted row", () => {
   const { load, dice } = workload();
-  load.answered(
+  load.onResponse(
     'writer-0',
     load.write(),
     respond(201, { 'set-cookie': ['holdfast_seen=x; Path=/'] }),
@@ -73,7 +73,7 @@ test('a contender sends a write up to three times with the same key if it gets n
   const { load } = workload();
   const write = load.contend('contender-0');
   for (const isRepeated of [true, true, false]) {
-    load.answered('contender-0', write, broken);
+    load.onResponse('contender-0', write, broken);
     assert.equal(load.contend('contender-0') === write, isRepeated);
   }
 });

@@ -23,7 +23,7 @@ interface Row {
 /** Per-client state, which only contenders use. */
 interface Memory {
   /** The client's last write that got a response, to be repeated with the same idempotency key. */
-  answered: Move | null;
+  completed: Move | null;
   /** A write whose outcome is unknown, and how often it was sent. */
   unclear: { readonly move: Move; readonly sent: number } | null;
   /** The path of the next page, from the client's last page response. */
@@ -105,7 +105,7 @@ export class Workload {
     }
     const dice = this.#random();
     if (row.id === null || dice > 0.84) return this.#anyPage(memory);
-    if (dice > 0.72 && memory.answered !== null) return memory.answered;
+    if (dice > 0.72 && memory.completed !== null) return memory.completed;
     if (dice > 0.42) return this.#replace(row, this.#conditions(row), CONTENDED);
     if (dice > 0.38) return this.#delete(row, this.#conditions(row), CONTENDED);
     const isNewest = this.#random() < 0.5;
@@ -113,7 +113,7 @@ export class Workload {
   }
 
   /** Updates the workload's state from a response. */
-  answered(worker: string, move: Move, response: LoadResponse): void {
+  onResponse(worker: string, move: Move, response: LoadResponse): void {
     const { request, row } = move;
     const isClear = response.kind === 'whole' && response.status < 500;
     if (response.kind === 'whole') this.#learn(move, response);
@@ -122,7 +122,7 @@ export class Workload {
     const isKeyed = request.headers?.[HTTP.idempotencyKey] !== undefined;
     const sent = (memory.unclear?.sent ?? 0) + 1;
     memory.unclear = !isClear && isKeyed && sent < MOST_SENT ? { move, sent } : null;
-    if (isClear && isKeyed) memory.answered = move;
+    if (isClear && isKeyed) memory.completed = move;
     if (!isClear && memory.unclear === null && request.method === 'POST') this.#giveUp(row);
   }
 
@@ -145,7 +145,7 @@ export class Workload {
   }
 
   #memoryOf(worker: string): Memory {
-    const memory = this.#memories.get(worker) ?? { answered: null, unclear: null, nextPage: null };
+    const memory = this.#memories.get(worker) ?? { completed: null, unclear: null, nextPage: null };
     this.#memories.set(worker, memory);
     return memory;
   }

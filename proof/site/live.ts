@@ -1,4 +1,4 @@
-import type { Details, Fault, News, Order, Part } from '../../dashboard/protocol.ts';
+import type { Details, Fault, DashboardEvent, Order, Part } from '../../dashboard/protocol.ts';
 import { actionsOf } from '../../dashboard/server/scenarios.ts';
 import { Simulation } from '../simulation/run.ts';
 import { carryOut } from './actions.ts';
@@ -127,7 +127,7 @@ export class Live {
   }
 
   /** Returns the dashboard events since the last call. */
-  news(): readonly News[] {
+  news(): readonly DashboardEvent[] {
     return this.#reporter.take(this.broken);
   }
 

@@ -1,4 +1,4 @@
-import type { Details, Fault, News } from '../../dashboard/protocol.ts';
+import type { Details, Fault, DashboardEvent } from '../../dashboard/protocol.ts';
 import { EventLog } from '../../dashboard/server/event-log.ts';
 import { factsOfMember, factsOfOperator } from '../../dashboard/server/facts.ts';
 import { stepOf, type FailoverStep } from '../../dashboard/server/steps.ts';
@@ -40,7 +40,7 @@ export class Reporter {
   readonly #simulation: Simulation;
   readonly #schedule: Schedule;
   readonly #traffic: Traffic;
-  readonly #news: News[] = [];
+  readonly #news: DashboardEvent[] = [];
   readonly #eventLog = new EventLog((said) => this.#news.push({ kind: 'said', ...said }));
   /** The last published state of each subject as JSON, for detecting changes. */
   readonly #last = new Map<string, string>();
@@ -86,7 +86,7 @@ export class Reporter {
   }
 
   /** Returns the events since the last call, followed by updates to the current state. */
-  take(broken: Error | undefined): readonly News[] {
+  take(broken: Error | undefined): readonly DashboardEvent[] {
     const at = MIDNIGHT + this.#simulation.world.timeline.now;
     const view = viewOf(this.#simulation);
     const parts = partsOf(this.#simulation, { elected: this.#elected, view }).filter((part) =>

@@ -48,7 +48,7 @@ async function hangCommit(account: 'migration' | 'operator' = 'migration') {
   const client = await primary.connect(account, { port });
   const outcome = client.query("INSERT INTO holdfast.note VALUES (1, 'unacknowledged')").then(
     () => 'OK',
-    () => 'closed without an answer',
+    () => 'closed without a response',
   );
   using observer = await primary.connect('operator');
   await untilCommitHangs(observer);
@@ -91,7 +91,7 @@ test('sigterm-ok: a plain SIGTERM makes a hung commit return OK', LIMIT, async (
 test('sigterm-ok: a graceful stop does not acknowledge a hung commit', LIMIT, async () => {
   const { outcome } = await hangCommit();
   assert.equal(await primary.stop(), 'ended');
-  assert.equal(await outcome, 'closed without an answer');
+  assert.equal(await outcome, 'closed without a response');
   await primary.start();
   assert.equal(await notes(primary), 'unacknowledged');
 });
@@ -99,7 +99,7 @@ test('sigterm-ok: a graceful stop does not acknowledge a hung commit', LIMIT, as
 test('sigterm-ok: a graceful stop does not acknowledge a hung admin commit', LIMIT, async () => {
   const { outcome } = await hangCommit('operator');
   assert.equal(await primary.stop(), 'ended');
-  assert.equal(await outcome, 'closed without an answer');
+  assert.equal(await outcome, 'closed without a response');
 });
 
 test('close_clients kills the remaining sessions when one has already disconnected', async () => {

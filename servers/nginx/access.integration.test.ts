@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AccessSettings } from './access.ts';
-import { type Asked, ask, isProblem, startNginx, startUpstream } from './testing.ts';
+import { type TrafficRequest, ask, isProblem, startNginx, startUpstream } from './testing.ts';
 
 async function start(given: Partial<AccessSettings>) {
   const upstream = await startUpstream();
@@ -12,7 +12,7 @@ async function start(given: Partial<AccessSettings>) {
     ...given,
   } as const;
   const { port } = await startNginx([upstream], { access, cacheSeconds: 60 });
-  return { upstream, send: (request?: Asked) => ask(port, request) };
+  return { upstream, send: (request?: TrafficRequest) => ask(port, request) };
 }
 
 const rateLimit = { perSecond: 1, burst: 2 };
@@ -52,7 +52,7 @@ test('varying an unverified token does not evade the rate limit, even on cache h
 
 test("nginx's own retries do not count against the rate limit", async () => {
   const { upstream, send } = await start({ rateLimit });
-  upstream.answer = (_seen, response) => {
+  upstream.respond = (_seen, response) => {
     if (upstream.seen.length === 1) response.destroy();
     else if (upstream.seen.length < 7)
       response.writeHead(503, { 'x-accel-redirect': '@again' }).end();

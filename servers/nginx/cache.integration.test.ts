@@ -29,7 +29,7 @@ async function shown(port: number, sent = {}): Promise<string> {
 suite('the cache of nginx', { concurrency: true }, () => {
   test('caches a response only until the end of the current second', LIMIT, async () => {
     const upstream = await startUpstream();
-    upstream.answer = (seen, response) =>
+    upstream.respond = (seen, response) =>
       kept(seen, response).setHeader('cache-control', 'no-cache').end(String(Date.now()));
     const { port } = await startNginx([upstream]);
     const seen = new Map<string, number>();
@@ -53,7 +53,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
 
   test('never serves a response older than a TTL of several seconds', LIMIT, async () => {
     const upstream = await startUpstream();
-    upstream.answer = (seen, response) => {
+    upstream.respond = (seen, response) => {
       assert.equal(seen.headers['x-edge-until'], undefined);
       response.end(String(Date.now()));
     };
@@ -72,7 +72,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     test(`caches a revalidated response again (${cacheSeconds} s)`, LIMIT, async () => {
       const upstream = await startUpstream();
       let version = 1;
-      upstream.answer = (seen, response) => {
+      upstream.respond = (seen, response) => {
         response.setHeader('etag', `"${version}"`);
         if (cacheSeconds === 1) kept(seen, response);
         if (seen.headers['if-none-match'] === `"${version}"`) response.writeHead(304).end();
@@ -95,7 +95,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     test(`refills an expired entry after a burst (${cacheSeconds} s)`, LIMIT, async () => {
       const upstream = await startUpstream();
       const edgeTtl = new NginxTtl();
-      upstream.answer = (seen, response) => {
+      upstream.respond = (seen, response) => {
         const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
         const until = edgeTtl.until(seen, status, performance.now());
         if (until !== undefined) response.setHeader('x-accel-expires', until);
@@ -120,7 +120,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
   test('bypasses the cache after a write, and stores no stale response', LIMIT, async () => {
     const upstream = await startUpstream();
     let version = 0;
-    upstream.answer = (seen, response) =>
+    upstream.respond = (seen, response) =>
       kept(seen, response)
         .setHeader('x-freshness', 'no-primary')
         .end(`version ${(version += 1)}`);
@@ -128,7 +128,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     await nextSecond();
     assert.equal(await shown(port), 'version 1, MISS, no-primary');
     assert.equal(await shown(port), 'version 2, MISS, no-primary');
-    upstream.answer = (seen, response) => kept(seen, response).end(`version ${(version += 1)}`);
+    upstream.respond = (seen, response) => kept(seen, response).end(`version ${(version += 1)}`);
     await nextSecond();
     assert.equal(await shown(port), 'version 3, MISS, fresh');
     assert.equal(await shown(port, { cookie: 'holdfast_seen=1:7' }), 'version 4, BYPASS, fresh');
@@ -140,7 +140,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
 
   test('with Koa down, serves stale cached reads and fails writes with 502', LIMIT, async () => {
     const upstream = await startUpstream();
-    upstream.answer = (seen, response) => kept(seen, response).end('ok');
+    upstream.respond = (seen, response) => kept(seen, response).end('ok');
     const { port } = await startNginx([upstream]);
     await nextSecond();
     assert.equal((await ask(port)).headers['x-cache'], 'MISS');

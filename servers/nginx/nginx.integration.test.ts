@@ -19,8 +19,8 @@ suite('nginx', { concurrency: true }, () => {
   test('retries on another Koa after two seconds without a response', LIMIT, async () => {
     const frozen = await startUpstream();
     const healthy = await startUpstream();
-    frozen.answer = () => {};
-    healthy.answer = (_seen, response) => response.writeHead(201).end();
+    frozen.respond = () => {};
+    healthy.respond = (_seen, response) => response.writeHead(201).end();
     const { port } = await startNginx([frozen, healthy]);
     const responded = await Promise.all(
       [1, 2].map((n) => ask(port, { method: 'POST', body: `{"n":${n}}` })),
@@ -39,7 +39,7 @@ suite('nginx', { concurrency: true }, () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     let attempts = 0;
     for (const upstream of upstreams) {
-      upstream.answer = (_seen, response) => {
+      upstream.respond = (_seen, response) => {
         attempts += 1;
         if (attempts > 8) response.writeHead(201, { location: '/api/property/7' }).end('made');
         else
@@ -118,7 +118,7 @@ suite('nginx', { concurrency: true }, () => {
 
   test('returns 504 after five attempts when every Koa is frozen', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
-    for (const upstream of upstreams) upstream.answer = () => {};
+    for (const upstream of upstreams) upstream.respond = () => {};
     const { port } = await startNginx(upstreams);
     const responded = await ask(port, { method: 'POST', body: '{}' });
     isProblem(responded, 504);
@@ -128,7 +128,7 @@ suite('nginx', { concurrency: true }, () => {
   test('keeps retrying when every Koa is busy for more than two seconds', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     for (const upstream of upstreams) {
-      upstream.answer = (_seen, response) => {
+      upstream.respond = (_seen, response) => {
         if (upstreams.flatMap(({ seen }) => seen).length > 3) response.writeHead(201).end('made');
       };
     }
@@ -145,7 +145,7 @@ suite('nginx', { concurrency: true }, () => {
     const { port } = await startNginx([dying, healthy]);
     await Promise.all(Array.from({ length: 8 }, () => ask(port, { path: '/warm' })));
     // Simulate a killed process: accept the request, then close the connection without responding.
-    dying.answer = (_seen, response) => response.destroy();
+    dying.respond = (_seen, response) => response.destroy();
     const responded = await Promise.all(
       Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
     );
@@ -182,7 +182,7 @@ test('one nginx handles 3,000 concurrent requests', { timeout: 60_000 }, async (
   const ids = new Set<unknown>();
   const held: ServerResponse[] = [];
   for (const upstream of upstreams) {
-    upstream.answer = ({ headers }, response) => {
+    upstream.respond = ({ headers }, response) => {
       ids.add(headers['x-request-id']);
       held.push(response);
       // Respond only after all requests have arrived.

@@ -25,11 +25,11 @@ export interface Seen {
   readonly body: string;
 }
 
-/** A mock Koa upstream. A test controls its responses by replacing `answer`. */
+/** A mock Koa upstream. A test controls its responses by replacing `respond`. */
 export interface Upstream {
   readonly port: number;
   readonly seen: Seen[];
-  answer: (seen: Seen, response: ServerResponse) => void;
+  respond: (seen: Seen, response: ServerResponse) => void;
   close(): Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export async function startUpstream(): Promise<Upstream> {
       (body) => {
         const seen = { method, url, headers, body };
         upstream.seen.push(seen);
-        upstream.answer(seen, response);
+        upstream.respond(seen, response);
       },
       () => response.destroy(),
     );
@@ -52,7 +52,7 @@ export async function startUpstream(): Promise<Upstream> {
   const upstream: Upstream = {
     port: (server.address() as AddressInfo).port,
     seen: [],
-    answer: (_seen, response) => response.end('ok'),
+    respond: (_seen, response) => response.end('ok'),
     close: async () => {
       server.close().closeAllConnections();
       await once(server, 'close');
@@ -84,12 +84,12 @@ export async function startNginx(
   return { port: settings.httpPort, server, reload };
 }
 
-export type Asked = Ask & { readonly path?: string };
+export type TrafficRequest = Ask & { readonly path?: string };
 
 /** Sends a request. By default, it gets the property list over a new connection. */
 export const ask = (
   port: number,
-  { path = API_PATH, ...request }: Asked = {},
+  { path = API_PATH, ...request }: TrafficRequest = {},
 ): Promise<ApiResponse> => send(`http://127.0.0.1:${port}`, path, { agent: false, ...request });
 
 /** Asserts that a response is a problem document with the expected status. */

@@ -9,7 +9,7 @@ const POLL_MS = 250;
 
 const digestOf = (token: string): Buffer => hash('sha256', token, 'buffer');
 
-export interface TokensParts {
+export interface TokensDependencies {
   /** Path of the token file. */
   readonly file: string;
   /** The token of holdfast's own requests. */
@@ -19,12 +19,12 @@ export interface TokensParts {
 
 /** The valid bearer tokens. While the file cannot be read, only the built-in one is valid. */
 export class Tokens {
-  readonly #parts: TokensParts;
+  readonly #parts: TokensDependencies;
   #known: readonly { readonly digest: Buffer; readonly client: string }[] = [];
   /** The file content that is in effect, or the error from reading the file. */
   #applied: string | Error = '';
 
-  constructor(options: TokensParts) {
+  constructor(options: TokensDependencies) {
     this.#parts = options;
     this.#apply(this.#read());
   }

@@ -29,7 +29,7 @@ const pagesIn = (store: PageStore): Pages =>
   });
 
 test('saves a response in the store, replacing a value that cannot be parsed', async () => {
-  let stored: string | undefined = 'set by a person';
+  let stored: string | undefined = 'set manually';
   const pages = pagesIn({
     get: () => Promise.resolve(stored),
     put: (_, text) => {

@@ -38,7 +38,7 @@ export interface Api {
   readonly cursors: Cursors;
 }
 
-export interface AppParts {
+export interface AppDependencies {
   readonly resources: readonly Routes[];
   readonly db: Client;
   readonly cache: PageCache;
@@ -88,7 +88,7 @@ declare module 'koa' {
 }
 
 /** Builds the request pipeline. Its middleware is defined below, in order. */
-export function createApp(dependencies: AppParts): RequestListener {
+export function createApp(dependencies: AppDependencies): RequestListener {
   const { resources, cache, memorySize, secret, stopping, log, tuning } = dependencies;
   const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = dependencies;
   const app = new Koa();
@@ -124,7 +124,7 @@ export function createApp(dependencies: AppParts): RequestListener {
 }
 
 /** Assigns the request ID, and records the outcome in the metrics and the log. */
-function logged({ stopping, log, metrics, tuning }: AppParts): Middleware {
+function logged({ stopping, log, metrics, tuning }: AppDependencies): Middleware {
   return async (ctx, next) => {
     const startedAt = performance.now();
     const requestId = requestIdOf(ctx.headers);
@@ -211,7 +211,10 @@ export const startupQuery = ({ columns, name }: Resource): string =>
   `SELECT ${columns} FROM ${quoted(name)} LIMIT 1`;
 
 /** Adds `/startupz`, which succeeds once every table has been read. It needs no token. */
-function addStartupRoute(router: Router, { db, resources, tuning, startupProbe }: AppParts): void {
+function addStartupRoute(
+  router: Router,
+  { db, resources, tuning, startupProbe }: AppDependencies,
+): void {
   const readAll = (): Promise<unknown> => {
     const signal = AbortSignal.timeout(tuning.readDeadlineMs);
     const reads = resources.map(({ resource }) => db.read(startupQuery(resource), [], { signal }));

@@ -13,7 +13,7 @@ import { PAGE_HEADERS, type SeenCookie, isKnown, readNginx } from './headers.ts'
  */
 const HAND_ON_MS = 6000;
 
-export interface ResponseCacheParts {
+export interface ResponseCacheDependencies {
   readonly cache: PageCache;
   readonly cookie: Pick<SeenCookie, 'read'>;
   /** Capacity of the in-process response cache, in characters. */
@@ -30,7 +30,11 @@ interface CacheEntry {
  * Caches recent responses in memory by URL, and serves them while they are fresh. Other requests
  * continue to the routes.
  */
-export function responseCache({ cache, cookie, memorySize }: ResponseCacheParts): Middleware {
+export function responseCache({
+  cache,
+  cookie,
+  memorySize,
+}: ResponseCacheDependencies): Middleware {
   const responses = new Recent<CacheEntry>(memorySize, ({ page }) => page.body.length);
   const nginxTtl = new NginxTtl();
   return async (ctx, next) => {

@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import type { Client } from '../../mysql-client/index.ts';
 import { Pages, type PagesOptions } from '../cache/pages.ts';
-import { type Api, type AppParts, type Routes, createApp } from '../http/app.ts';
+import { type Api, type AppDependencies, type Routes, createApp } from '../http/app.ts';
 import { routes as property } from '../property/routes.ts';
 import { listKey } from '../property/sql.ts';
 import { readListQuery } from '../resource/parameters.ts';
@@ -30,7 +30,7 @@ const ROW = new RegExp(`^${path}/([^/]+)$`);
  * @param dependencies the same as for an installation with only shard 0
  */
 export function createShardedApp(
-  dependencies: AppParts,
+  dependencies: AppDependencies,
   shards: readonly [Shard, ...Shard[]],
 ): RequestListener {
   const { resources } = dependencies;

@@ -2,7 +2,7 @@ import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
 import { quoted } from '../../common/sql/quote.ts';
 import { type Client, type DriverError, systemClock } from '../../mysql-client/index.ts';
-import type { AppParts } from '../http/app.ts';
+import type { AppDependencies } from '../http/app.ts';
 import { notNow } from '../http/errors.ts';
 import type { Resource } from '../resource/resource.ts';
 import { homeOf, isPlaced, placedByPath } from './placement.ts';
@@ -29,7 +29,7 @@ export class PlacementGuard {
   readonly middleware: Middleware;
 
   constructor(
-    dependencies: Pick<AppParts, 'resources' | 'log' | 'tuning'>,
+    dependencies: Pick<AppDependencies, 'resources' | 'log' | 'tuning'>,
     shards: readonly Client[],
   ) {
     this.#shards = shards;

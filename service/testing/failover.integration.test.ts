@@ -211,7 +211,7 @@ test(
     const replay = await keyed('mine', almostOver());
     assert.equal(replay.status, 503, replay.body);
     for (const member of replicas) await follow(await operator(member), primary);
-    await waitFor('an acknowledgement', async () => (await keyed('mine')).status === 201);
+    await waitFor('an acknowledgment', async () => (await keyed('mine')).status === 201);
     assert.equal(await count('mine'), 1);
   },
 );

@@ -4,7 +4,7 @@ import './scenarios/cache.ts';
 import './scenarios/fuzz.ts';
 import './scenarios/pages.ts';
 import './scenarios/ordinary-input.ts';
-import './scenarios/by-hand.ts';
+import './scenarios/manual-changes.ts';
 import './scenarios/missing-triggers.ts';
 import './scenarios/stop.ts';
 import './scenarios/deposed.ts';

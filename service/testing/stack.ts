@@ -100,7 +100,7 @@ async function startWeb(guardian: Guardian, name: string, settings: Settings, so
     /** Resolves with the exit code, or with null if a signal killed the process. */
     exitCode: async () => ((await server.ended) as readonly [number | null])[0],
   };
-  await waitFor(`${name} to answer`, async () => {
+  await waitFor(`${name} to respond`, async () => {
     if (!server.running) throw new Error(`${name} ended; it logged ${web.log()}`);
     return (await fetch(`${web.url}/healthz`)).ok;
   });

@@ -1,6 +1,6 @@
 import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL } from '../../../common/deployment/shards.ts';
-import { judgeStatus } from '../../doctor/check-status.ts';
+import { checkStatus } from '../../doctor/check-status.ts';
 import {
   both,
   error,
@@ -11,7 +11,7 @@ import {
   valueOr,
   type Finding,
 } from '../../doctor/finding.ts';
-import { judgeKindHost } from '../../doctor/kind-host.ts';
+import { checkKindHost } from '../../doctor/kind-host.ts';
 import type { Report } from '../../doctor/report.ts';
 import { checkCapacity } from './check-capacity.ts';
 import { checkNodes, checkZones } from './check-nodes.ts';
@@ -73,7 +73,7 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
     ),
     ...judged('node-port', cluster.nodePorts, (taken) => checkNodePorts(objects, taken)),
     ...judged('prerequisites', cluster.absent, checkPrerequisites),
-    ...judgeKindHost(cluster.kindHost),
+    ...checkKindHost(cluster.kindHost),
     ...judged('secrets', cluster.secrets, (names) =>
       checkSecrets(workloads, names, { namespace, isInstalled }),
     ),
@@ -105,7 +105,7 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
             'Fix the other findings first.',
           ),
         ]
-      : judged('operator', status, judgeStatus)),
+      : judged('operator', status, checkStatus)),
   ];
 }
 

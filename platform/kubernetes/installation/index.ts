@@ -10,7 +10,7 @@ import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Installation } from '../../../maintenance/installation.ts';
-import { BACKUP_CONTAINER, backupArgv, tellOperator } from '../in-pods.ts';
+import { BACKUP_CONTAINER, backupArgv, sendToOperator } from '../in-pods.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';
 import { listPods, observe, operatorAmong } from './observe.ts';
@@ -45,7 +45,7 @@ export function kubernetesInstallation(
     shard: (other) => kubernetesInstallation(first, other),
     secrets: secretStore(kube),
     migration: loginStore(first),
-    tellOperator: (order) => tellOperator(kube, order),
+    sendToOperator: (order) => sendToOperator(kube, order),
     sql: (statement, timeoutMs) => sql(kube, statement, timeoutMs),
     redis: (kind, commands) => (shard === 0 ? redis(kube, kind, commands) : Promise.resolve()),
     ...passwordClients(first, shard),

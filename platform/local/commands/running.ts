@@ -67,7 +67,7 @@ export async function requireStatus(dataDir: string): Promise<StackStatus> {
  * Sends a command to the operator of a running stack.
  * @throws NotRunningError; Problem if the operator does not respond, or refuses (with its reason)
  */
-export async function tellOperator(
+export async function sendToOperator(
   dataDir: string,
   { path, body, timeoutMs }: Order,
 ): Promise<OperatorResponse> {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OperatorView } from '../../../operator/view.ts';
 import { operatorView } from '../../../testing/views.ts';
-import { judgeOperator } from '../../doctor/check-status.ts';
+import { checkOperator } from '../../doctor/check-status.ts';
 import { passes } from '../../doctor/finding.ts';
 import { reportLines } from '../../doctor/report.ts';
-import { judgeMachine } from './judge-machine.ts';
+import { checkMachine } from './judge-machine.ts';
 import type { Machine } from './observe-machine.ts';
 
 const GOOD: Machine = {
@@ -27,7 +27,7 @@ const GOOD: Machine = {
 };
 
 const problems = (change: Partial<Machine>): readonly string[] =>
-  judgeMachine({ ...GOOD, ...change })
+  checkMachine({ ...GOOD, ...change })
     .findings.filter(({ result }) => result !== 'ok')
     .map(({ result, check }) => `${result} ${check}`);
 
@@ -53,15 +53,15 @@ test('warns of the AppArmor profile and the inotify limits that break kind', () 
 });
 
 test('a warning passes, and a check that could not run does not', () => {
-  assert.equal(passes(judgeMachine({ ...GOOD, freeMemoryBytes: 1e9 }).findings), true);
-  const report = judgeMachine({ ...GOOD, openFiles: { failure: 'no shell\u001b[2J' } });
+  assert.equal(passes(checkMachine({ ...GOOD, freeMemoryBytes: 1e9 }).findings), true);
+  const report = checkMachine({ ...GOOD, openFiles: { failure: 'no shell\u001b[2J' } });
   assert.equal(passes(report.findings), false);
   assert.match(reportLines(report).join('\n'), /could not run: no shell\\u001b/);
 });
 
 test("a finding includes the operator's reason and remedy", () => {
   const judged = (change: Partial<OperatorView>): readonly string[] =>
-    judgeOperator(operatorView(change))
+    checkOperator(operatorView(change))
       .filter(({ result }) => result !== 'ok')
       .map(({ result, cause, remedy }) => `${result}: ${cause} ${remedy}`);
   assert.deepEqual(judged({ situation: 'healthy' }), []);

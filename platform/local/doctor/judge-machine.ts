@@ -1,9 +1,9 @@
 import { LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
 import { OPEN_FILES } from '../../../servers/nginx/conf.ts';
 import { MINIMUM, TITLE } from '../../../servers/programs/version.ts';
-import { judgeProcesses, judgeStatus } from '../../doctor/check-status.ts';
+import { checkProcesses, checkStatus } from '../../doctor/check-status.ts';
 import { error, errorFrom, judged, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';
-import { judgeKindHost } from '../../doctor/kind-host.ts';
+import { checkKindHost } from '../../doctor/kind-host.ts';
 import type { Report } from '../../doctor/report.ts';
 import { howToInstall } from '../programs/programs.ts';
 import type { Machine } from './observe-machine.ts';
@@ -88,11 +88,11 @@ function judgeStack({ stack }: Machine): readonly Finding[] {
     return [error('processes', cause, remedy)];
   }
   if ('failure' in stack.status) return [errorFrom('processes', stack.status.failure)];
-  return [...judgeProcesses(stack.status.value), ...judgeStatus(stack.status.value)];
+  return [...checkProcesses(stack.status.value), ...checkStatus(stack.status.value)];
 }
 
 /** Turns an observation of the machine into the doctor's report. It does no I/O. */
-export const judgeMachine = (machine: Machine): Report => ({
+export const checkMachine = (machine: Machine): Report => ({
   subject: `This machine, with the data directory ${machine.dataDir} (${machine.stack.state})`,
   installed: machine.stack.state !== 'stopped',
   findings: [
@@ -106,7 +106,7 @@ export const judgeMachine = (machine: Machine): Report => ({
     ...judgeDisk(machine),
     judgeMemory(machine),
     ...judgeOpenFiles(machine),
-    ...judgeKindHost(machine.kindHost),
+    ...checkKindHost(machine.kindHost),
     ...judgeStack(machine),
   ],
 });

@@ -3,11 +3,11 @@ import { liveVariables } from '../../../config/sections/gateway.ts';
 import { shardVariables } from '../shards/config.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import { gatewayCertificate } from './tls.ts';
 
 /** The settings that a reload can change. */
-export function reloadable({ dataDir, config: { settings } }: StackParts): GatewayVariables {
+export function reloadable({ dataDir, config: { settings } }: StackDependencies): GatewayVariables {
   const { certificate, key } = gatewayCertificate(dataDir, settings);
   return {
     ...liveVariables(settings),
@@ -19,7 +19,7 @@ export function reloadable({ dataDir, config: { settings } }: StackParts): Gatew
 }
 
 /** The content of a gateway's settings directory, with the current passwords. */
-export const gatewayVariables = (parts: StackParts): GatewayVariables => ({
+export const gatewayVariables = (parts: StackDependencies): GatewayVariables => ({
   ...reloadable(parts),
   MYSQL_SERVICE_PASSWORD: readSecrets(pathsIn(parts.dataDir).secrets).mysql.service,
   ...shardVariables(parts),

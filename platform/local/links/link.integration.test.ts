@@ -108,7 +108,7 @@ test('a link refuses connections while its server does not listen', LIMIT, async
       await once(socket, 'connect');
       return await echo(socket, 'hello');
     } catch (error) {
-      return (error as { code?: string }).code ?? 'no answer';
+      return (error as { code?: string }).code ?? 'no response';
     } finally {
       socket.destroy();
     }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FAIR, Pipe, type Weather } from './pipe.ts';
+import { FAIR, Pipe, type LinkConditions } from './pipe.ts';
 
 /** The direction to cut: from the server, to the server, or both. */
 export type Side = 'both' | 'from' | 'to';
@@ -44,7 +44,7 @@ export class Link {
   #cut: ReadonlySet<'from' | 'to'> = new Set();
   /** The source ports of the clients that a cut applies to, or null for all clients. */
   #only: ReadonlySet<number> | null = null;
-  #weather: Weather = FAIR;
+  #weather: LinkConditions = FAIR;
 
   private constructor(port: number, targetPort: number) {
     this.#port = port;
@@ -85,7 +85,7 @@ export class Link {
   }
 
   /** Applies delay and packet loss to all data that is sent from now on. */
-  expose(weather: Weather): void {
+  expose(weather: LinkConditions): void {
     this.#weather = weather;
   }
 
@@ -124,7 +124,7 @@ export class Link {
     this.#wasUsed = true;
     const far = connect({ port: this.#targetPort, host: '127.0.0.1', noDelay: true });
     far.pause();
-    const weather = (): Weather => this.#weather;
+    const weather = (): LinkConditions => this.#weather;
     const pair: Pair = {
       sockets: [near, far],
       from: new Pipe(far, near, weather),

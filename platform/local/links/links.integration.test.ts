@@ -57,7 +57,7 @@ test(
     await sleep(300);
     assert.equal(seen.text, '');
     link.mend();
-    await waitFor('the answer', () => seen.text === 'one');
+    await waitFor('the response', () => seen.text === 'one');
   },
 );
 

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 
 /** Simulated network conditions: latency and packet loss. */
-export interface Weather {
+export interface LinkConditions {
   /** Delay in each direction, in milliseconds. */
   readonly delayMs: number;
   /** The fraction of packets that are lost and retransmitted, from 0 to 1. */
   readonly lost: number;
 }
 
-export const FAIR: Weather = { delayMs: 0, lost: 0 };
+export const FAIR: LinkConditions = { delayMs: 0, lost: 0 };
 
 /**
  * The delay of a retransmission, which is Linux's minimum RTO. Later data queues behind the lost
@@ -26,14 +26,14 @@ const MOST_WAITING = 1024 * 1024;
 export class Pipe {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #weather: () => Weather;
+  readonly #weather: () => LinkConditions;
   readonly #waiting: { readonly chunk: Buffer; readonly dueMs: number }[] = [];
   #waitingBytes = 0;
   #isHeld = false;
   #timer: NodeJS.Timeout | undefined;
 
   /** @param weather returns the current network conditions; called for each chunk */
-  constructor(from: Socket, to: Socket, weather: () => Weather) {
+  constructor(from: Socket, to: Socket, weather: () => LinkConditions) {
     this.#from = from;
     this.#to = to;
     this.#weather = weather;

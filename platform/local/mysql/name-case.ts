@@ -3,9 +3,9 @@ import { ConfigError } from '../../../config/environment.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { hasLowerCaseNames, wantsLowerCaseNames } from '../../../servers/mysql/name-case.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 
-type Shard = Pick<StackParts, 'dataDir' | 'config'>;
+type Shard = Pick<StackDependencies, 'dataDir' | 'config'>;
 
 /**
  * Whether a shard runs with `lower_case_table_names = 1`. Once any member has data, the data takes

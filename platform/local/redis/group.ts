@@ -1,7 +1,7 @@
 import type { SentinelGroup } from '../../../servers/redis/sentinel-group.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import { endpointsOf } from '../stack/specs/redis.ts';
 import { askRedis } from './ask.ts';
 
@@ -13,7 +13,7 @@ const REPLY_MS = 5000;
 
 /** The configured Sentinels and Redis servers of a local stack. */
 export function localSentinels(
-  { config, dataDir }: StackParts,
+  { config, dataDir }: StackDependencies,
   progress: Pick<SentinelGroup, 'report' | 'signal'>,
 ): SentinelGroup {
   const sentinels = endpointsOf('sentinel', config);

@@ -6,7 +6,7 @@ import { setAt } from '../../../config/tree.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import { shardDirectory, storedShards } from './paths.ts';
 import { hasJoined } from './status.ts';
 
@@ -15,7 +15,7 @@ import { hasJoined } from './status.ts';
  * 0. It keeps `configuredCounts`, from which `max_connections` is derived.
  */
 export function shardConfig(
-  { config, backupPassword }: Pick<StackParts, 'config' | 'backupPassword'>,
+  { config, backupPassword }: Pick<StackDependencies, 'config' | 'backupPassword'>,
   shard: number,
 ): LocalConfig {
   const basePort = shardBasePort(config.basePort, shard);
@@ -72,7 +72,7 @@ export function checkShards(
 /**
  * The environment variables for connecting to the additional shards, with their current passwords.
  */
-export function shardVariables(parts: StackParts): Readonly<Record<string, string>> {
+export function shardVariables(parts: StackDependencies): Readonly<Record<string, string>> {
   const { dataDir, config, shards = 1 } = parts;
   const wanted = config.settings.mysql.shards;
   // At the first start, the web processes start before the shards that hold their resources exist.

@@ -6,7 +6,7 @@ import type { StackStatus, ShardView } from '../../status/view.ts';
 import { usesLowerCaseNames } from '../mysql/name-case.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import type { Host } from '../stack/host.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import type { UpgradeRecord } from '../upgrade/record.ts';
 import { shardConfig } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';
@@ -62,7 +62,7 @@ export class ShardStacks {
   }
 
   /** Starts the processes of a shard. */
-  async start(parts: StackParts, shard: number, report: Report): Promise<void> {
+  async start(parts: StackDependencies, shard: number, report: Report): Promise<void> {
     this.#signal.throwIfAborted();
     const isNew = shard >= storedShards(this.#dataDir);
     const starting = this.#bringUp({
@@ -81,7 +81,7 @@ export class ShardStacks {
    * Rolls the settings of shard 0 out to the others, one shard at a time.
    * @returns the number of processes that changed
    */
-  async reload(parts: StackParts, report: Report): Promise<number> {
+  async reload(parts: StackDependencies, report: Report): Promise<number> {
     let count = 0;
     for (const [shard, stack] of this.#stacks) {
       count += await stack

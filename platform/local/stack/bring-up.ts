@@ -28,7 +28,7 @@ import { claimPorts } from './free-ports.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';
 import { mysqlStop } from './specs/mysql.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 import { Stack } from './stack.ts';
 
 /**
@@ -150,7 +150,7 @@ async function find({
   config,
   progress,
   signal,
-}: BringUp): Promise<Pick<StackParts, 'programs' | 'network'>> {
+}: BringUp): Promise<Pick<StackDependencies, 'programs' | 'network'>> {
   const { databaseOnly } = config.settings;
   progress.busy('programs', `looking for MySQL${databaseOnly ? '' : ', Redis and nginx'}`);
   const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(0);

@@ -9,7 +9,7 @@ import { UsageError } from '../../../common/terminal/command.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { parseCounts, type WantedCounts } from '../../../config/sections/counts.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import type { Report } from '../../../migrate/process/keeper.ts';
+import type { Report } from '../../../migrate/process/supervisor.ts';
 import type { Logins } from '../../../migrate/state.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { StackStatus } from '../../status/view.ts';

@@ -1,14 +1,14 @@
-import { FollowerKeeper } from '../../../migrate/process/keeper.ts';
+import { FollowerSupervisor } from '../../../migrate/process/supervisor.ts';
 import { loginFile } from './file-store.ts';
 import type { Host } from './host.ts';
 import { portsFrom } from './layout.ts';
 import { followerSpec } from './specs/programs.ts';
 
-export const localKeeper = (dataDir: string, basePort: number): FollowerKeeper =>
-  new FollowerKeeper(loginFile(dataDir), portsFrom(basePort).follower);
+export const localKeeper = (dataDir: string, basePort: number): FollowerSupervisor =>
+  new FollowerSupervisor(loginFile(dataDir), portsFrom(basePort).follower);
 
 /** Runs the `follower` process under the supervisor while a migration is in progress. */
-export function superviseFollower(keeper: FollowerKeeper, host: Host): void {
+export function superviseFollower(keeper: FollowerSupervisor, host: Host): void {
   const { dataDir, supervisor, signal } = host;
   const spec = followerSpec(dataDir, portsFrom(host.parts().config.basePort).follower);
   void keeper.run({

@@ -1,15 +1,15 @@
 import type { Shards } from '../../../maintenance/shards/shards.ts';
 import type { StackStatus } from '../../status/view.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 
 /** The interface of a started stack that the local maintenance adapter uses. */
 export interface Host {
   readonly dataDir: string;
   readonly supervisor: Supervisor;
   /** The configuration, secrets and programs with which the processes were last configured. */
-  readonly parts: () => StackParts;
-  readonly commit: (parts: StackParts) => void;
+  readonly parts: () => StackDependencies;
+  readonly commit: (parts: StackDependencies) => void;
   readonly status: () => Promise<StackStatus>;
   /** Returns an additional shard, or undefined until it has started. */
   readonly shard: (shard: number) => Host | undefined;

@@ -114,7 +114,7 @@ export const pathsIn = (dataDir: string) =>
   ({
     description: join(dataDir, 'holdfast.json'),
     secrets: join(dataDir, 'secrets.json'),
-    initialisedMark: join(dataDir, 'initialised'),
+    initializedMark: join(dataDir, 'initialised'),
     /** The binary log archive, and full backups in progress. */
     backup: join(dataDir, 'backup'),
     /** Which MySQL each member runs, during and after `holdfast upgrade-mysql`. */

@@ -12,7 +12,7 @@ import { loadLocalConfig, type LocalConfig } from './config.ts';
 import { backupPassword } from './data-directory.ts';
 import { pathsIn } from './layout.ts';
 import { withScaledCounts } from './scaled-counts.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 
 /** The settings that `holdfast reload` adds to the sources that the stack was started with. */
 export interface ReloadRequest {
@@ -56,7 +56,7 @@ export function prepareBackups(
  * @throws ConfigError
  */
 export async function validateForMembers(
-  parts: Pick<StackParts, 'programs' | 'upgrade'>,
+  parts: Pick<StackDependencies, 'programs' | 'upgrade'>,
   { settings }: LocalConfig,
 ): Promise<void> {
   await validateOptions(mysqlOf(parts).mysqld, settings.mysql.config);
@@ -69,10 +69,10 @@ export async function validateForMembers(
  * @throws ConfigError
  */
 export async function reloadedParts(
-  parts: StackParts,
+  parts: StackDependencies,
   request: ReloadRequest,
   send: (report: ReloadReport) => void,
-): Promise<StackParts> {
+): Promise<StackDependencies> {
   const { sources, linkPort } = parts.config;
   const loaded = loadLocalConfig({
     ...sources,

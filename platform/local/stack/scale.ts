@@ -17,7 +17,7 @@ import type { Host } from './host.ts';
 import { allPorts, pathsIn } from './layout.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 import { endpointsOf } from './specs/redis.ts';
 
 type Report = (text: string) => void;
@@ -109,7 +109,7 @@ function replicasOf({ supervisor: { processes } }: Host, tier: Tier): readonly R
 }
 
 /** Routes all clients to the configured processes, and removes the surplus processes. */
-async function route(parts: StackParts, scaling: Scaling): Promise<void> {
+async function route(parts: StackDependencies, scaling: Scaling): Promise<void> {
   const { supervisor } = scaling;
   const specs = stackSpecs(parts);
   const surplus = without(supervisor.specs, specs);
@@ -144,7 +144,7 @@ async function updateRemaining(
 }
 
 async function shrinkSentinelGroup(
-  parts: StackParts,
+  parts: StackDependencies,
   surplus: readonly ProcessSpec[],
   scaling: Scaling,
 ): Promise<void> {

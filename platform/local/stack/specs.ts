@@ -5,7 +5,7 @@ import { readSecrets } from './data-directory.ts';
 import { numbered, pathsIn } from './layout.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 import { backupSpec, gatewaySpec, operatorSpec, webSpec } from './specs/programs.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
@@ -14,8 +14,8 @@ import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
  * stack runs.
  */
 function withPasswordsOfNow(
-  parts: StackParts,
-  make: (parts: StackParts) => ProcessSpec,
+  parts: StackDependencies,
+  make: (parts: StackDependencies) => ProcessSpec,
 ): ProcessSpec {
   const now = (): ProcessSpec =>
     make({ ...parts, secrets: readSecrets(pathsIn(parts.dataDir).secrets) });
@@ -29,30 +29,32 @@ function withPasswordsOfNow(
 }
 
 /** Every process of the stack. */
-export function stackSpecs(parts: StackParts): readonly ProcessSpec[] {
+export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
   const { config } = parts;
   const servers = endpointsOf('redis', config);
   const sentinels = endpointsOf('sentinel', config);
-  const all: readonly ((now: StackParts) => ProcessSpec)[] = [
+  const all: readonly ((now: StackDependencies) => ProcessSpec)[] = [
     ...numbered('mysql').map(
       ({ index }) =>
-        (now: StackParts) =>
+        (now: StackDependencies) =>
           mysqlSpec(now, index),
     ),
     operatorSpec,
     ...(config.backupRepository === undefined ? [] : [backupSpec]),
-    ...gatewayIndexes(config.settings).map((index) => (now: StackParts) => gatewaySpec(now, index)),
-    ...servers.map((server) => (now: StackParts) => redisSpec(now, server)),
-    ...sentinels.map((sentinel) => (now: StackParts) => sentinelSpec(now, sentinel)),
+    ...gatewayIndexes(config.settings).map(
+      (index) => (now: StackDependencies) => gatewaySpec(now, index),
+    ),
+    ...servers.map((server) => (now: StackDependencies) => redisSpec(now, server)),
+    ...sentinels.map((sentinel) => (now: StackDependencies) => sentinelSpec(now, sentinel)),
     ...numbered('web', config.counts).map(
       ({ index }) =>
-        (now: StackParts) =>
+        (now: StackDependencies) =>
           webSpec(now, index),
     ),
     ...(parts.network === undefined
       ? numbered('nginx', config.counts).map(
           ({ index }) =>
-            (now: StackParts) =>
+            (now: StackDependencies) =>
               nginxSpec(now, index),
         )
       : virtualIpSpecs(parts, parts.network)),

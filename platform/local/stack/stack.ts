@@ -8,11 +8,11 @@ import { TIERS } from '../../../config/sections/counts.ts';
 import { runInline } from '../../../maintenance/inline.ts';
 import { scale } from '../../../maintenance/scale/operation.ts';
 import { addShards } from '../../../maintenance/shards/operation.ts';
-import { switchoverOrder } from '../../../maintenance/switchover.ts';
-import type { FollowerKeeper } from '../../../migrate/process/keeper.ts';
+import { switchoverCommand } from '../../../maintenance/switchover.ts';
+import type { FollowerSupervisor } from '../../../migrate/process/supervisor.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
-import { tellOperator } from '../commands/running.ts';
+import { sendToOperator } from '../commands/running.ts';
 import { createAtReload } from '../databases/declared.ts';
 import { followCertificate } from '../edge.ts';
 import { gatewayAddress } from '../gateway.ts';
@@ -49,7 +49,7 @@ import {
 import { rollOut } from './rollout.ts';
 import { storeCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
-import type { StackParts } from './specs/parts.ts';
+import type { StackDependencies } from './specs/parts.ts';
 import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus } from './status.ts';
 import { runStep } from './step.ts';
@@ -57,7 +57,7 @@ import { runStep } from './step.ts';
 /** The state of a stack that has been started. */
 interface Running {
   readonly supervisor: Supervisor;
-  readonly parts: StackParts;
+  readonly parts: StackDependencies;
 }
 
 type Report = (step: string) => void;
@@ -73,7 +73,7 @@ export class Stack {
   #supervisor: Supervisor | undefined;
   #server: Server | undefined;
   /** The configuration, secrets and programs with which the processes were last configured. */
-  #parts: StackParts | undefined;
+  #parts: StackDependencies | undefined;
   /** The reload that is in progress. */
   #change: Promise<string> | undefined;
   #isSetUp = false;
@@ -84,7 +84,7 @@ export class Stack {
   readonly #shards: ShardStacks;
   readonly #growth: LocalShards;
   readonly #maintenance: Maintenance;
-  readonly #follower: FollowerKeeper;
+  readonly #follower: FollowerSupervisor;
 
   /** @param bringUp starts an additional shard */
   constructor(config: LocalConfig, dataDir: string, bringUp: (options: BringUp) => Promise<Stack>) {
@@ -153,7 +153,7 @@ export class Stack {
   }
 
   /** Starts all processes, and the schema migration. */
-  start(parts: StackParts): void {
+  start(parts: StackDependencies): void {
     this.#parts = parts;
     storeCounts(parts.config, this.dataDir);
     if (!parts.config.settings.databaseOnly) this.#prepareApi(parts);
@@ -172,7 +172,7 @@ export class Stack {
     void Promise.allSettled(setups).then(() => (this.#isSetUp = true));
   }
 
-  #prepareApi(parts: StackParts): void {
+  #prepareApi(parts: StackDependencies): void {
     publishRedisAddresses(parts.config, this.dataDir);
     void followCertificate(this.dataDir, () => (this.#parts ?? parts).config.settings, {
       report: (code, text) => this.say(code, text),
@@ -290,13 +290,13 @@ export class Stack {
       : 'All processes are up to date.';
   }
 
-  async #rollOut(parts: StackParts, report: Report): Promise<number> {
+  async #rollOut(parts: StackDependencies, report: Report): Promise<number> {
     const count = await rollOut(stackSpecs(parts), {
       supervisor: this.#running.supervisor,
       status: () => this.status(),
       switchover: async () => {
         if (parts.upgrade?.isFinished !== false)
-          return await tellOperator(this.dataDir, switchoverOrder());
+          return await sendToOperator(this.dataDir, switchoverCommand());
         const text =
           'The primary cannot be restarted during an upgrade of MySQL. Finish or undo that with npx holdfast upgrade-mysql, then reload again.';
         throw new Problem(text, { code: 'OPERATION_REFUSED' });

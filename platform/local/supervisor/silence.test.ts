@@ -17,7 +17,7 @@ test('measures the time since the latest response', () => {
   assert.equal(pollFrom(silence, 250, 2000), 1900);
   silence.heard(1990);
   silence.heard(50);
-  assert.equal(silence.look(2000), 10, 'an answer that is reported late changes nothing');
+  assert.equal(silence.look(2000), 10, 'a response that is reported late changes nothing');
 });
 
 test('restarts the measurement after the observer itself was suspended', () => {

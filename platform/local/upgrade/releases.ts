@@ -8,7 +8,7 @@ import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { Host } from '../stack/host.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import { stackSpecs } from '../stack/specs.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import { isInstalled, mysqlOf, pendingIn, writeUpgrade, type UpgradeRecord } from './record.ts';
 
 /** Upgrades and reverts the MySQL binaries of the members that this process supervises. */
@@ -36,7 +36,7 @@ export function localReleases(host: Host): Releases {
 }
 
 /** @throws Problem or ConfigError when the members could not run with both releases */
-export async function checkPrograms(parts: StackParts, to: MysqlPrograms): Promise<void> {
+export async function checkPrograms(parts: StackDependencies, to: MysqlPrograms): Promise<void> {
   const from = mysqlOf(parts);
   if (!(await isInstalled(from))) {
     const { version, command } = from.mysqld;
@@ -50,7 +50,10 @@ export async function checkPrograms(parts: StackParts, to: MysqlPrograms): Promi
 }
 
 /** Stores the record, and lets exactly the assigned members upgrade their data. */
-function recordUpgrade(parts: StackParts, record: Omit<UpgradeRecord, 'from'> | null): StackParts {
+function recordUpgrade(
+  parts: StackDependencies,
+  record: Omit<UpgradeRecord, 'from'> | null,
+): StackDependencies {
   const upgrade = record === null ? undefined : { ...record, from: mysqlOf(parts) };
   for (const { name } of numbered('mysql')) {
     const file = join(pathsIn(parts.dataDir).process(name), PERMIT_FILE);

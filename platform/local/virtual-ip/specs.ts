@@ -9,7 +9,7 @@ import { localAddressOf } from '../../../config/sections/virtual-ip.ts';
 import { portsOfWeb } from '../links/addresses.ts';
 import { inherited, pathsIn, portsFrom } from '../stack/layout.ts';
 import { nginxSpec } from '../stack/specs/nginx.ts';
-import type { StackParts } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/parts.ts';
 import type { Launch, Patience, ProcessSpec } from '../supervisor/spec.ts';
 import { BACK, NODES } from './addresses.ts';
 import type { RelayFile } from './forward.ts';
@@ -51,7 +51,7 @@ function writeJson(path: string, content: object): void {
 export const relayFileIn = (dataDir: string): string =>
   join(pathsIn(dataDir).process('relay'), 'relay.json');
 
-function relaySpec({ dataDir, config }: StackParts, { hub }: VirtualNetwork): ProcessSpec {
+function relaySpec({ dataDir, config }: StackDependencies, { hub }: VirtualNetwork): ProcessSpec {
   const ports = portsFrom(config.basePort);
   const virtualIp = localAddressOf(config.settings.edge.virtualIp);
   const health = { host: BACK.hub, port: ports.relay };
@@ -102,7 +102,7 @@ interface Node {
 }
 
 function keepalivedSpec(
-  { dataDir, config }: StackParts,
+  { dataDir, config }: StackDependencies,
   { programs }: VirtualNetwork,
   { index, namespace, directory }: Node,
 ): ProcessSpec {
@@ -139,7 +139,10 @@ function keepalivedSpec(
   };
 }
 
-function nginxInNamespace(parts: StackParts, { index, namespace, directory }: Node): ProcessSpec {
+function nginxInNamespace(
+  parts: StackDependencies,
+  { index, namespace, directory }: Node,
+): ProcessSpec {
   const webPorts = portsOfWeb(parts.config).map((port) => `${BACK.hub}:${port}`);
   const spec = nginxSpec(parts, index, { address: '0.0.0.0', webPorts });
   const { leaving } = agentFilesIn(directory);
@@ -176,9 +179,9 @@ function nginxInNamespace(parts: StackParts, { index, namespace, directory }: No
 
 /** The edge of a stack with a virtual IP: the relay, and each nginx with its keepalived. */
 export function virtualIpSpecs(
-  { config, dataDir }: StackParts,
+  { config, dataDir }: StackDependencies,
   network: VirtualNetwork,
-): readonly ((parts: StackParts) => ProcessSpec)[] {
+): readonly ((parts: StackDependencies) => ProcessSpec)[] {
   const nodes = network.nodes.slice(0, config.counts.edge).map((namespace, index) => ({
     index,
     namespace,
@@ -186,7 +189,7 @@ export function virtualIpSpecs(
   }));
   return [
     (parts) => relaySpec(parts, network),
-    ...nodes.map((node) => (parts: StackParts) => nginxInNamespace(parts, node)),
-    ...nodes.map((node) => (parts: StackParts) => keepalivedSpec(parts, network, node)),
+    ...nodes.map((node) => (parts: StackDependencies) => nginxInNamespace(parts, node)),
+    ...nodes.map((node) => (parts: StackDependencies) => keepalivedSpec(parts, network, node)),
   ];
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { UsageError } from '../../../common/terminal/command.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
-import { type Asked, get } from '../load/traffic.ts';
+import { type TrafficRequest, get } from '../load/traffic.ts';
 import { holdfast } from '../peers/holdfast.ts';
 import { appliedRow, measure, throughputRow } from '../peers/throughput.ts';
 import { rowOf } from '../results.ts';
@@ -16,7 +16,7 @@ import { POST } from './writes.ts';
 async function compare(
   context: BenchContext & { readonly clients?: number },
   baseline: string,
-  request: Asked,
+  request: TrafficRequest,
 ) {
   const own = await stack(context.testBed);
   const other = await stack(context.testBed, baseline);

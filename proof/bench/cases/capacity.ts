@@ -7,7 +7,7 @@ import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { costRows, type Workload } from '../capacity/costs.ts';
 import { Meter, valueOf } from '../capacity/meter.ts';
-import { get, trafficOf, type Asked } from '../load/traffic.ts';
+import { get, trafficOf, type TrafficRequest } from '../load/traffic.ts';
 import { wrk } from '../load/wrk.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
@@ -33,7 +33,7 @@ interface Load {
   readonly url: string;
   readonly clients: number;
   /** Generates the requests. Called once per run. */
-  readonly requests: (seconds: number) => readonly Asked[];
+  readonly requests: (seconds: number) => readonly TrafficRequest[];
 }
 
 const workload = (
@@ -57,7 +57,7 @@ const randomTime = (): string =>
   new Date(1000 * randomInt(Date.UTC(2007, 0) / 1000, Date.UTC(2016, 0) / 1000)).toISOString();
 
 /** Returns a PUT request with new values for every seeded row. */
-const updates = (): readonly Asked[] =>
+const updates = (): readonly TrafficRequest[] =>
   Array.from({ length: ROWS }, (_, index) => ({
     method: 'PUT',
     path: `${API_PATH}/${index + 1}`,
@@ -67,7 +67,7 @@ const updates = (): readonly Asked[] =>
 /** Pages of ten rows after random cursors, so that every cache misses. */
 function uncachedPages(context: BenchContext, running: Stack): Workload {
   const cursors = new Cursors(running.password('cookie'));
-  const page = (): Asked => {
+  const page = (): TrafficRequest => {
     const after = cursors.write({ sortedBy: randomTime().slice(0, 19).replace('T', ' '), id: 1 });
     return get(`${API_PATH}?after=${after}&limit=10`);
   };

@@ -3,7 +3,7 @@ import { toWrite } from '../../../mysql-client/insert.ts';
 import { toPacket } from '../../../mysql-client/retry.ts';
 import { resource } from '../../../service/property/fields-and-order.ts';
 import { statements, type Statement } from '../load/statements.ts';
-import { mixed as mix, type Asked } from '../load/traffic.ts';
+import { mixed as mix, type TrafficRequest } from '../load/traffic.ts';
 import { http, alternate, loadRow, type Case } from '../rounds.ts';
 import { stack } from '../servers/stack.ts';
 
@@ -21,7 +21,11 @@ export const PROPERTY = {
 };
 
 /** The inserted row sorts after all pages that the benchmarks read. */
-export const POST: Asked = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPERTY) };
+export const POST: TrafficRequest = {
+  method: 'POST',
+  path: API_PATH,
+  body: JSON.stringify(PROPERTY),
+};
 
 /** Returns the SQL that the service sends for {@link POST}, with a random idempotency key. */
 function statementOfPost(): Statement {
@@ -71,7 +75,7 @@ export const mixed = (cache: 'on' | 'off'): Case => ({
   says: `95% reads and 5% writes, nginx cache ${cache}, compared with reads only`,
   run: async (context) => {
     const { url, uncachedUrl } = await stack(context.testBed);
-    const load = (what: string, writes: readonly Asked[]) => {
+    const load = (what: string, writes: readonly TrafficRequest[]) => {
       const traffic = mix({ pages: PAGES, writes, writeShare: 0.05, count: 50_000, seed: 1 });
       return http(context, what, cache === 'on' ? url : uncachedUrl, traffic);
     };

@@ -1,7 +1,7 @@
 import { randomFrom } from '../../../common/values/random.ts';
 
 /** One request of a load. */
-export interface Asked {
+export interface TrafficRequest {
   readonly method: 'GET' | 'POST' | 'PUT';
   /** The URL path, including the query string. */
   readonly path: string;
@@ -10,12 +10,12 @@ export interface Asked {
 }
 
 /** The requests of a load. They are sent in order, in a loop. */
-export type Traffic = readonly [Asked, ...Asked[]];
+export type Traffic = readonly [TrafficRequest, ...TrafficRequest[]];
 
-export const get = (path: string): Asked => ({ method: 'GET', path });
+export const get = (path: string): TrafficRequest => ({ method: 'GET', path });
 
 /** @throws RangeError if the list is empty */
-export function trafficOf([first, ...rest]: readonly Asked[]): Traffic {
+export function trafficOf([first, ...rest]: readonly TrafficRequest[]): Traffic {
   if (first === undefined) throw new RangeError('A load needs at least one request.');
   return [first, ...rest];
 }
@@ -23,7 +23,7 @@ export function trafficOf([first, ...rest]: readonly Asked[]): Traffic {
 /** Describes a mix of reads and writes. */
 interface Mix {
   readonly pages: readonly string[];
-  readonly writes: readonly Asked[];
+  readonly writes: readonly TrafficRequest[];
   /** The fraction of requests that are writes, from 0 to 1. */
   readonly writeShare: number;
   readonly count: number;
@@ -39,7 +39,7 @@ export function mixed({ pages, writes, writeShare, count, seed }: Mix): Traffic 
   let sum = 0;
   const sums = pages.map((_, index) => (sum += 1 / (index + 1)));
   return trafficOf(
-    Array.from({ length: count }, (): Asked => {
+    Array.from({ length: count }, (): TrafficRequest => {
       if (random() < writeShare && writes.length > 0) {
         const write = writes[Math.floor(random() * writes.length)];
         if (write !== undefined) return write;

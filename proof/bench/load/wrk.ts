@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { argvOf, run } from '../../../common/system/run.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
-import type { Asked, Traffic } from './traffic.ts';
+import type { TrafficRequest, Traffic } from './traffic.ts';
 
 /** The request timeout. It exceeds the longest time that the service holds a write. */
 const TIMEOUT_S = 15;
@@ -53,4 +53,5 @@ export async function wrk(
   return { perSecond: requests / (microseconds / 1e6), p99Ms: p99 / 1000, failed, requests };
 }
 
-const lineOf = ({ method, path, body = '' }: Asked): string => `${method}\t${path}\t${body}\n`;
+const lineOf = ({ method, path, body = '' }: TrafficRequest): string =>
+  `${method}\t${path}\t${body}\n`;

@@ -1,7 +1,7 @@
 import { CONNECTIONS, Fleet } from '../../drills/fleet/fleet.ts';
 import { onThisMachine } from '../../drills/fleet/local.ts';
 import { applyConditions } from '../../drills/production/conditions.ts';
-import { OwnStack, type Wishes } from '../../drills/stack/own.ts';
+import { OwnStack, type OwnStackOptions } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import type { TimedRequest } from '../../load/requests.ts';
 import type { TestBed } from './test-bed.ts';
@@ -17,7 +17,7 @@ interface StartedStack extends AsyncDisposable {
  */
 export async function startStack(
   testBed: TestBed,
-  options: Wishes = {},
+  options: OwnStackOptions = {},
   checkout?: string,
 ): Promise<StartedStack> {
   const { signal, say: note, production } = testBed;

@@ -7,7 +7,7 @@ import { operatorView } from '../../../testing/views.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { MemoryService } from '../../load/testing.ts';
 import { sumsOf, verdictsOf } from '../results.ts';
-import type { Ground } from '../scenario.ts';
+import type { DrillContext } from '../scenario.ts';
 import type { StackUnderTest } from '../stack/under-test.ts';
 import { runChaos } from './chaos.ts';
 import type { Kind } from './faults.ts';
@@ -79,7 +79,7 @@ test('chaos detects that a later fault deleted rows of an earlier round', LIMIT,
   const outDir = temporaryDirectory('holdfast-chaos-');
   const said: string[] = [];
   const now = (): number => performance.now();
-  const stage: Ground = {
+  const stage: DrillContext = {
     stack: stackOf(service),
     own: null,
     now,
@@ -88,7 +88,7 @@ test('chaos detects that a later fault deleted rows of an earlier round', LIMIT,
     recording: new Recording(),
   };
   let struck = 0;
-  const kind: Kind<Ground> = () => ({
+  const kind: Kind<DrillContext> = () => ({
     name: 'nothing',
     failures: 'none',
     fault: () => {

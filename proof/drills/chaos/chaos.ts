@@ -6,11 +6,11 @@ import type { LoadOptions } from '../../load/load.ts';
 import { markedRows } from '../../sql.ts';
 import { complaintsIn, details, isPassed, type Outcome } from '../results.ts';
 import { newMarker, removeRowsOf, runOnce } from '../run.ts';
-import { NOTHING_FAILS, type Calm, type Ground } from '../scenario.ts';
+import { NOTHING_FAILS, type Calm, type DrillContext } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
 import { schedule, type Kind } from './faults.ts';
 
-export interface ChaosPlan<S extends Ground> {
+export interface ChaosPlan<S extends DrillContext> {
   readonly seed: number;
   readonly minutes: number;
   readonly kinds: readonly Kind<S>[];
@@ -45,7 +45,7 @@ interface FinishedRound {
  * Injects one fault per round, until the time is up or a fault cannot be injected. Each round is
  * verified when it ends, and the rows of all rounds are verified again after the last round.
  */
-export async function runChaos<S extends Ground>(
+export async function runChaos<S extends DrillContext>(
   { seed, minutes, kinds, load, calm = CALM, outDir, healMs }: ChaosPlan<S>,
   stage: S,
 ): Promise<Chaos> {
@@ -88,7 +88,7 @@ const textOf = ({ id, address, land_size: value }: StoredProperty): string =>
   `${id} ${address} ${value}`;
 
 async function changedSince(
-  { stack, signal }: Ground,
+  { stack, signal }: DrillContext,
   finished: readonly FinishedRound[],
 ): Promise<readonly string[]> {
   const primary = await primaryOf(stack, signal);

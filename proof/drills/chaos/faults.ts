@@ -5,17 +5,17 @@ import { diverged, wiped } from '../faults/data.ts';
 import { cutOff, redisSplit } from '../faults/links.ts';
 import { end, freeze, switchover } from '../faults/processes.ts';
 import { named, restarted } from '../faults/victims.ts';
-import type { AllowedFailures, Damage, Fault, Ground, Stage } from '../scenario.ts';
+import type { AllowedFailures, Damage, Fault, DrillContext, Stage } from '../scenario.ts';
 
 /** A fault that was chosen at random. */
-export interface Chosen<S extends Ground = Stage> {
+export interface Chosen<S extends DrillContext = Stage> {
   readonly name: string;
   readonly fault: Fault<S>;
   readonly failures: AllowedFailures;
 }
 
 /** A kind of fault. Chooses the victim and the times at random. */
-export type Kind<S extends Ground = Stage> = (random: Random) => Chosen<S>;
+export type Kind<S extends DrillContext = Stage> = (random: Random) => Chosen<S>;
 
 /** Returns a random duration in whole milliseconds, uniform on a logarithmic scale. */
 export const between = (random: Random, fromMs: number, toMs: number): number =>
@@ -92,14 +92,14 @@ export const LOCAL_KINDS: readonly Kind[] = [
 ];
 
 /** One round of the schedule: a pause without faults, followed by a fault. */
-export interface Turn<S extends Ground> extends Chosen<S> {
+export interface Turn<S extends DrillContext> extends Chosen<S> {
   /** The round number, starting at 1. */
   readonly number: number;
   readonly pauseMs: number;
 }
 
 /** Generates an endless sequence of faults, which is reproducible from `seed` and `kinds`. */
-export function* schedule<S extends Ground>(
+export function* schedule<S extends DrillContext>(
   seed: number,
   kinds: readonly Kind<S>[],
 ): Generator<Turn<S>, never> {
@@ -111,7 +111,7 @@ export function* schedule<S extends Ground>(
 
 /** Two random faults, the second up to six seconds after the first. */
 export const twoAtRandom =
-  <S extends Ground>(kinds: readonly Kind<S>[]): Fault<S> =>
+  <S extends DrillContext>(kinds: readonly Kind<S>[]): Fault<S> =>
   async (stage) => {
     const seed = Math.floor(Math.random() * 1_000_000);
     const random = new Random(seed);
@@ -132,7 +132,7 @@ export const twoAtRandom =
 /**
  * Injects a fault, and records any error as evidence: the other fault may have removed its target.
  */
-async function attempt<S extends Ground>(
+async function attempt<S extends DrillContext>(
   stage: S,
   { name, fault }: Chosen<S>,
   afterMs: number,

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH, DATABASE, TABLES, USERS } from '../../../common/names.ts';
 import { Client } from '../../load/client.ts';
-import type { Fault, Ground } from '../scenario.ts';
+import type { Fault, DrillContext } from '../scenario.ts';
 import { primaryOf, valueOn } from '../stack/table.ts';
 import { inSteps } from './steps.ts';
 
@@ -15,7 +15,7 @@ const ENDED_MS = 10_000;
  * Runs a switchover while a large transaction is open. The transaction must be fully rolled back.
  */
 export const longTransaction =
-  <S extends Ground>(switchover: Fault<S>): Fault<S> =>
+  <S extends DrillContext>(switchover: Fault<S>): Fault<S> =>
   async (stage) => {
     const { stack, signal } = stage;
     const name = await primaryOf(stack, signal);
@@ -57,7 +57,7 @@ const PAUSE_MS = 3000;
 const RESPONSE_MS = 60_000;
 
 /** Many clients connect at once. Each requests a page, waits, and requests another. */
-export const storm = (clients: number): Fault<Ground> =>
+export const storm = (clients: number): Fault<DrillContext> =>
   inSteps(async ({ stack }, steps) => {
     steps.did(`${clients} clients connect at once.`);
     const { urls } = stack;

@@ -3,7 +3,7 @@ import { until } from '../../../common/async/wait.ts';
 import { takeNotes } from '../../history/notes.ts';
 import { slowed, startLoad, type LoadOptions } from '../../load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
-import type { Fault, Ground, Written } from '../scenario.ts';
+import type { Fault, DrillContext, Written } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
 import { inSteps } from './steps.ts';
@@ -16,7 +16,7 @@ const TRIAL_MS = 8000;
 const SERVED_MS = 300;
 
 /** The platform-specific operations of the CPU shortage drills. */
-export interface CpuShortage<S extends Ground> {
+export interface CpuShortage<S extends DrillContext> {
   /** Takes two thirds of the CPU away until the result is disposed. */
   readonly throttle: (stage: S) => Disposable | Promise<AsyncDisposable>;
   /** Maps each process or pod to a value that changes when it restarts. */
@@ -25,7 +25,11 @@ export interface CpuShortage<S extends Ground> {
   readonly kill: (stage: S, member: string) => Promise<void>;
 }
 
-async function isServed(stage: Ground, options: LoadOptions, marker: string): Promise<boolean> {
+async function isServed(
+  stage: DrillContext,
+  options: LoadOptions,
+  marker: string,
+): Promise<boolean> {
   const { stack, now, signal } = stage;
   const notes = takeNotes(marker, now, () => undefined);
   const load = startLoad({ urls: stack.urls, marker, now, notes }, options);
@@ -40,7 +44,7 @@ async function isServed(stage: Ground, options: LoadOptions, marker: string): Pr
  * Doubles the load for as long as the throttled stack keeps up. Falls back to the lightest load.
  */
 const servableLoad =
-  <S extends Ground>({ throttle }: CpuShortage<S>) =>
+  <S extends DrillContext>({ throttle }: CpuShortage<S>) =>
   async (stage: S, full: LoadOptions): Promise<LoadOptions> => {
     await using cleanup = new AsyncDisposableStack();
     await using _throttled = await throttle(stage);
@@ -55,13 +59,13 @@ const servableLoad =
     return slowed(full, served);
   };
 
-const epochOf = ({ stack, signal }: Ground): Promise<number> =>
+const epochOf = ({ stack, signal }: DrillContext): Promise<number> =>
   until(
     { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal },
     async () => (await stack.operator(signal))?.epoch ?? null,
   );
 
-const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
+const shortage = <S extends DrillContext>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
   inSteps(async (stage, steps) => {
     const { stack, signal, minutes = DEFAULT_MINUTES } = stage;
     const epoch = await epochOf(stage);
@@ -94,7 +98,7 @@ const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fau
  * Returns a platform's CPU shortage drills. The shortage must cause no failed request, failover or
  * restart.
  */
-export const cpuShortageDrills = <S extends Ground>(
+export const cpuShortageDrills = <S extends DrillContext>(
   platform: CpuShortage<S>,
 ): readonly Written<S>[] =>
   [

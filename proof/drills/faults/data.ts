@@ -6,7 +6,7 @@ import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../../common/names.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
-import type { Fault, Ground, Stage } from '../scenario.ts';
+import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
 import { gone, kill, suspendSupervisor } from './processes.ts';
@@ -15,11 +15,11 @@ import { named, primary, replica, replicaNames, restarted, type Victim } from '.
 
 /* Faults in which members lose their data or diverge from the primary. */
 
-export const serverUuid = ({ stack }: Ground, name: string): Promise<string> =>
+export const serverUuid = ({ stack }: DrillContext, name: string): Promise<string> =>
   valueOn(stack, name, '@@server_uuid');
 
 /** Waits until a member has been re-seeded, which gives it a new server UUID. */
-export async function reseeded(stage: Ground, name: string, before: string): Promise<string> {
+export async function reseeded(stage: DrillContext, name: string, before: string): Promise<string> {
   const { signal } = stage;
   return await until(
     { what: `The re-seed of ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 250 },
@@ -77,7 +77,7 @@ async function wipe(
 }
 
 /** Deletes all but the newest binlogs of a member, as happens after some days. */
-export const purgeBinlogs = ({ stack, signal }: Ground, name: string): Promise<string> =>
+export const purgeBinlogs = ({ stack, signal }: DrillContext, name: string): Promise<string> =>
   withSql(stack, name, async (sql) => {
     const setting = '@@global.binlog_expire_logs_seconds';
     const [[before]] = await sql.query<RowDataPacket[]>(`SELECT ${setting} AS seconds`);

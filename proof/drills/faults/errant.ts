@@ -88,7 +88,7 @@ export const commitsBlocked = ({ signal }: Stage, sql: Connection): Promise<stri
     const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
     const [[row]] = await sql.query<RowDataPacket[]>(status);
     return (
-      Number(row?.['Value']) > 0 && 'Commits are waiting for a semi-synchronous acknowledgement.'
+      Number(row?.['Value']) > 0 && 'Commits are waiting for a semi-synchronous acknowledgment.'
     );
   });
 

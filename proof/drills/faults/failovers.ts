@@ -10,7 +10,7 @@ import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { isAlive } from '../../../common/system/processes.ts';
 import { membersFrom, pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
-import type { Fault, Ground, Stage } from '../scenario.ts';
+import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
 import { kill, killPrimary, suspend, end } from './processes.ts';
@@ -108,7 +108,7 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-export const epochOf = (stage: Ground): Promise<number> =>
+export const epochOf = (stage: DrillContext): Promise<number> =>
   until(
     { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal: stage.signal },
     async () => (await stage.stack.operator(stage.signal))?.epoch ?? null,
@@ -138,7 +138,7 @@ async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
       HOST: '127.0.0.1',
       OPERATOR_PORT: String(port),
       MYSQL_MEMBERS: membersText(membersFrom(stack.basePort)),
-      INITIALISED_MARK: paths.initialisedMark,
+      INITIALISED_MARK: paths.initializedMark,
       MYSQL_OPERATOR_PASSWORD: stack.password(USERS.operator),
       MYSQL_REPLICATION_PASSWORD: stack.password(USERS.replication),
     },

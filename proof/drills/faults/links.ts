@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ownPortsOf } from '../../../platform/local/links/connections.ts';
 import type { Side } from '../../../platform/local/links/link.ts';
 import type { LinkHandle, Traveller } from '../../../platform/local/links/links.ts';
-import type { Weather } from '../../../platform/local/links/pipe.ts';
+import type { LinkConditions } from '../../../platform/local/links/pipe.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { backlogOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
@@ -98,7 +98,7 @@ export const replicaCutOff = (forMs: number): Fault =>
   });
 
 /** The network between the members is slow and loses packets. */
-export const slowNetwork = (weather: Weather, forMs: number): Fault =>
+export const slowNetwork = (weather: LinkConditions, forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const links = linksBetween(stage, 'replicas', 'mysql');
     try {

@@ -203,7 +203,7 @@ function untilReceived(
         if (!isTime(share, reception)) return null;
         steps.saw(
           `${name} has received ${Math.floor(share * 100)} % of its backlog, with ` +
-            `sync_relay_log = ${reception.syncRelayLog} and acknowledgements ` +
+            `sync_relay_log = ${reception.syncRelayLog} and acknowledgments ` +
             `${reception.acknowledges ? 'on' : 'off'}.`,
         );
         return share;
@@ -253,7 +253,7 @@ export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
     await frozen(other, signal);
     const enough = (await committed()) + SOLE_ACKNOWLEDGMENTS;
     await until(
-      { what: `Acknowledgements by ${lagging.name}`, timeoutMs: EFFECT_MS, signal },
+      { what: `Acknowledgments by ${lagging.name}`, timeoutMs: EFFECT_MS, signal },
       async () => (await committed()) >= enough,
     );
     steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGMENTS} commits or more.`);

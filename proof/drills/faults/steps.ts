@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
-import type { Damage, Fault, Ground, Stage } from '../scenario.ts';
+import type { Damage, Fault, DrillContext, Stage } from '../scenario.ts';
 
-type StepsContext = Pick<Ground, 'now' | 'signal' | 'recording'>;
+type StepsContext = Pick<DrillContext, 'now' | 'signal' | 'recording'>;
 
 /** Records a fault's actions and observed effects as timestamped evidence. */
 export class Steps {
@@ -53,7 +53,7 @@ export class Steps {
  * @param act returns the nginx outage that it caused, if any
  */
 export const inSteps =
-  <S extends Ground = Stage>(
+  <S extends DrillContext = Stage>(
     act: (stage: S, steps: Steps) => Promise<EdgeFault | undefined | void>,
   ): Fault<S> =>
   async (stage) => {

@@ -3,10 +3,10 @@ import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Shown } from '../../history/entry.ts';
 import { LARGE_SCHEMA, triggerOn } from '../production/schema.ts';
-import type { Ground } from '../scenario.ts';
+import type { DrillContext } from '../scenario.ts';
 import { FLEET_DATABASE, primaryOf, withSql } from '../stack/table.ts';
 
-type Where = Pick<Ground, 'stack' | 'signal'>;
+type Where = Pick<DrillContext, 'stack' | 'signal'>;
 
 export const FLEET_USER = 'drill_fleet';
 const ENTRY = `${FLEET_DATABASE}.entry`;

@@ -4,7 +4,7 @@ import { plainProgress } from '../../../common/terminal/progress.ts';
 import { figuresOf, type Requests } from '../../load/requests.ts';
 import { Journal } from '../gateway/journal.ts';
 import { tableAt } from '../production/schema.ts';
-import type { Clients, Ground, Inspection, Reports } from '../scenario.ts';
+import type { Clients, DrillContext, Inspection, Reports } from '../scenario.ts';
 import { FleetClient } from './client.ts';
 import { Connections, type Host } from './connections.ts';
 import { checkCapacity, createFleetDatabase, readCounters, readEntries } from './database.ts';
@@ -18,7 +18,7 @@ const TRANSACTION_MS = 10_000;
 /** How many connections are opened at a time at startup, and checked at a time at the end. */
 const CONCURRENCY = 8;
 
-type Context = Omit<Ground, 'recording'>;
+type Context = Omit<DrillContext, 'recording'>;
 
 interface Plan {
   /** The host that the clients run on. The fleet takes ownership and disposes it. */

@@ -1,7 +1,7 @@
 import { DRILL_LOAD } from '../../load/load.ts';
 import { epochOf } from '../faults/failovers.ts';
 import { Steps } from '../faults/steps.ts';
-import type { Clients, Damage, Fault, Ground, Written } from '../scenario.ts';
+import type { Clients, Damage, Fault, DrillContext, Written } from '../scenario.ts';
 import type { FleetClient } from './client.ts';
 import type { Host } from './connections.ts';
 import { describeSessions } from './database.ts';
@@ -20,7 +20,7 @@ const INCREMENTERS = 3;
 const SILENT_MS = 15_000;
 
 /** The platform-specific operations of the fleet drills. */
-export interface FleetPlatform<S extends Ground> {
+export interface FleetPlatform<S extends DrillContext> {
   readonly host: (stage: S) => Promise<Host>;
   readonly killPrimary: Fault<S>;
   readonly prepareLoss?: (stage: S) => Promise<void>;
@@ -33,7 +33,7 @@ export interface FleetPlatform<S extends Ground> {
  * recovering the sessions can cause another failover.
  */
 const expectingFailovers = (
-  stage: Ground,
+  stage: DrillContext,
   fleet: Fleet,
   before: number,
   count: number,
@@ -56,7 +56,7 @@ const shared = (writers: number): Pick<Written, 'hasFleet' | 'onlyByName' | 'loa
   load: { ...DRILL_LOAD, writers, readers: 0, contenders: 0 },
 });
 
-const manyConnections = <S extends Ground>(platform: FleetPlatform<S>): Written<S> => ({
+const manyConnections = <S extends DrillContext>(platform: FleetPlatform<S>): Written<S> => ({
   ...shared(CONNECTIONS),
   name: 'gateway-fleet',
   says: 'kill -9 of the primary while 1,000 SQL clients use the gateway, 200 of them in a transaction',
@@ -77,7 +77,7 @@ const manyConnections = <S extends Ground>(platform: FleetPlatform<S>): Written<
   },
 });
 
-async function loseGateway<S extends Ground>(
+async function loseGateway<S extends DrillContext>(
   stage: S,
   fleet: Fleet,
   { silence }: FleetPlatform<S>,
@@ -119,7 +119,7 @@ async function loseGateway<S extends Ground>(
   return { ...damage, evidence: [sessions, ...damage.evidence], lockedMs };
 }
 
-function lostGateway<S extends Ground>(platform: FleetPlatform<S>): Written<S> {
+function lostGateway<S extends DrillContext>(platform: FleetPlatform<S>): Written<S> {
   const pooled = 20;
   let fleet: Fleet;
   return {
@@ -141,6 +141,6 @@ function lostGateway<S extends Ground>(platform: FleetPlatform<S>): Written<S> {
 }
 
 /** The drills with SQL clients that run on both platforms. */
-export const fleetDrills = <S extends Ground>(
+export const fleetDrills = <S extends DrillContext>(
   platform: FleetPlatform<S>,
 ): readonly Written<S>[] => [manyConnections(platform), lostGateway(platform)];

@@ -18,7 +18,7 @@ import { memberTls } from '../../../platform/kubernetes/member-tls.ts';
 import type { Pod } from '../../../platform/kubernetes/objects.ts';
 import { shardsIn } from '../../../platform/kubernetes/shards.ts';
 import { openSession } from '../../sql.ts';
-import type { Fault, Ground } from '../scenario.ts';
+import type { Fault, DrillContext } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
 import { refusalOfShards, type Common, type Stages } from '../stages.ts';
 import type { Commands } from './commands.ts';
@@ -33,7 +33,7 @@ export interface ClusterOptions {
 }
 
 /** The context in which a fault runs on Kubernetes. */
-export interface ClusterStage extends Ground {
+export interface ClusterStage extends DrillContext {
   readonly stack: Cluster;
 }
 

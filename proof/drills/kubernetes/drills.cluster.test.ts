@@ -6,7 +6,7 @@ import {
   PORTS,
   podNames,
 } from '../../../common/deployment/kubernetes.ts';
-import type { News, Part } from '../../../dashboard/protocol.ts';
+import type { DashboardEvent, Part } from '../../../dashboard/protocol.ts';
 import { Visitor } from '../../../dashboard/testing/visitor.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { Forwards } from '../../../platform/kubernetes/forwards.ts';
@@ -28,7 +28,7 @@ import { asRoot } from './testing/tls.ts';
  * skipped if its commands are not set.
  */
 
-type Shown = Extract<News, { kind: 'verdict' }>;
+type Shown = Extract<DashboardEvent, { kind: 'verdict' }>;
 const isPrimary = ({ role, state }: Part): boolean => role === 'primary' && state === 'up';
 
 const SETUP = { timeout: 600_000 };

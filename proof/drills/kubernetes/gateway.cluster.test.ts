@@ -35,7 +35,7 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
       if ((await installation.primary()) === to) return true;
       // The operator rejects this while a member catches up. If the retries time out, the last
       // rejection is the error's cause.
-      await kubernetesStack(NAMESPACE).tellOperator(command);
+      await kubernetesStack(NAMESPACE).sendToOperator(command);
       return false;
     };
     await waitFor(`${to} to be the primary`, isPrimary, STEP.timeoutMs, 1000);

@@ -199,7 +199,7 @@ const SWITCHOVER_MS = 45_000;
 export async function orderSwitchover({ stack }: ClusterStage, to?: string): Promise<string> {
   const body = to === undefined ? {} : { to };
   const request = { path: OPERATOR_API.switchover, body, timeoutMs: SWITCHOVER_MS };
-  return (await kubernetesStack(stack.kubectl.namespace).tellOperator(request)).text;
+  return (await kubernetesStack(stack.kubectl.namespace).sendToOperator(request)).text;
 }
 
 export const switchover: ClusterFault = inSteps(async (stage, steps) => {

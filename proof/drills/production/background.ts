@@ -5,7 +5,7 @@ import type { Wrong } from '../../history/wrong.ts';
 import { CONNECTIONS, Fleet } from '../fleet/fleet.ts';
 import { onThisMachine } from '../fleet/local.ts';
 import { failuresIn } from '../judge.ts';
-import type { Bounds, Findings, Ground } from '../scenario.ts';
+import type { Bounds, Findings, DrillContext } from '../scenario.ts';
 import { Stack } from '../stack/stack.ts';
 
 interface Background extends AsyncDisposable {
@@ -22,7 +22,7 @@ interface Background extends AsyncDisposable {
  * separate history, so that their writes cannot hide a write gap in the drill's history.
  * @returns undefined without `--production`
  */
-export async function startBackground(stage: Ground): Promise<Background | undefined> {
+export async function startBackground(stage: DrillContext): Promise<Background | undefined> {
   if (stage.own?.isProduction !== true) return undefined;
   const entries: Entry[] = [];
   const reports = { write: (entry: Entry) => void entries.push(entry), onEnd: () => undefined };

@@ -1,6 +1,6 @@
 import type { Connection } from 'mysql2/promise';
 import { plainProgress } from '../../../common/terminal/progress.ts';
-import type { Ground } from '../scenario.ts';
+import type { DrillContext } from '../scenario.ts';
 
 export const LARGE_SCHEMA = 'holdfast_tables';
 export const TABLES = 2000;
@@ -25,7 +25,7 @@ const programsOf = (table: string): readonly string[] => [
 /** Creates the schema of a large application. */
 export async function createLargeSchema(
   sql: Connection,
-  { signal, note }: Pick<Ground, 'signal' | 'note'>,
+  { signal, note }: Pick<DrillContext, 'signal' | 'note'>,
 ): Promise<void> {
   const progress = plainProgress(note);
   await sql.query(`CREATE DATABASE ${LARGE_SCHEMA}`);

@@ -30,7 +30,7 @@ const STOP_MS = 45_000;
 export type StackKind = 'any stack' | 'its own stack' | 'links' | 'disks' | 'clocks' | 'virtual IP';
 
 /** The options for creating a temporary stack. */
-export interface Wishes {
+export interface OwnStackOptions {
   readonly needs?: StackKind;
   readonly cache?: CacheLayer;
   /** The backup repository. By default, backups are off. */
@@ -88,7 +88,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
       maxShards = shards,
       production = false,
       settings,
-    }: Wishes,
+    }: OwnStackOptions,
     say: (line: string) => void = () => undefined,
   ): Promise<OwnStack> {
     const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-drill-'));

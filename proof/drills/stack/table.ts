@@ -1,7 +1,7 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../../common/names.ts';
-import type { Ground } from '../scenario.ts';
+import type { DrillContext } from '../scenario.ts';
 import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
 
 /** The database of the sysbench drill. */
@@ -23,7 +23,7 @@ export async function primaryOf(stack: StackUnderTest, signal: AbortSignal): Pro
 
 /** Waits until another member is the primary. @returns a sentence that names the new primary */
 export const primaryMovedFrom = (
-  { stack, signal }: Pick<Ground, 'stack' | 'signal'>,
+  { stack, signal }: Pick<DrillContext, 'stack' | 'signal'>,
   name: string,
   everyMs = 50,
 ): Promise<string> =>

@@ -10,7 +10,7 @@ import type { Figures } from '../../load/requests.ts';
 import { inSteps } from '../faults/steps.ts';
 import { details, isPassed } from '../results.ts';
 import { newMarker, runOnce } from '../run.ts';
-import { withoutTimeLimits, type AllowedFailures, type Ground } from '../scenario.ts';
+import { withoutTimeLimits, type AllowedFailures, type DrillContext } from '../scenario.ts';
 import type { StackUnderTest } from '../stack/under-test.ts';
 
 interface Setup {
@@ -27,9 +27,9 @@ interface Setup {
 export async function underLoad(
   t: TestContext,
   { stack, failures = 'none', load = CLUSTER_LOAD }: Setup,
-  act: (stage: Ground) => Promise<unknown>,
+  act: (stage: DrillContext) => Promise<unknown>,
 ): Promise<Figures> {
-  const fault = inSteps<Ground>(async (stage, steps) => {
+  const fault = inSteps<DrillContext>(async (stage, steps) => {
     steps.did('The action began.');
     await act(stage);
     steps.did('The action ended.');

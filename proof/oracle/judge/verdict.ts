@@ -38,7 +38,7 @@ interface Exchange {
   readonly step: Step;
   readonly response: Response;
   readonly risk: Risk;
-  readonly end: 'answered' | 'aborted' | 'refused' | 'closed';
+  readonly end: 'completed' | 'aborted' | 'refused' | 'closed';
   readonly onStock: readonly Step[];
 }
 
@@ -56,7 +56,7 @@ function exchangesOf(script: Script, seen: Transcript, stock: Transcript): reado
     hasIgnoredAbort = isIgnored && (hasIgnoredAbort || isAborted);
     const isOwn = isAborted || errno === 1235 || errno === 1290;
     if (!isOwn || errno === errorOf(stock.responses[index] ?? []))
-      return { ...sent, end: 'answered', onStock: [step] };
+      return { ...sent, end: 'completed', onStock: [step] };
     const onStock = failedRun(step, response, isAborted && !isIgnored);
     return { ...sent, end: isAborted ? 'aborted' : 'refused', onStock };
   });
@@ -90,7 +90,7 @@ function compare(
     const expected = mode === 'read-port' ? asReadOnly(direct) : direct;
     position += onStock.length;
     const difference =
-      end === 'answered' ? comparison.difference(expected, response, index >= at) : undefined;
+      end === 'completed' ? comparison.difference(expected, response, index >= at) : undefined;
     if (difference === undefined) continue;
     const mayLackCounts = index === at && timing !== 'idle' && isDdl(script, step);
     if (mayLackCounts && !comparison.difference(withoutCounts(expected), response, true)) continue;
@@ -121,7 +121,7 @@ function misplacedError(
     const text = `Step ${index + 1}: ${formatStep(step)}\n  gateway: ${response.at(-1)?.join(' ')}`;
     if (index === unwitting && script.retry === undefined)
       return { kind: 'silent', field: 'partial transaction', text };
-    if (end === 'answered') continue;
+    if (end === 'completed') continue;
     if (errorOf(response) === 1213) aborts += 1;
     if (index === repeated || aborts > MAX_RETRIES)
       return { kind: 'promise', field: 'lasting abort', text };
@@ -159,7 +159,7 @@ export async function judge(
       closest = finding;
   }
   const errors = exchanges.flatMap(({ end }, index) =>
-    end === 'answered' ? [] : [`Step ${index + 1}: ${end}`],
+    end === 'completed' ? [] : [`Step ${index + 1}: ${end}`],
   );
   const finding = closest && { ...closest, text: [...errors, closest.text].join('\n') };
   return { session, outcome, isRenumbered: false, finding };

@@ -219,7 +219,7 @@ const EPOCHS: readonly Mutant[] = [
   {
     name: 'row-unacknowledged',
     scenario: 'replay-acks',
-    rule: 'Commits wait for acknowledgements before the epoch row is written.',
+    rule: 'Commits wait for acknowledgments before the epoch row is written.',
     edits: [mysql('control', ',\n        GLOBAL rpl_semi_sync_source_enabled = ON`', '`')],
   },
 ];

@@ -99,7 +99,7 @@ export class SimulatedMysqld implements Mysqld {
     if (session.alive)
       this.world.network.send(
         session.toPeer,
-        () => session.answer(statement, outcome),
+        () => session.respond(statement, outcome),
         session.peer,
       );
   }

@@ -37,7 +37,7 @@ export interface ServerSession {
   readonly peer: Process;
   readonly toPeer: Way;
   /** Runs in the client when a response arrives. */
-  readonly answer: (statement: number, outcome: Outcome) => void;
+  readonly respond: (statement: number, outcome: Outcome) => void;
   /** Runs in the client when the connection is lost. */
   readonly loss: () => void;
   /** Whether the client is still connected. */

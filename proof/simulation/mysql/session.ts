@@ -95,7 +95,7 @@ function connect(
       waitTimeoutMs: 28_800_000,
       lockWaitMs: 31_536_000_000,
       mark: '',
-      answer: (statement, outcome) => client.answered(statement, outcome),
+      respond: (statement, outcome) => client.onResponse(statement, outcome),
       loss: () => client.lose(LOST),
     });
     const client = new ClientSession(caller.process, up, mysqld, server);
@@ -172,7 +172,7 @@ class ClientSession implements AdminSession {
     return promise;
   }
 
-  answered(statement: number, outcome: Outcome): void {
+  onResponse(statement: number, outcome: Outcome): void {
     const pending = this.#pending.get(statement);
     this.#pending.delete(statement);
     if (pending === undefined) return;

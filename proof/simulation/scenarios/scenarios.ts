@@ -33,7 +33,7 @@ const PRIMARY_DIES: readonly Scenario[] = [
   ),
   scenario(
     'stale-role-reads',
-    'P commits without an acknowledgement, dies, comes back read-only and looks like a replica.',
+    'P commits without an acknowledgment, dies, comes back read-only and looks like a replica.',
     [fault(5000, 'isolate-from-members', 0, 3000), fault(5200, 'kill', 0, 4000)],
   ),
   scenario(
@@ -144,7 +144,7 @@ const HALF_DONE: readonly Scenario[] = [
   ),
   scenario(
     'half-open-lock',
-    'The operator dies while its epoch row waits for an acknowledgement.',
+    'The operator dies while its epoch row waits for an acknowledgment.',
     [
       fault(5000, 'kill', 0, 6000),
       at(5000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 2500]),
@@ -570,7 +570,7 @@ const OLD_COMMITS: readonly Scenario[] = [
   scenario(
     'row-on-the-errant-alone',
     'P is errant, and the only follower when R2 is promoted. P applies the epoch row, but its ' +
-      'acknowledgement is lost. The row hangs on R2, so only P shows it.',
+      'acknowledgment is lost. The row hangs on R2, so only P shows it.',
     [
       fault(5000, 'isolate-from-members', 0, 2000),
       fault(5400, 'freeze', 0, 4000),
@@ -742,7 +742,7 @@ export const BYPASSES: readonly Scenario[] = [
   ),
   scenario(
     'reset-primary-and-commits',
-    'P is reset, and a late acknowledgement lets its next commits succeed with the GTIDs 1, 2, …',
+    'P is reset, and a late acknowledgment lets its next commits succeed with the GTIDs 1, 2, …',
     [fault(5000, 'reset-gtids', 0, 1), fault(5001, 'stale-ack', 0, 1)],
     { gapMs: 2500, load: { writers: 2, pauseMs: 40 } },
   ),

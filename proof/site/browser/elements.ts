@@ -23,7 +23,7 @@ const SCENARIOS = [
 ];
 
 const TELLER = `<h2>How such systems lose data</h2>
-<menu class="stories">${SCENARIOS.map(
+<menu class="scenarios">${SCENARIOS.map(
   ([name, title]) => `<li><button data-tell="${name}">${title}</button></li>`,
 ).join('')}</menu>`;
 
@@ -47,7 +47,7 @@ const PLAYER = `<section class="player" aria-label="Time">
  * Adapts the dashboard's HTML: removes components that are not simulated, and adds the controls.
  */
 export function arrangePage(): void {
-  const gone = '.redis, .layer, [data-story=master-kill], [data-story=one-of-everything]';
+  const gone = '.redis, .layer, [data-scenario=master-kill], [data-scenario=one-of-everything]';
   for (const element of all(gone)) (element.closest('li') ?? element).remove();
   all('.layers')[0]?.insertAdjacentHTML('beforeend', CLIENTS);
   all('.teller')[0]?.insertAdjacentHTML('beforeend', TELLER);

@@ -7,7 +7,7 @@ import { offer } from '../../../dashboard/browser/actions.ts';
 import { all, byId, write } from '../../../dashboard/browser/elements.ts';
 import { draw, refuse } from '../../../dashboard/browser/picture.ts';
 import { markNews, record } from '../../../dashboard/browser/timeline.ts';
-import type { News, Scenario } from '../../../dashboard/protocol.ts';
+import type { DashboardEvent, Scenario } from '../../../dashboard/protocol.ts';
 import { SLOWED } from '../../../dashboard/world/playhead.ts';
 import { TrafficMemory } from '../../../dashboard/world/traffic.ts';
 import { headlineOf, type Headline } from '../../../dashboard/world/words.ts';
@@ -28,7 +28,7 @@ arrangePage();
 let world = new World();
 let traffic = new TrafficMemory();
 /** All events so far, kept to rebuild the view model when the user seeks backward. */
-let events: News[] = [];
+let events: DashboardEvent[] = [];
 let latest: WorkerResponse | undefined;
 /** The latest simulated time that playback has reached, in milliseconds. */
 let furthest = 0;
@@ -209,12 +209,7 @@ const TIME: Readonly<Record<string, () => Promise<void> | void>> = {
 };
 
 /** Handles a click on any button other than the playback controls. */
-function press({
-  do: action,
-  part = '',
-  story: scenario,
-  tell,
-}: DOMStringMap): Promise<void> | void {
+function press({ do: action, part = '', scenario, tell }: DOMStringMap): Promise<void> | void {
   if (tell !== undefined) return begin(tell);
   if (action === 'leave') return begin(CALM);
   isPaused = false;

@@ -1,4 +1,4 @@
-import type { Details, News, Order } from '../../../dashboard/protocol.ts';
+import type { Details, DashboardEvent, Order } from '../../../dashboard/protocol.ts';
 import type { Start } from '../start.ts';
 
 /** A request from the page to the simulation worker. Each gets exactly one response. */
@@ -15,7 +15,7 @@ export type WorkerRequest =
 export interface WorkerResponse {
   /** Simulated time, ms. */
   readonly now: number;
-  readonly news: readonly News[];
+  readonly news: readonly DashboardEvent[];
   /** The inputs that reproduce the current state. */
   readonly start: Start;
   /** The last line of the history. */

@@ -12,7 +12,7 @@ let live = new Live(CALM, turn);
 /** Builds a narrated scenario's start, one second before its first sentence. */
 function startOfScenario(name: string): Start {
   const scenario = NARRATED_SCENARIOS.find((one) => one.name === name);
-  if (scenario === undefined) throw new Error(`There is no story ${name}.`);
+  if (scenario === undefined) throw new Error(`There is no scenario ${name}.`);
   const {
     schedule,
     isUnfenced,

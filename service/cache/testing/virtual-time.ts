@@ -100,7 +100,7 @@ export function call<T>(time: VirtualTime, { owner, act, timeoutMs }: Call<T>): 
       );
     // A process can be frozen between deciding to send and sending.
     time.after(time.random() / 2, () => time.after(way(time), arrive), owner);
-    time.after(timeoutMs, () => reject(new Error(`no answer within ${timeoutMs} ms`)), owner);
+    time.after(timeoutMs, () => reject(new Error(`no response within ${timeoutMs} ms`)), owner);
   });
 }
 

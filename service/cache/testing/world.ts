@@ -269,7 +269,7 @@ class Client {
     const startedAt = time.now();
     const context = { signal: over.signal, newest, ...(own && { seen: own.position }) };
     const read = await responseOf(web, key, context).catch(() => undefined);
-    if (read === undefined) return count('no answer');
+    if (read === undefined) return count('no response');
     count(read.freshness === undefined ? `read: ${read.source}` : 'read: may be old');
     if (read.freshness !== undefined) return undefined;
     const due = newest ? startedAt : startedAt - ALLOWED_MS;

@@ -29,10 +29,10 @@ const put = (path: string, body: object, headers: Ask['headers'] = {}): Promise<
 
 async function create(
   body: object,
-): Promise<{ readonly path: string; readonly answer: ApiResponse }> {
+): Promise<{ readonly path: string; readonly response: ApiResponse }> {
   const response = await post(body);
   assert.equal(response.status, 201, response.body);
-  return { path: String(response.headers.location), answer: response };
+  return { path: String(response.headers.location), response };
 }
 
 function assertProblem(
@@ -60,7 +60,7 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
     sold_time: '2016-05-07T10:00:00+10:00',
     bedrooms: 3,
   };
-  const { path, answer: response } = await create(sent);
+  const { path, response } = await create(sent);
   const id = Number(path.split('/').at(-1));
   const whole = {
     id,
@@ -93,7 +93,7 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
 });
 
 test('a matching If-None-Match gets 304, and HEAD returns no body', LIMIT, async () => {
-  const { path, answer: response } = await create({ address: 'known' });
+  const { path, response } = await create({ address: 'known' });
   const etag = String(response.headers.etag);
   const getUnless = (known: string, from = path): Promise<ApiResponse> =>
     call('GET', from, { headers: { 'if-none-match': known } });
@@ -138,7 +138,7 @@ test('serves identical responses from the cache until a write changes them', LIM
 });
 
 test('If-Match prevents a lost update between two editors', LIMIT, async () => {
-  const { path, answer: response } = await create({ address: 'edited' });
+  const { path, response } = await create({ address: 'edited' });
   const etag = String(response.headers.etag);
   const first = await put(path, { address: 'by the first' }, { 'if-match': etag });
   assert.equal(first.status, 200);

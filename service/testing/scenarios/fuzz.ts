@@ -22,7 +22,9 @@ const send = (sent: Buffer, isWhole: boolean): Promise<string> =>
     const socket = connect(web.port, '127.0.0.1');
     let text = '';
     const impatience = isWhole ? undefined : setTimeout(() => socket.end(), PATIENCE_MS);
-    socket.setTimeout(20_000, () => socket.destroy(new Error('no answer and no end within 20 s')));
+    socket.setTimeout(20_000, () =>
+      socket.destroy(new Error('no response and no end within 20 s')),
+    );
     socket.on('data', (chunk) => {
       text += chunk.toString('latin1');
     });

@@ -14,7 +14,7 @@ import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
 import { readSecrets, type Secrets } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
-import { type StackParts } from './parts.ts';
+import { type StackDependencies } from './parts.ts';
 
 /** The hooks that stop a member. They also work for an orphan of a killed supervisor. */
 export function mysqlStop(
@@ -30,12 +30,12 @@ export function mysqlStop(
   };
 }
 
-const optionsOf = (parts: StackParts): UserOptions => ({
+const optionsOf = (parts: StackDependencies): UserOptions => ({
   ...parts.config.settings.mysql.config,
   ...(usesLowerCaseNames(parts) && { lower_case_table_names: 1 }),
 });
 
-export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
+export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec {
   const { dataDir, config, secrets } = parts;
   const name = `mysql-${index}`;
   const { mysqld, mysql } = mysqlOf(parts, name);
@@ -93,12 +93,12 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
 }
 
 /** The admin ports of the other members. */
-const peersOf = ({ config }: StackParts, name: string): readonly number[] =>
+const peersOf = ({ config }: StackDependencies, name: string): readonly number[] =>
   membersFrom(config.basePort)
     .filter((member) => member.name !== name)
     .map(({ adminPort }) => adminPort);
 
-function repairOf(parts: StackParts, index: number): MemberRepair {
+function repairOf(parts: StackDependencies, index: number): MemberRepair {
   const { dataDir } = parts;
   const paths = pathsIn(dataDir);
   const name = `mysql-${index}`;

@@ -5,11 +5,11 @@ import { portsOfWeb } from '../../links/addresses.ts';
 import { drainNginx, prepareNginx, reloadNginx, workerUser } from '../../nginx.ts';
 import type { ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, pathsIn, portsFrom } from '../layout.ts';
-import { apiPrograms, PATIENCE, type StackParts } from './parts.ts';
+import { apiPrograms, PATIENCE, type StackDependencies } from './parts.ts';
 
 /** @param overrides for an nginx that runs in a network namespace */
 export function nginxSpec(
-  parts: StackParts,
+  parts: StackDependencies,
   index: number,
   overrides: Partial<NginxSettings> = {},
 ): ProcessSpec {

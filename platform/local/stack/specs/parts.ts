@@ -9,7 +9,7 @@ import { type Secrets } from '../data-directory.ts';
 /** The default timeouts after which a process that serves HTTP is considered hung. */
 export const PATIENCE: Patience = { silentMs: 2000, busyMs: 10_000 };
 
-export interface StackParts {
+export interface StackDependencies {
   /** Absolute path. */
   readonly dataDir: string;
   readonly config: LocalConfig;
@@ -27,7 +27,7 @@ export interface StackParts {
 }
 
 /** The programs for a Redis or nginx process. */
-export function apiPrograms({ programs }: StackParts): Programs {
+export function apiPrograms({ programs }: StackDependencies): Programs {
   if ('nginx' in programs) return programs;
   throw new Error('A database-only stack has neither Redis nor nginx.');
 }

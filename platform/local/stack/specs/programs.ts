@@ -19,7 +19,7 @@ import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-directory.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
-import { PATIENCE, type StackParts } from './parts.ts';
+import { PATIENCE, type StackDependencies } from './parts.ts';
 
 /** One of holdfast's own programs that serves HTTP. */
 interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopTimeoutMs'> {
@@ -72,7 +72,7 @@ function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
 }
 
 /** A program that connects to every shard. */
-function specForAllShards(parts: StackParts, { env, ...program }: OwnProgram): ProcessSpec {
+function specForAllShards(parts: StackDependencies, { env, ...program }: OwnProgram): ProcessSpec {
   const { dataDir, shards = 1 } = parts;
   return {
     ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
@@ -82,7 +82,7 @@ function specForAllShards(parts: StackParts, { env, ...program }: OwnProgram): P
   };
 }
 
-export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessSpec {
+export function operatorSpec({ dataDir, config, secrets }: StackDependencies): ProcessSpec {
   const port = portsFrom(config.basePort).operator;
   const env = {
     NAME: 'operator',
@@ -91,7 +91,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessS
     MYSQL_MEMBERS: membersText(membersForOperator(config)),
     MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
     MYSQL_REPLICATION_PASSWORD: secrets.mysql.replication,
-    INITIALISED_MARK: pathsIn(dataDir).initialisedMark,
+    INITIALISED_MARK: pathsIn(dataDir).initializedMark,
   };
   return ownSpec(dataDir, {
     name: 'operator',
@@ -105,7 +105,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessS
   });
 }
 
-export function backupSpec(parts: StackParts): ProcessSpec {
+export function backupSpec(parts: StackDependencies): ProcessSpec {
   const { dataDir, config, secrets, backupPassword = '' } = parts;
   const { backupRepository = '' } = config;
   const port = portsFrom(config.basePort).backup;
@@ -144,7 +144,7 @@ export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
     patience: { silentMs: 30_000, busyMs: 120_000 },
   });
 
-export function webSpec(parts: StackParts, index: number): ProcessSpec {
+export function webSpec(parts: StackDependencies, index: number): ProcessSpec {
   const { config, secrets, dataDir } = parts;
   const ports = portsFrom(config.basePort);
   const name = `web-${index}`;
@@ -173,7 +173,7 @@ export function webSpec(parts: StackParts, index: number): ProcessSpec {
   });
 }
 
-export function gatewaySpec(parts: StackParts, index: number): ProcessSpec {
+export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpec {
   const { config, dataDir, shards = 1 } = parts;
   const name = `gateway-${index}`;
   const directory = pathsIn(dataDir).process(name);
@@ -219,7 +219,7 @@ export const gatewayInstallLaunch = (
       .operator,
   });
 
-const migrationLaunch = (file: string, { config, secrets }: StackParts): Launch =>
+const migrationLaunch = (file: string, { config, secrets }: StackDependencies): Launch =>
   ownLaunch(file, {
     MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
     MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
@@ -228,7 +228,7 @@ const migrationLaunch = (file: string, { config, secrets }: StackParts): Launch 
   });
 
 /** The variables for a program that connects to one shard, with the current password. */
-function accessTo({ dataDir, config }: StackParts, shard: number): OwnProgram['env'] {
+function accessTo({ dataDir, config }: StackDependencies, shard: number): OwnProgram['env'] {
   const { mysql } = readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets);
   return {
     MYSQL_MEMBERS: membersText(membersFrom(shardBasePort(config.basePort, shard))),
@@ -239,18 +239,18 @@ function accessTo({ dataDir, config }: StackParts, shard: number): OwnProgram['e
 }
 
 /** The program that migrates a cluster's schema and initializes it as the given shard. */
-export const shardMigrationLaunch = (parts: StackParts, shard: number): Launch =>
+export const shardMigrationLaunch = (parts: StackDependencies, shard: number): Launch =>
   ownLaunch('service/migrate.ts', { ...accessTo(parts, shard), SHARD: String(shard) });
 
 /** The program that makes the API start writing to all shards. */
-export const growLaunch = (parts: StackParts): Launch =>
+export const growLaunch = (parts: StackDependencies): Launch =>
   ownLaunch('service/shards/grow-process.ts', { ...accessTo(parts, 0), ...shardVariables(parts) });
 
 /**
  * The one-shot programs that prepare the database at each start, keyed by a description for
  * messages.
  */
-export function setupLaunches(parts: StackParts): Readonly<Record<string, Launch>> {
+export function setupLaunches(parts: StackDependencies): Readonly<Record<string, Launch>> {
   const { settings } = parts.config;
   return {
     ...(!settings.databaseOnly && {

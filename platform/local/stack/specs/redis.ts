@@ -5,11 +5,11 @@ import { prepareRedis, prepareSentinel } from '../../redis/start.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import type { LocalConfig } from '../config.ts';
 import { inherited, numbered, pathsIn, portsFrom } from '../layout.ts';
-import { apiPrograms, type StackParts } from './parts.ts';
+import { apiPrograms, type StackDependencies } from './parts.ts';
 
 /** The spec fields that all Redis servers and Sentinels share. */
 function redisBase(
-  parts: StackParts,
+  parts: StackDependencies,
   name: string,
   port: number,
 ): Omit<ProcessSpec, 'kind' | 'launch'> {
@@ -37,7 +37,7 @@ export const endpointsOf = (
     port: portsFrom(basePort)[kind](index),
   }));
 
-export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
+export function redisSpec(parts: StackDependencies, self: Named): ProcessSpec {
   const { dataDir, config, secrets } = parts;
   const { redisServer } = apiPrograms(parts);
   const [firstMaster = self] = endpointsOf('redis', config);
@@ -59,7 +59,7 @@ export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
   };
 }
 
-export function sentinelSpec(parts: StackParts, self: Named): ProcessSpec {
+export function sentinelSpec(parts: StackDependencies, self: Named): ProcessSpec {
   const { dataDir, config, secrets } = parts;
   const { redisServer } = apiPrograms(parts);
   const servers = endpointsOf('redis', config);

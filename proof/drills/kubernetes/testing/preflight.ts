@@ -16,7 +16,7 @@ async function preflight(): Promise<void> {
   );
   await runProgram(['kubectl', 'get', '--raw', '/readyz'], options).catch((error: unknown) => {
     throw new Problem(
-      `The cluster of the context ${context.trim()} does not answer: ${(error as Error).message}`,
+      `The cluster of the context ${context.trim()} does not respond: ${(error as Error).message}`,
       { cause: error },
     );
   });

@@ -41,8 +41,8 @@ interface Lease {
   };
 }
 
-/** Options for {@link LeaseKeeper}. */
-export interface LeaseKeeperOptions {
+/** Options for {@link LeaseRenewer}. */
+export interface LeaseRenewerOptions {
   readonly api: Api;
   /** The API path of the namespace's Leases. `name` selects one of them. */
   readonly path: string;
@@ -57,8 +57,8 @@ export interface LeaseKeeperOptions {
 }
 
 /** Acquires the Kubernetes Lease when it is free, and renews it. `lease.ts` has the rules. */
-export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+export class LeaseRenewer {
+  readonly #options: LeaseRenewerOptions;
   #state: LeaseState;
   #lease: Lease | undefined;
   #working: Promise<void> | undefined;
@@ -66,7 +66,7 @@ export class LeaseKeeper {
   #stopped = false;
   #cancel: (() => void) | undefined;
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(options: LeaseRenewerOptions) {
     this.#options = options;
     this.#state = unseen(options.me, options.clock.now());
   }

@@ -24,7 +24,7 @@ interface Platform {
  * Runs a follower while a migration is assigned, and caches its status so that callers never wait
  * for the follower.
  */
-export class FollowerKeeper {
+export class FollowerSupervisor {
   readonly #store: Store<Logins>;
   readonly #port: number;
   #assignment: Assignment | undefined;
