@@ -1,6 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { TimeoutError, until } from '../../../common/async/wait.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf, attached } from '../../../common/system/run.ts';
@@ -9,6 +11,24 @@ import { findMysql } from '../programs/programs.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import { requireStatus } from './running.ts';
+
+const WAIT = { what: 'Waiting for a primary', timeoutMs: 10_000, everyMs: 200, failOnError: true };
+
+/** The status names no primary during a failover, or while the primary is too busy to respond. */
+async function waitForPrimary(dataDir: string): Promise<MemberAddress> {
+  try {
+    return await until(WAIT, async () => {
+      const { basePort, operator } = await requireStatus(dataDir);
+      return membersFrom(basePort).find(({ name }) => name === operator?.primary);
+    });
+  } catch (cause) {
+    if (!(cause instanceof TimeoutError)) throw cause;
+    throw new Problem(
+      'No MySQL member is currently the primary. Check npx holdfast status, then retry.',
+      { code: 'NO_PRIMARY', cause },
+    );
+  }
+}
 
 /** Whether the mysql client's arguments select the user root, in any spelling. */
 const asksForRoot = (args: readonly string[]): boolean =>
@@ -24,14 +44,8 @@ const asksForRoot = (args: readonly string[]): boolean =>
  * @param args options to pass to the client
  */
 export async function mysql(dataDir: string, args: readonly string[]): Promise<number> {
-  const { basePort, operator } = await requireStatus(dataDir);
+  const primary = await waitForPrimary(dataDir);
   const passwords = readSecrets(pathsIn(dataDir).secrets).mysql;
-  const primary = membersFrom(basePort).find(({ name }) => name === operator?.primary);
-  if (primary === undefined)
-    throw new Problem(
-      'No MySQL member is currently the primary. Check npx holdfast status, then retry.',
-      { code: 'NO_PRIMARY' },
-    );
   const { mysql: client } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
   const options = asksForRoot(args)
     ? [

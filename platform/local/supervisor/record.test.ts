@@ -39,6 +39,6 @@ test("reports an error if the record's path is a directory", () => {
   mkdirSync(path);
   assert.throws(() => readRecord(path), {
     name: 'Problem',
-    message: `Reading what runs in ${path} failed: a directory exists where a file is expected. Move it, or choose another directory.`,
+    message: `Reading the process list in ${path} failed: a directory exists where a file is expected. Move it, or choose another directory.`,
   });
 });

@@ -43,7 +43,7 @@ export function readRecord(path: string): SupervisorRecord | undefined {
     // Only a power loss can leave a truncated record, and no process survives that.
     if (error instanceof SyntaxError) return undefined;
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw diskProblem(error, 'Reading what runs', path);
+    throw diskProblem(error, 'Reading the process list', path);
   }
 }
 
@@ -54,7 +54,7 @@ export function writeRecord(path: string, record: SupervisorRecord): void {
     writeFileSync(next, `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(next, path);
   } catch (error) {
-    throw diskProblem(error, 'Writing down what runs', path);
+    throw diskProblem(error, 'Writing the process list', path);
   }
 }
 
