@@ -32,29 +32,37 @@ test('an API server accepts every manifest without a warning', LIMIT, () => {
   assert.equal(out.trim().split('\n').length, Object.values(files).flat().length);
 });
 
-test('a second apply changes nothing', LIMIT, () => {
-  const small = [
-    ...first,
-    ...(files['20-settings.yaml'] ?? []),
-    ...(files['30-network.yaml'] ?? []),
-  ];
-  kubectl(['apply', '-f', '-'], small);
-  assert.deepEqual(
-    kubectl(['apply', '-f', '-'], small)
-      .out.trim()
-      .split('\n')
-      .filter((line) => !line.endsWith(' unchanged')),
-    [],
-  );
-});
+test(
+  'a second kubectl apply of the same manifests reports every object as unchanged',
+  LIMIT,
+  () => {
+    const small = [
+      ...first,
+      ...(files['20-settings.yaml'] ?? []),
+      ...(files['30-network.yaml'] ?? []),
+    ];
+    kubectl(['apply', '-f', '-'], small);
+    assert.deepEqual(
+      kubectl(['apply', '-f', '-'], small)
+        .out.trim()
+        .split('\n')
+        .filter((line) => !line.endsWith(' unchanged')),
+      [],
+    );
+  },
+);
 
-test('a server-side apply does not conflict with a client-side one', LIMIT, () => {
-  const workloads = (Object.values(files).flat() as readonly Workload[])
-    .filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet')
-    .map(({ spec, ...rest }) => ({ ...rest, spec: { ...spec, replicas: 0 } }));
-  kubectl(['apply', '-f', '-'], workloads);
-  const { out, error } = kubectl(['apply', '--server-side', '-f', '-'], workloads);
-  kubectl(['delete', '-f', '-'], workloads);
-  assert.equal(error, '');
-  assert.equal(out.match(/serverside-applied/g)?.length, 8);
-});
+test(
+  'a server-side apply of the workloads after a client-side apply reports no conflict',
+  LIMIT,
+  () => {
+    const workloads = (Object.values(files).flat() as readonly Workload[])
+      .filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet')
+      .map(({ spec, ...rest }) => ({ ...rest, spec: { ...spec, replicas: 0 } }));
+    kubectl(['apply', '-f', '-'], workloads);
+    const { out, error } = kubectl(['apply', '--server-side', '-f', '-'], workloads);
+    kubectl(['delete', '-f', '-'], workloads);
+    assert.equal(error, '');
+    assert.equal(out.match(/serverside-applied/g)?.length, 8);
+  },
+);

@@ -55,7 +55,7 @@ before(async () => {
 after(() => space.remove(), LIMIT);
 
 test(
-  'without a primary, a damaged member reports the error and the repair command',
+  'while no primary runs, a member with damaged data keeps it, and reports the error and a repair command',
   LIMIT,
   async () => {
     damage('mysql-1', 'echo damage >mysqld-auto.cnf');
@@ -82,9 +82,11 @@ test(
     follow('mysql-1');
     follow('mysql-2');
     await until('the table', () => sql('mysql-2', 'SELECT COUNT(*) FROM shop.item') === '0');
-    // A dirty page of a deleted file would crash the shutdown.
+    // Flushes the table before its file is deleted, because a remaining dirty page would crash
+    // mysqld at shutdown.
     sql('mysql-2', 'FLUSH TABLES shop.item FOR EXPORT; UNLOCK TABLES');
-    // After a clean shutdown, mysqld starts without the tablespace, and is stopped for the repair.
+    // After a clean shutdown, mysqld starts despite the missing tablespace. The entrypoint must
+    // detect that, and stop mysqld to move the data aside.
     sh('mysql-2', 'rm /var/lib/mysql/data/shop/item.ibd');
     sql('mysql-2', 'RESTART');
     await until('a copy', () => copiesOf('mysql-2') === 1);

@@ -10,7 +10,10 @@ const API_WORKLOADS: readonly string[] = ['web', 'edge', 'redis', 'sentinel'];
 export const isForApi = (manifest: unknown): boolean =>
   API_WORKLOADS.includes((manifest as Manifest | null)?.metadata?.labels?.[LABELS.component] ?? '');
 
-/** The connections between the workloads that an installation has. */
+/**
+ * The connections that the NetworkPolicies must allow. With `databaseOnly`, those of the API, nginx
+ * and Redis are left out.
+ */
 export const connectionsInUse = (settings: Settings): readonly Connection[] =>
   connectionsFor(settings).filter(
     ({ from, to }) =>

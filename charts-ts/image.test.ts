@@ -60,7 +60,7 @@ const ENTRIES = [
   'gateway/install-process.ts',
 ];
 
-test('the pods for backups get every directory that their programs load', () => {
+test("the backup pod's init container copies every source directory that the backup programs import", () => {
   const copied = toolContainers(DEFAULTS)[0]?.command?.join(' ').split(' ') ?? [];
   const files = ENTRIES.filter((entry) => entry.startsWith('backup/')).flatMap((entry) => [
     ...loadedBy(entry).files,
@@ -108,7 +108,7 @@ test('the keepalived image contains every module that its pods load', () => {
   );
 });
 
-test('the image compiles each program with the options of its container', () => {
+test('the Dockerfile precompiles each program with the same Node options that its container uses', () => {
   const pods = (Object.values(manifestsOf(DEFAULTS)).flat() as readonly V1Deployment[]).flatMap(
     ({ spec }) => spec?.template?.spec?.containers ?? [],
   );
@@ -119,7 +119,7 @@ test('the image compiles each program with the options of its container', () => 
   for (const command of commands) assert.ok(read('Dockerfile').includes(`${command} `), command);
 });
 
-test('the image contains only the listed files, and runs as a non-root user', () => {
+test('the image copies only paths that .dockerignore allows, and runs as a non-root user', () => {
   assert.match(read('.dockerignore'), /^\*$/m);
   for (const path of COPIED)
     assert.ok(read('.dockerignore').includes(`!${path.split('/')[0]}\n`), path);

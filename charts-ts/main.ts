@@ -30,7 +30,7 @@ interface SynthOptions extends Sources {
   /** The directory for the manifests. */
   readonly out: string;
   readonly namespace?: string;
-  /** Whether `namespace` overrides the setting. */
+  /** True if the user passed a namespace option, which then overrides the `namespace` setting. */
   readonly hasNamespace?: boolean;
 }
 
@@ -50,8 +50,8 @@ export async function synth(options: SynthOptions): Promise<number> {
       throw new ConfigError([...forbidden, remedy]);
     }
     refuseFewerShards(previous, all, directory);
-    // The first file marks the directory as synth output that is safe to empty, so it is deleted
-    // last.
+    // Deletes in reverse order. The first manifest file is how synth recognizes its own output
+    // directory, so that file must remain if this loop is interrupted.
     for (const name of readdirSync(directory).toSorted().toReversed())
       rmSync(join(directory, name));
     writeManifests(all, directory);
@@ -141,7 +141,10 @@ export function manifestsIn(directory: string): readonly unknown[] {
     );
 }
 
-/** The immutable settings of a StatefulSet, keyed by their path below the workload's settings. */
+/**
+ * Reads the volume size and storage class of a StatefulSet, which Kubernetes does not allow to
+ * change. The keys are the names of the corresponding settings.
+ */
 const fixedIn = ({ spec }: V1StatefulSet): Readonly<Record<string, string>> => {
   const claim = spec?.volumeClaimTemplates?.[0]?.spec;
   return {

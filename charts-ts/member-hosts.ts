@@ -23,7 +23,10 @@ const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 /** Replaces the /etc/hosts that the kubelet would mount, which only root may write. */
 const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
 
-/** `hosts.sh` for an installation. */
+/**
+ * The script that writes the MySQL members' ClusterIPs to a pod's hosts file: `hosts.sh`, preceded
+ * by this installation's member names and DNS domain.
+ */
 export const hostsScript = (settings: Settings): string =>
   `members='${podNames('mysql').join(' ')}'\ndomain=${domainOf(settings)}\n${script('hosts.sh')}`;
 
@@ -36,7 +39,9 @@ export const memberHostsConfig = (settings: Settings): Manifest =>
     data: { 'hosts.sh': hostsScript(settings) },
   }) satisfies V1ConfigMap;
 
-/** One Service for each member. */
+/**
+ * One ClusterIP Service for each MySQL pod, which gives it an address that survives pod restarts.
+ */
 export function memberServices(): readonly Manifest[] {
   const ports = [servicePort('mysql', PORTS.mysql), servicePort('mysql-admin', PORTS.mysqlAdmin)];
   return podNames('mysql').map((pod) => podService('mysql', pod, ports));

@@ -23,7 +23,7 @@ test("MySQL's buffer and cache sizes scale with the pod's memory", () => {
   assert.equal(sizes('64Gi', '1000Gi'), '32768M 4096M 16384 1024M 32');
 });
 
-test("a large member keeps MySQL's defaults for rollback segments and log writer threads", () => {
+test("a member with 64 GiB of memory keeps MySQL's defaults for rollback segments and log writer threads", () => {
   const options = (memory) =>
     mysqlFiles(settingsFrom([{ mysql: { resources: { memory } } }]))['my.cnf'].match(
       /(?:rollback_segments|log_writer_threads) = .*/g,
@@ -47,11 +47,11 @@ test('the redo log stays small on a small volume', () => {
   assert.equal(sizes('8Gi', '2Gi'), '4096M 64M 4096 256M 8');
 });
 
-test('caches use only the memory that a configured buffer pool leaves', () => {
+test("with an explicit mysql.bufferPoolMiB, MySQL's other caches shrink to fit the remaining memory", () => {
   assert.equal(sizes('8Gi', '100Gi', { bufferPoolMiB: 7700 }), '7700M 1024M 400 16M 8');
 });
 
-test('the default buffer pool always leaves room for full instrumentation', () => {
+test('the default buffer pool size leaves enough memory for performanceSchema: full', () => {
   for (let memory = 878; memory < 1400; memory += 73)
     assert.doesNotThrow(() => sizes(`${memory}Mi`, '2Gi', { performanceSchema: 'full' }));
 });

@@ -42,18 +42,22 @@ test(
   },
 );
 
-test('mysqld is restarted within the container', LIMIT, async () => {
-  const pid = mysqldPid();
-  const uuid = sql('SELECT @@server_uuid');
-  sh(`kill -9 ${pid}`);
-  await until('another mysqld', () => mysqldPid() !== pid && sql('SELECT 1') === '1');
-  const second = mysqldPid();
-  sql('RESTART');
-  await until('a third mysqld', () => mysqldPid() !== second && sql('SELECT 1') === '1');
-  assert.equal(sql('SELECT @@server_uuid'), uuid);
-  assert.equal(state('.status.containerStatuses[0].restartCount'), '0');
-  assert.notEqual(sh('ls /var/lib/mysql/binlogs-kept/*/'), '');
-});
+test(
+  'after SIGKILL or RESTART, the entrypoint starts mysqld again without a container restart',
+  LIMIT,
+  async () => {
+    const pid = mysqldPid();
+    const uuid = sql('SELECT @@server_uuid');
+    sh(`kill -9 ${pid}`);
+    await until('another mysqld', () => mysqldPid() !== pid && sql('SELECT 1') === '1');
+    const second = mysqldPid();
+    sql('RESTART');
+    await until('a third mysqld', () => mysqldPid() !== second && sql('SELECT 1') === '1');
+    assert.equal(sql('SELECT @@server_uuid'), uuid);
+    assert.equal(state('.status.containerStatuses[0].restartCount'), '0');
+    assert.notEqual(sh('ls /var/lib/mysql/binlogs-kept/*/'), '');
+  },
+);
 
 /** Two clients: root, which can reconnect in offline_mode, and an ordinary account. */
 const CLIENTS = {
@@ -67,7 +71,7 @@ for (const [client, expected] of [
   ['root', 'sending SIGKILL'],
 ] as const) {
   test(
-    `sigterm-ok: a deleted pod never acknowledges a blocked commit to the ${client} client`,
+    `sigterm-ok: when the pod is deleted while a commit waits for a replica, the ${client} client gets an error instead of OK`,
     LIMIT,
     async (t) => {
       sql(
@@ -93,7 +97,8 @@ for (const [client, expected] of [
       );
       const uid = state('.metadata.uid');
       kubectl('delete', 'pod', POD, '--wait=false');
-      // The container may be gone before the client has printed anything.
+      // Checks only that no success was reported, because the container may be gone before the
+      // client prints its error.
       assert.doesNotMatch(await clientOutput, /Query OK/);
       assert.match(await error, /Lost connection|command terminated/);
       assert.match(await logged, new RegExp(expected));
@@ -106,7 +111,8 @@ for (const [client, expected] of [
 test('a replacement pod waits until its predecessor no longer uses the volume', LIMIT, async () => {
   const uid = state('.metadata.uid');
   kubectl('delete', 'pod', POD, '--force', '--grace-period=0', '--wait=false');
-  // Until the new container runs, `kubectl exec` with the pod's name still reaches the old one.
+  // Checks the pod's UID, because `kubectl exec` still reaches the old container until the new one
+  // runs.
   await until(
     'a new pod that answers',
     () => sh('echo $POD_UID') !== uid && sql('SELECT 1') === '1',

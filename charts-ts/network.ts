@@ -38,7 +38,10 @@ export interface Connection {
 
 const ALL = Object.values(WORKLOADS).filter((name) => name !== 'backup');
 
-/** Policies see the port of the DNS pods, not that of their Service. On OpenShift it is 5353. */
+/**
+ * A workload's connections to DNS. NetworkPolicies match the port of the DNS pods instead of their
+ * Service's, and on OpenShift that port is 5353.
+ */
 const names = (from: Workload): readonly Connection[] =>
   [53, 5353].flatMap((port): Connection[] => [
     { from, to: 'name-server', port, protocol: 'UDP', why: 'DNS' },
@@ -46,8 +49,8 @@ const names = (from: Workload): readonly Connection[] =>
   ]);
 
 /**
- * Every allowed connection that depends on no setting. Where the cluster enforces policies, only
- * those of {@link connectionsFor} pass.
+ * The connections that the NetworkPolicies always allow. {@link connectionsFor} adds those that
+ * depend on settings.
  */
 export const CONNECTIONS: readonly Connection[] = [
   ...ALL.flatMap(names),
@@ -133,8 +136,8 @@ const HTTPS_CONNECTION: Connection = {
 };
 
 /**
- * Cloud token services use port 443. The credential agents on EKS and GKE nodes use the other
- * ports.
+ * The ports that a pod needs to obtain cloud credentials: 443 for token services, and the others
+ * for the credential agents on EKS and GKE nodes.
  */
 const IDENTITY_PORTS = [443, 80, 988];
 
@@ -152,7 +155,7 @@ function toRepository(
   return [{ from, to: 'repository', port: portIn(repository), why: 'backups' }, ...identity];
 }
 
-/** All connections of an installation. */
+/** All network connections that the NetworkPolicies allow with these settings. */
 export const connectionsFor = ({
   backup,
   restore,
@@ -254,7 +257,9 @@ function applicationPeer({ namespaces, podLabel }: Applications): V1NetworkPolic
   };
 }
 
-/** @returns undefined when any address is allowed */
+/**
+ * The NetworkPolicy peer that selects one end of a connection, or undefined to allow any address.
+ */
 function peerOf(party: Connection['from'] | Connection['to']): V1NetworkPolicyPeer | undefined {
   const isWorkload = (name: string): name is Workload => Object.hasOwn(WORKLOADS, name);
   if (isWorkload(party)) return { podSelector: { matchLabels: selectorOf(party) } };

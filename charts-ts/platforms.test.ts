@@ -70,7 +70,7 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
   }
 });
 
-test('Redis has only soft spread constraints, because its claims can pin two pods to one node', () => {
+test('Redis has only soft topology spread constraints, because its volumes can pin two pods to one node', () => {
   const constraints = podsOf({}).get('redis')?.topologySpreadConstraints;
   assert.deepEqual(
     constraints?.map((one) => one.whenUnsatisfiable),
@@ -78,7 +78,7 @@ test('Redis has only soft spread constraints, because its claims can pin two pod
   );
 });
 
-test('required zone spreading exempts Redis, and nginx pods that are pinned to labeled nodes', () => {
+test('scheduling.zones: required does not apply to Redis, or to nginx pods that are pinned to labeled nodes', () => {
   const requiring = (settings: object): string =>
     [...podsOf(settings)]
       .filter(([, pod]) =>
@@ -95,7 +95,7 @@ test('required zone spreading exempts Redis, and nginx pods that are pinned to l
   );
 });
 
-test('objects that an administrator provides are left out, and nothing refers to them', () => {
+test('with the create.* settings off, the manifests have no Namespace, PriorityClass or NetworkPolicy', () => {
   const create = { namespace: false, priorityClasses: false, networkPolicies: false };
   const text = JSON.stringify(objectsOf({ create }));
   assert.doesNotMatch(text, /"Namespace"|"PriorityClass"|priorityClassName|"NetworkPolicy"/);
@@ -173,7 +173,7 @@ test('values that Kubernetes would refuse are refused before any manifest is wri
     assert.throws(() => settingsFrom([{ [path]: value }]), message, path);
 });
 
-test('annotations may have commas, in a map and on the command line', () => {
+test('values in edge.serviceAnnotations may contain commas, both in a map and in a key=value list', () => {
   for (const given of [{ subnets: 'a,b', internal: true }, 'subnets=a,b,internal=true']) {
     const { edge } = settingsFrom([{ 'edge.serviceAnnotations': given }]);
     assert.deepEqual(edge.serviceAnnotations, { subnets: 'a,b', internal: 'true' });

@@ -105,7 +105,8 @@ export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings,
   image: keyof Settings['images'],
   { cpu, memory }: { readonly cpu: string; readonly memory: string },
-  // mysqld and mysqlbinlog hold a compressed transaction in memory as a whole.
+  // Memory allowed above the request. mysqld and mysqlbinlog need it, because they hold a whole
+  // compressed transaction in memory.
   burstMiB = image === 'mysql' ? mysql.burstMemoryMiB : 0,
 ) =>
   ({

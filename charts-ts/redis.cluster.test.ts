@@ -106,26 +106,34 @@ test("a killed master restarts without wiping the replicas' data", LIMIT, async 
   assert.equal(redis(master, 'GET kept'), 'still');
 });
 
-slowTest('new Sentinels find the master when no other Sentinel knows it', LIMIT, async () => {
-  if ((await settled()) === 'redis-0') {
-    kubectl('delete', 'pod', 'redis-0');
-    await until('the pod is back', () => roleOf('redis-0') === 'slave');
-  }
-  const master = await settled();
-  kubectl('delete', 'pod', ...SENTINELS);
-  assert.equal(await settled(), master);
-});
+slowTest(
+  'after all Sentinel pods are deleted, the new Sentinels find the current Redis master',
+  LIMIT,
+  async () => {
+    if ((await settled()) === 'redis-0') {
+      kubectl('delete', 'pod', 'redis-0');
+      await until('the pod is back', () => roleOf('redis-0') === 'slave');
+    }
+    const master = await settled();
+    kubectl('delete', 'pod', ...SENTINELS);
+    assert.equal(await settled(), master);
+  },
+);
 
-test('a master that was demoted by mistake takes its role back', LIMIT, async (t) => {
-  const master = await settled();
-  redis(master, 'SET kept again');
-  // Leaves the Sentinels no replica to promote.
-  for (const pod of PODS) redis(pod, 'CONFIG SET replica-priority 0');
-  t.after(() => PODS.forEach((pod, n) => redis(pod, `CONFIG SET replica-priority ${100 + n}`)));
-  assert.equal(redis(master, `REPLICAOF ${host('redis-8')} 6379`), 'OK');
-  assert.equal(await settled(), master);
-  assert.equal(redis(master, 'GET kept'), 'again');
-});
+test(
+  'a Redis master that was made a replica of a missing server becomes master again, and keeps its data',
+  LIMIT,
+  async (t) => {
+    const master = await settled();
+    redis(master, 'SET kept again');
+    // Leaves the Sentinels no replica to promote.
+    for (const pod of PODS) redis(pod, 'CONFIG SET replica-priority 0');
+    t.after(() => PODS.forEach((pod, n) => redis(pod, `CONFIG SET replica-priority ${100 + n}`)));
+    assert.equal(redis(master, `REPLICAOF ${host('redis-8')} 6379`), 'OK');
+    assert.equal(await settled(), master);
+    assert.equal(redis(master, 'GET kept'), 'again');
+  },
+);
 
 test('exactly one master is elected after all pods are deleted', LIMIT, async () => {
   kubectl('delete', 'pod', ...PODS, ...SENTINELS, '--force', '--grace-period=0');

@@ -34,8 +34,8 @@ const isOnEdgeNodes = ({ edge }: Settings, workload: Workload): boolean =>
  * unsatisfiable where zones differ in size.
  */
 function requiredTopology(settings: Settings, workload: Workload): string | undefined {
-  // After scaling, unused claims can pin two Redis pods to one node. With a mandatory spread, one
-  // would stay Pending.
+  // Redis has no mandatory spread: after scaling, leftover volumes can pin two of its pods to one
+  // node, and one of them would stay Pending.
   if (workload === 'redis') return undefined;
   // A mandatory zone spread excludes all nodes without a zone label, so it cannot be the default.
   const needsZones = settings.scheduling.zones === 'required' && !isOnEdgeNodes(settings, workload);

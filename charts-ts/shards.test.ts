@@ -72,7 +72,7 @@ test('no Role can read all Secrets, and a shard has no permissions in the main n
   assert.doesNotMatch(JSON.stringify(bindings), /"namespace":"holdfast-shard/);
 });
 
-test('the recorded settings generate the same manifests', () => {
+test('the settings stored in the holdfast-settings ConfigMap reproduce the same manifests', () => {
   const objects = objectsOf({
     namespace: 'shop',
     databases: { blog: { user: 'writer' } },

@@ -114,12 +114,12 @@ test('withdrawn-orphan: no workload selects by a label that the operator changes
     ]);
 });
 
-test('an apply does not undo manual scaling', () => {
+test('scalable workloads omit spec.replicas, so that kubectl apply does not undo manual scaling', () => {
   for (const name of ['web', 'edge', 'redis', 'sentinel'])
     assert.equal((workloads().get(name) ?? assert.fail(name)).spec?.replicas, undefined);
 });
 
-test('no manifest names an object that the operator writes', () => {
+test('the manifests do not define the Secrets, ConfigMap and Lease that the operator manages', () => {
   const owned = ['holdfast-passwords', 'holdfast-tls', 'holdfast-state', 'holdfast-operator'];
   assert.deepEqual(
     all().filter(({ metadata }) => owned.includes(metadata.name)),
@@ -176,7 +176,7 @@ test('a changed setting rolls out only the pods that use it', () => {
   ]);
 });
 
-test('every object is in its namespace, or named after it', () => {
+test('every object is in the configured namespace or, if cluster-scoped, named after that namespace', () => {
   const elsewhere = all(setting('namespace', 'elsewhere'));
   for (const { kind, metadata } of elsewhere) {
     if (kind === 'Namespace') assert.equal(metadata.name, 'elsewhere');
@@ -228,7 +228,7 @@ test('kind-config.yaml publishes the NodePort of two nodes on the host', () => {
   assert.equal(nodes.filter(({ role }) => role === 'worker').length, 3);
 });
 
-test('independent Redis servers have no Sentinels', () => {
+test('with redis.layer set to double or sharded, the Sentinel StatefulSet has zero replicas', () => {
   for (const [layer, servers] of [
     ['double', 2],
     ['sharded', 3],

@@ -24,7 +24,10 @@ import { recordedSettings } from './recorded-settings.ts';
 import { priorityOf } from './scheduling.ts';
 import { shardSettings } from './shards.ts';
 
-/** The first manifest file of every installation has one of these names. */
+/**
+ * The possible names of the first manifest file. `holdfast synth` uses them to recognize a
+ * directory as its own output.
+ */
 export const FIRST_FILES: readonly string[] = ['00-namespace.yaml', '10-accounts.yaml'];
 
 const CLUSTER_SCOPED = new Set(['Namespace', 'PriorityClass', 'ClusterRole', 'ClusterRoleBinding']);
@@ -164,7 +167,10 @@ export const manifestsOf = (settings: Settings): Readonly<Record<string, readonl
 export const writeManifests = (settings: Settings, directory: string): void =>
   appOf(settings, directory).synth();
 
-/** A lower `mysql.shards` must not make Argo CD or Flux delete the volumes of a shard. */
+/**
+ * Annotations that keep Argo CD and Flux from pruning a shard's Namespace, and its volumes with it,
+ * if `mysql.shards` is lowered.
+ */
 const NEVER_PRUNED = {
   'argocd.argoproj.io/sync-options': 'Prune=false',
   'kustomize.toolkit.fluxcd.io/prune': 'disabled',

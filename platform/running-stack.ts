@@ -10,7 +10,10 @@ import type { StatusView } from './status/view.ts';
  * a Problem on failure, or NotRunningError if no stack is running.
  */
 export interface RunningStack {
-  /** The logins of a migration. Call it on shard 0. */
+  /**
+   * The store of credentials for the external MySQL server that is being migrated. Only shard 0 has
+   * it.
+   */
   readonly logins: () => Promise<Store<Logins>>;
   readonly status: () => Promise<StatusView>;
   /** Only the `migration` field of the status, for polling. */
@@ -37,7 +40,8 @@ export interface RunningStack {
    */
   readonly counts: () => Promise<Counts & WantedCounts>;
   /**
-   * Requests the given counts from the reconciler, and resolves when the stack has them.
+   * Asks the maintenance reconciler for new replica or shard counts, and resolves when they are
+   * reached.
    */
   readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
   /** Opens access to the members for an import. The caller must close it. */

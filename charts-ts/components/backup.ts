@@ -53,7 +53,8 @@ const TOOLS = '/holdfast';
 const TOOLS_MOUNT: V1VolumeMount = { name: 'tools', mountPath: TOOLS };
 const TMP_MOUNT: V1VolumeMount = { name: 'tmp', mountPath: '/tmp' };
 /**
- * Dirty pages of copied files count against the memory limit, and the Node binary alone is 120 MB.
+ * Resources of the init containers that copy the programs. They need this much memory because dirty
+ * pages of copied files count against the limit, and the Node binary alone is 120 MB.
  */
 const FOR_COPYING = { cpu: '10m', memory: '512Mi' };
 
@@ -112,7 +113,7 @@ const toolUser = (
   workingDir: TOOLS,
   envFrom: [{ secretRef: { name: BACKUP_SECRET } }],
   env: [
-    // MySQL's image has mysqlbinlog as a part of MySQL Shell.
+    // PATH includes MySQL Shell's directory, because that is where the MySQL image has mysqlbinlog.
     variable('PATH', `${TOOLS}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh`),
     variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
     ...env,

@@ -12,14 +12,14 @@ const objectOf = (kind: string, gateway: object): unknown =>
 const specOf = (gateway = {}) => (objectOf('StatefulSet', gateway) as V1StatefulSet).spec;
 const podOf = (gateway = {}) => specOf(gateway)?.template.spec ?? assert.fail('no pod');
 
-test("the gateway's index is its pod's ordinal", () => {
+test("the start command sets GATEWAY_INDEX to the pod's StatefulSet ordinal", () => {
   const start = podOf().containers[0]?.command?.at(-1) ?? '';
   const script = start.replace(/exec node .*/, 'exec printenv GATEWAY_INDEX');
   const env = { ...process.env, POD_NAME: 'gateway-63' };
   assert.equal(execFileSync('sh', ['-c', script], { env, encoding: 'utf8' }), '63\n');
 });
 
-test("only the init container has the operator's password", () => {
+test("in a gateway pod, only the init container has the operator's MySQL password", () => {
   const { initContainers = [], containers, volumes } = podOf();
   assert.deepEqual(
     [...initContainers, ...containers]
@@ -63,13 +63,13 @@ test('changing a reloadable gateway setting changes only the ConfigMap', () => {
   });
 });
 
-test('an apply can scale the gateway to zero, and scaling restarts no pod', () => {
+test('gateway.replicas may be 0 but not 1, and changing it does not change the pod template', () => {
   assert.equal(specOf({ replicas: 0 })?.replicas, 0);
   assert.deepEqual(podOf({ replicas: 64 }), podOf({ replicas: 2 }));
   assert.throws(() => specOf({ replicas: 1 }), /1 is not highly available/);
 });
 
-test("gateway.tls.secret replaces the operator's certificate", () => {
+test('with gateway.tls.secret, the gateway mounts that Secret instead of the operator-issued certificate', () => {
   const secretOf = (gateway: object) =>
     podOf(gateway).volumes?.find(({ name }) => name === 'certificate')?.secret?.secretName;
   assert.deepEqual([secretOf({}), secretOf({ tls: { secret: 'own' } })], ['holdfast-tls', 'own']);

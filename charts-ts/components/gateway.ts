@@ -46,12 +46,15 @@ const USER = 1000;
 const PRE_STOP_S = 5;
 
 /**
- * The node being drained may also run the primary, so a transaction may have to wait for a new
- * primary before it can finish.
+ * How long a stopping gateway waits for open transactions. It exceeds `holdSeconds`, the longest
+ * wait for a new primary, because a node drain may evict the gateway and the primary together.
  */
 const drainSeconds = ({ gateway }: Settings): number => gateway.holdSeconds + 10;
 
-/** Takes the ordinal from the pod's name, because the pod-index label requires Kubernetes 1.28. */
+/**
+ * The gateway's start command. It takes the StatefulSet ordinal from the pod's name, because the
+ * pod-index label requires Kubernetes 1.28.
+ */
 const START =
   'export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts';
 
@@ -157,8 +160,9 @@ const podOf = (settings: Settings): V1PodSpec => ({
 });
 
 /**
- * The MySQL endpoint for applications. A StatefulSet, because no two running gateways may have the
- * same index. It also exists without replicas, so that an apply can turn the gateway off.
+ * The manifests of the gateway, the MySQL endpoint for applications. It is a StatefulSet, because
+ * each running gateway needs a unique GATEWAY_INDEX. The StatefulSet is generated even with zero
+ * replicas, so that `kubectl apply` can turn the gateway off.
  */
 export const gateway = (settings: Settings): readonly Manifest[] => [
   gatewayConfigMap(settings),

@@ -32,7 +32,7 @@ export const httpsPorts = ({ edge: { tls, service } }: Settings): V1ServicePort[
         },
       ];
 
-/** Adds HTTPS to an edge pod, if it is on. */
+/** Adds the HTTPS port and the certificate sidecar to an nginx pod, if `edge.tls.secret` is set. */
 export function withHttps(settings: Settings, pod: Plain<V1PodSpec>): V1PodSpec {
   const tls = tlsOf(settings);
   if (tls === undefined) return pod;

@@ -24,7 +24,7 @@ test('the reconciler may create Secrets only if databases or accounts are declar
   ]);
 });
 
-test('the pod of the reconciler depends on no Secret', () => {
+test("the maintenance reconciler's pod references no Secret in its volumes or environment", () => {
   const objects = maintenance(settingsFrom([DECLARED, { mysql: { shards: 2 } }]));
   assert.doesNotMatch(JSON.stringify(objects), /secretKeyRef|secretName/);
 });

@@ -30,7 +30,10 @@ import { onSecrets, rule } from '../rbac.ts';
 /** The UID of the image's non-root user. */
 const USER = 1000;
 
-/** The user's Secrets that the pods of a shard need in their own namespace. */
+/**
+ * The user-supplied Secrets (backup credentials and image pull secrets) that must be copied into
+ * each additional shard's namespace.
+ */
 export const sharedSecrets = ({ backup, restore, imagePullSecrets }: Settings): string[] => [
   ...(backup.repository === '' && restore.repository === '' ? [] : [BACKUP_SECRET]),
   ...imagePullSecrets,
@@ -97,7 +100,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'maintenance', USER),
   serviceAccountName: WORKLOADS.maintenance,
   automountServiceAccountToken: true,
-  // As PID 1, Node would ignore SIGTERM during startup.
+  // Keeps Node from running as PID 1, where it would ignore SIGTERM during startup.
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: 10,
   containers: [
@@ -125,7 +128,8 @@ export const maintenance = (settings: Settings): Manifest =>
     spec: {
       replicas: 1,
       selector: { matchLabels: selectorOf('maintenance') },
-      // The Recreate strategy would wait indefinitely for a pod on a lost node.
+      // Replaces the single pod without a surge. The Recreate strategy is not used, because it
+      // would wait indefinitely for a pod on a lost node.
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
       template: {
         metadata: { labels: selectorOf('maintenance') },

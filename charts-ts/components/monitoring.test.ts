@@ -33,7 +33,7 @@ interface PodMonitorSpec {
 const matches = (labels: Record<string, string> = {}, wanted: Record<string, string> = {}) =>
   Object.entries(wanted).every(([key, value]) => labels[key] === value);
 
-/** Resolves the PodMonitor against the pod templates, as `WORKLOAD:PORT`. */
+/** Lists the ports that the PodMonitor would scrape, as `WORKLOAD:PORT`. */
 function scraped(all: readonly Manifest[]): readonly string[] {
   const monitor = all.find(({ kind }) => kind === 'PodMonitor')?.['spec'] as PodMonitorSpec;
   const { matchLabels, matchExpressions } = monitor.selector;
@@ -104,7 +104,7 @@ test('monitoring.labels is set on the objects that Prometheus and Grafana select
   );
 });
 
-test("the rules select the installation's own namespace", () => {
+test("the Prometheus alerting rules query only metrics from the installation's own namespace", () => {
   const rule = objects({ namespace: 'shop' }).find(({ kind }) => kind === 'PrometheusRule');
   const selectors = JSON.stringify(rule).match(/namespace=\\"\w+/g);
   assert.deepEqual(new Set(selectors), new Set([String.raw`namespace=\"shop`]));
@@ -125,7 +125,7 @@ test("each shard's rules carry its shard label, and only shard 0 has the Grafana
   ]);
 });
 
-test('a PodMonitor that the policies would block is refused', () => {
+test('monitoring.podMonitor is rejected without prometheusNamespace, because the NetworkPolicies would block scraping', () => {
   assert.throws(
     () => settingsFrom([{ monitoring: { podMonitor: true } }]),
     /set monitoring\.prometheusNamespace to the namespace of Prometheus/,

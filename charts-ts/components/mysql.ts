@@ -97,7 +97,9 @@ function transactionLimit({ mysql }: Settings): string {
   return largestMiB >= LARGEST_COMPRESSED_MIB ? '' : `max_binlog_cache_size = ${largestMiB}M\n`;
 }
 
-/** mysql.sh copies the slow query log to the pod's log, and limits the file's size. */
+/**
+ * The path of the slow query log. mysql.sh copies the file to the pod's log, and limits its size.
+ */
 const SLOW_LOG = '/tmp/slow.log';
 
 const sharedOf = ({ mysql, web }: Settings): string =>
@@ -145,12 +147,13 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
 });
 
 /**
- * `mysql.config` is part of the pod, not of the ConfigMap that all members share. If mysqld rejects
- * it, the rollout stops at the first member, and the others can still restart with their old options.
+ * Passes the user's mysqld options (`mysql.config`) in the pod's environment, instead of the
+ * ConfigMap that all members share. If mysqld rejects them, the rollout stops at the first member,
+ * and the others can still restart with their old options.
  */
 function optionsOf({ mysql: { config } }: Settings): V1EnvVar[] {
   const text = renderOptions(config);
-  // Kubernetes expands $(NAME), and turns $$ into $.
+  // Escapes each $ as $$, because Kubernetes would expand $(NAME) in an environment variable.
   return text === ''
     ? []
     : [

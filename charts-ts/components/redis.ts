@@ -91,8 +91,8 @@ redis_cli() {
   REDISCLI_AUTH=$(password ${SECRET.redis}) timeout 2 ${REDIS_CLI} "$@" 2>/dev/null
 }\n`,
     `certificate=${TLS_FILES.certificate}\ncertificate_key=${TLS_FILES.key}\n`,
-    // These values are not environment variables, because during an upgrade the pods of an earlier
-    // release also run these scripts.
+    // These values are written into the script instead of the pod's environment. During an upgrade,
+    // pods of the earlier release also run the new script, and would lack the variables.
     `# The first pods, whatever the counts are. A starting pod finds the master through them.
 first_servers='${podNames('redis').join(' ')}'
 first_sentinels='${podNames('sentinel').join(' ')}'
@@ -234,7 +234,8 @@ export const redis = (settings: Settings): readonly Manifest[] => [
   disruptionBudget('redis'),
   disruptionBudget('sentinel'),
   statefulSet('redis', settings, {
-    // These claims are unused, but releases up to 0.2.0 created them and the template is immutable.
+    // Redis does not use these volume claims. They remain because releases up to 0.2.0 created
+    // them, and volumeClaimTemplates cannot be changed.
     volumeClaimTemplates: [claim('sentinel', 'redis', settings.redis.storage)],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Delete' },
   }),

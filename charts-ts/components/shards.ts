@@ -44,8 +44,8 @@ const peer = (namespace: string, workloads: readonly Workload[]): object => ({
 });
 
 /**
- * Connections from the main namespace to a shard. The reconciler polls the shard's backup process
- * for its first verified backup.
+ * The allowed connections from the main namespace to an additional shard's pods. `backup` is
+ * included because the maintenance reconciler waits for a new shard's first verified backup.
  */
 const CONNECTIONS = [
   { from: ['web', 'gateway', 'operator', 'maintenance'], to: 'mysql' },
@@ -74,8 +74,9 @@ const policies = ({ namespace }: Settings, shard: number): readonly Manifest[] =
   });
 
 /**
- * Permissions and policies in both namespaces; objects without a namespace are in the shard's.
- * None depends on the number of shards, so older manifests do not revoke them.
+ * The Roles and NetworkPolicies that give the main namespace access to an additional shard. Objects
+ * that name no namespace go into the shard's. Each shard has separate objects, so applying older
+ * manifests with fewer shards does not revoke the access.
  */
 export const shardAccess = (settings: Settings, shard: number): readonly Manifest[] => [
   ...roles(settings, shard),

@@ -25,7 +25,7 @@ test('enabling the virtual IP adds one file, and otherwise changes only the sett
   assert.deepEqual(withoutRecord(others), withoutRecord(filesWith({})));
 });
 
-test("the construct keeps keepalived out of the chart's namespace", () => {
+test('the Holdfast cdk8s construct puts keepalived in a separate namespace from the rest of the installation', () => {
   const chart = Testing.chart();
   const { settings } = new Holdfast(chart, 'db', { namespace: 'shop', edge: { virtualIp } });
   assert.equal(settings.namespace, 'shop');
@@ -61,7 +61,7 @@ test('keepalived has three capabilities, no host files, and read-only API access
   );
 });
 
-test('the agent forwards HTTPS only when the edge has a certificate', () => {
+test('the virtual IP forwards the HTTPS ports only when nginx has a TLS certificate', () => {
   const portsWith = (edge: object) => {
     const env = podWith(edge).containers[0]?.env ?? [];
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value ?? 'node1']));

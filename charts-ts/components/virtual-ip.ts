@@ -26,7 +26,10 @@ const RESOURCES = { cpu: '100m', memory: '256Mi' } as const;
 const SELECTOR = { [LABELS.name]: APP, [LABELS.component]: KEEPALIVED } as const;
 const RBAC = 'rbac.authorization.k8s.io';
 
-/** The NodePorts are forwarded too, so that they keep working when the virtual IP moves. */
+/**
+ * The ports of the virtual IP that are forwarded to nginx. They include the NodePorts, so that
+ * those keep working when the virtual IP moves to another node.
+ */
 const forwardedPorts = ({ edge }: Settings): AgentSettings['ports'] => [
   { port: VIRTUAL_PORTS.http, target: PORTS.edge },
   { port: edge.nodePort, target: PORTS.edge },
@@ -77,7 +80,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   ...pullSecretsOf(settings),
   ...nodesFor(settings, 'edge'),
   affinity: ON_EDGE_NODES,
-  // Kubernetes grants added capabilities only to root.
+  // Runs as root, because added capabilities such as NET_ADMIN take effect only for root.
   securityContext: { runAsUser: 0, runAsGroup: 0, seccompProfile: { type: 'RuntimeDefault' } },
   terminationGracePeriodSeconds: 15,
   containers: [containerOf(settings)],
@@ -138,7 +141,10 @@ function grant(
   ];
 }
 
-/** keepalived on the edge nodes, in a namespace of its own. */
+/**
+ * The manifests that run keepalived, which holds the virtual IP, on the nginx nodes. It gets a
+ * separate, privileged namespace.
+ */
 export function virtualIp(settings: Settings): readonly Manifest[] {
   const own = virtualIpNamespace(settings.namespace);
   const labels = Object.fromEntries(

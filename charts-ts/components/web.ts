@@ -135,7 +135,7 @@ const containerOf = (settings: Settings): V1Container => ({
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'web', USER),
   shareProcessNamespace: true,
-  // The API itself shuts down within ten seconds.
+  // This leaves a margin, because the API process exits within ten seconds of SIGTERM.
   terminationGracePeriodSeconds: 30,
   containers: [containerOf(settings)],
   volumes: [scratch('tmp', '64Mi'), discoveryVolume(settings)],

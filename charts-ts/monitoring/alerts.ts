@@ -117,7 +117,7 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
     {
       name: 'HoldfastReplicationLag',
       severity: 'warning',
-      // The two alerts above cover members that are down or stopped.
+      // Excludes members that are down or not replicating, because those have their own alerts.
       expr:
         `${active('holdfast_operator_replication_lag_seconds')} > ${minutes(1)} ` +
         `unless (${stopped} or ${contact} > ${minutes(1)})`,
@@ -128,7 +128,7 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
       name: 'HoldfastTableWithoutKey',
       severity: 'warning',
       expr: `max by (table, statement) (${ofActiveOperator('holdfast_operator_keyless_table_rows', namespace)})`,
-      // A bulk load may add its key afterward.
+      // Waits 15 minutes, because a bulk load may add the primary key after inserting the rows.
       forSeconds: minutes(15),
       summary:
         'The large table {{ $labels.table }} has no primary key, which can cause replication lag. ' +
@@ -141,7 +141,8 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
 function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
   const jobs = components.map(jobOf);
   const endpoints = jobs.filter((job) => job === jobOf('gateway') || job === jobOf('web'));
-  // Pending or deleted pods are not scrape targets, so their `up` series is absent instead of 0.
+  // Uses `absent` instead of `up == 0`, because pending or deleted pods are not scrape targets and
+  // have no `up` series.
   const allDown = (job: string): string =>
     `label_replace(absent(up${selector(namespace, `job="${job}"`)} == 1), "job", "${job}", "", "")`;
   const up = `up${selector(namespace, `job=~"${jobs.join('|')}"`)}`;
@@ -240,7 +241,7 @@ function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   ];
 }
 
-/** The alerts for the components of a scope. */
+/** All Prometheus alerts that apply to the components in `scope.components`. */
 export function alertsFor(scope: Scope): readonly Alert[] {
   const { components } = scope;
   return [

@@ -20,7 +20,10 @@ export interface RuleFile {
 const duration = (seconds: number): string =>
   seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
 
-/** The targets of a rule group. Without `shard`, they belong to the whole installation. */
+/**
+ * The scrape targets that one Prometheus rule group covers: those of one shard or, if `shard` is
+ * unset, of the whole installation.
+ */
 interface Group {
   readonly name: string;
   readonly namespace: string;

@@ -7,7 +7,8 @@ const podLabel = (key: string): string =>
   `__meta_kubernetes_pod_label_${key.replaceAll(/\W/g, '_')}`;
 
 /**
- * The relabelings that give a pod the target labels described in targets.ts, in PodMonitor syntax.
+ * The relabelings that set the `namespace`, `job` and `instance` labels of a scraped pod, in
+ * PodMonitor syntax.
  */
 export const POD_RELABELINGS: readonly {
   readonly sourceLabels: readonly string[];
@@ -38,7 +39,8 @@ export function kubernetesScrapeConfig(settings: Settings): object {
         source_labels: [podLabel(LABELS.component), '__meta_kubernetes_pod_container_port_name'],
         regex: ports.join('|'),
       },
-      // An evicted pod stays listed until it is deleted.
+      // Drops terminated pods. An evicted pod stays listed until it is deleted, and would count as
+      // down.
       { action: 'drop', source_labels: ['__meta_kubernetes_pod_phase'], regex: 'Failed|Succeeded' },
       ...POD_RELABELINGS.map(({ sourceLabels, targetLabel, ...rest }) => ({
         source_labels: [...sourceLabels],

@@ -50,7 +50,9 @@ export const componentsOf = (settings: Settings): readonly Component[] => [
 export const isPerShard = (component: Component): boolean =>
   component === 'operator' || component === 'backup';
 
-/** The targets that share a `namespace` label. */
+/**
+ * The components that Prometheus scrapes in one shard, and the `namespace` label of their metrics.
+ */
 export interface ShardTargets {
   readonly shard: number;
   readonly namespace: string;
@@ -84,5 +86,8 @@ export const writablePrimary = (namespace: string): string =>
   `holdfast_operator_primary${selector(namespace)} == 1 unless on (instance, member) ` +
   `holdfast_operator_blockers${selector(namespace, 'kind!="row-lock"')} > 0`;
 
-/** Excludes health checks, which outnumber the requests of a quiet API. */
+/**
+ * A PromQL matcher that excludes health checks, which would outnumber real requests when traffic is
+ * low.
+ */
 export const NO_PROBES = 'route!~"/(healthz|readyz|startupz)"';

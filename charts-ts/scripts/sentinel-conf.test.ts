@@ -37,7 +37,7 @@ for (const shell of SHELLS) {
     lines.filter((line) => line.startsWith('sentinel known-'));
 
   suite(`with ${shell}`, LIMIT, () => {
-    test('lists the default Sentinels and replicas as known peers, excluding itself and the master', () => {
+    test("a Sentinel's generated configuration lists the other Sentinels and the Redis replicas as known peers", () => {
       const lines = made('sentinel-1', 'redis-0.svc');
       for (const line of [
         `sentinel myid ${sentinelId('sentinel-1')}`,
@@ -61,7 +61,7 @@ for (const shell of SHELLS) {
       ]);
     });
 
-    test('an added Sentinel starts with the current master', () => {
+    test('a Sentinel added by scaling is configured to monitor the current Redis master', () => {
       const lines = made('sentinel-4', 'redis-3.svc');
       assert.ok(lines.includes('sentinel monitor holdfast redis-3.svc 6379 2'));
       assert.ok(lines.includes('sentinel config-epoch holdfast 3'));

@@ -37,7 +37,8 @@ export function checkOperator(operator: OperatorView | null): readonly Finding[]
     ...judgeSeries(members),
     ...members.flatMap(({ name, blockers = [], problem }) => [
       ...blockers
-        // Avoids a duplicate: the operator's decision already quotes the first blocker.
+        // Skips a write blocker, such as a held lock, that the cluster's finding above already
+        // mentions.
         .filter((blocker) => !cause.includes(blocker.reason))
         .map((blocker) => warning('mysql', sentence(`${name}: ${blocker.reason}`), blocker.remedy)),
       ...(typeof problem === 'string'

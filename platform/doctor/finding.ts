@@ -26,9 +26,9 @@ const withRemedy =
   (result: Exclude<Result, 'ok'>) =>
   (check: string, cause: string, remedy: string): Finding => ({ check, result, cause, remedy });
 
-/** holdfast runs, but with less availability or capacity than it should have. */
+/** Creates a warning finding: holdfast runs, but with reduced availability or capacity. */
 export const warning = withRemedy('warning');
-/** holdfast, or a part of it, does not work. */
+/** Creates an error finding: holdfast, or a part of it, does not work. */
 export const error = withRemedy('error');
 export const unknown = withRemedy('unknown');
 
@@ -36,7 +36,7 @@ export const unknown = withRemedy('unknown');
 export const passes = (findings: readonly Finding[]): boolean =>
   findings.every(({ result }) => result === 'ok' || result === 'warning');
 
-/** The problems of a check, or its `ok` if it has none. */
+/** Returns `problems`, or a single `ok` finding with `text` if there are none. */
 export const orOk = (
   problems: readonly Finding[],
   check: string,
@@ -55,7 +55,9 @@ export async function observe<T>(read: () => T | Promise<T>): Promise<Observed<T
   }
 }
 
-/** Two observations, or the first failure. */
+/**
+ * Combines two observed values into a pair. If either could not be read, returns the first failure.
+ */
 export function both<A, B>(a: Observed<A>, b: Observed<B>): Observed<readonly [A, B]> {
   if ('failure' in a) return a;
   return 'failure' in b ? b : { value: [a.value, b.value] };

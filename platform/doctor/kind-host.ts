@@ -1,7 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { judged, observe, ok, warning, type Finding, type Observed } from './finding.ts';
 
-/* The nodes of kind share this machine's kernel, with its AppArmor profiles and inotify limits. */
+/*
+ * Doctor checks of a machine that runs kind (Kubernetes in Docker). Its nodes share the host's
+ * kernel, so the host's AppArmor profiles and inotify limits affect the pods.
+ */
 
 export interface KindHost {
   readonly confinesMysqld: Observed<boolean>;
@@ -20,7 +23,8 @@ function confinesMysqld(): boolean {
     const loaded = readFileSync('/sys/kernel/security/apparmor/profiles', 'utf8');
     return /^\S*mysqld \(enforce\)$/m.test(loaded);
   } catch {
-    // Only root can list the loaded profiles. These files say which are loaded at boot.
+    // Only root can list the loaded AppArmor profiles, so fall back to the files that are loaded at
+    // boot.
     return existsSync(`${PROFILES}/${PROFILE}`) && !existsSync(`${PROFILES}/disable/${PROFILE}`);
   }
 }

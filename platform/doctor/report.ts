@@ -4,7 +4,7 @@ import type { Finding, Result } from './finding.ts';
 
 /** The result of `holdfast doctor`. */
 export interface Report {
-  /** A description of the checked target, used as the report's heading. */
+  /** The report's heading, which says which machine, stack or Kubernetes namespace was checked. */
   readonly subject: string;
   /**
    * True if a running stack or an installation was checked, and false if only the prerequisites

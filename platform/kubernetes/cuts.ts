@@ -32,7 +32,10 @@ sleep ${LONGEST_S} &
 wait
 each -D`;
 
-/** A helper pod on the victim's node. The victim is isolated for as long as the helper runs. */
+/**
+ * The privileged helper pod that isolates another pod on its node from the network, for as long as
+ * the helper runs.
+ */
 const cutterOf = (name: string, { node, image, uid }: Victim): V1Pod => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -59,7 +62,7 @@ const cutterOf = (name: string, { node, image, uid }: Victim): V1Pod => ({
 
 interface Victim {
   readonly node: string;
-  /** An image that is already present on the node. */
+  /** The image for the helper pod. It is already on the node, so no pull is needed. */
   readonly image: string;
   /** The UID of the pod to isolate. */
   readonly uid: string;

@@ -62,7 +62,8 @@ export function secretStore(
       const key = keyOf(credentials);
       const found = await getSecret(kube, key);
       const namespaces = [...new Set([...copiesOf(found), ...added])];
-      // A copy is listed before it is created, so that no rotation can miss it.
+      // Records the target namespaces on the original Secret before copying it, so that a password
+      // rotation cannot miss a copy.
       const listed = namespaces.length === 0 ? {} : { [COPIES]: namespaces.join(',') };
       const annotations = { ...listed, ...shardAnnotations(shard) };
       await putSecret(kube, found, updatedSecret(found, credentials, address, annotations));
@@ -79,7 +80,10 @@ export function secretStore(
   };
 }
 
-/** @throws Problem when the namespace has a Secret of that name that is not a copy */
+/**
+ * Checks that a database's credentials Secret can be copied into `namespace`.
+ * @throws Problem if a Secret of that name exists there, and is not a copy made by holdfast
+ */
 export async function checkCopyTarget(namespace: string, key: string): Promise<void> {
   const kube = new Kube(namespace);
   const found = await getSecret(kube, key);

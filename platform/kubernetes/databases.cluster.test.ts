@@ -46,7 +46,10 @@ after(async () => {
 
 const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, holds, 300_000, 3000);
 
-/** A pod that mounts the copy of the Secret. It also serves the backup repository. */
+/**
+ * Starts an application pod that mounts a copy of the database's credentials Secret. The same pod
+ * runs a fake S3 server for the backups.
+ */
 function startApplication(): void {
   const labels = { 'holdfast/client': 'mysql' };
   const metadata = { name: 'app', namespace: APP, labels };
@@ -162,23 +165,28 @@ slowTest(
   },
 );
 
-slowTest('a restored database gets a Secret, and keeps its old password', LIMIT, async (t) => {
-  assert.notEqual(newest, '', 'the first test must pass');
-  await old.backedUp();
-  await old.remove();
+slowTest(
+  'a database restored into a new namespace gets a Secret with a new password, and its old password still works',
+  LIMIT,
+  async (t) => {
+    assert.notEqual(newest, '', 'the first test must pass');
+    await old.backedUp();
+    await old.remove();
 
-  await restored.install(t);
-  await untilDeclared(restored);
-  const url = await holdfast(restored, 'database', 'create', 'My_Shop', '--copy-to', APP);
-  assert.equal(new URL(url).hostname, `mysql-primary.${NEW}.svc.cluster.local`);
-  assert.notEqual(new URL(url).password, new URL(newest).password);
-  assert.deepEqual([secretIn(NEW)['url'], secretIn(APP)['url']], [url, url]);
+    await restored.install(t);
+    await untilDeclared(restored);
+    const url = await holdfast(restored, 'database', 'create', 'My_Shop', '--copy-to', APP);
+    assert.equal(new URL(url).hostname, `mysql-primary.${NEW}.svc.cluster.local`);
+    assert.notEqual(new URL(url).password, new URL(newest).password);
+    assert.deepEqual([secretIn(NEW)['url'], secretIn(APP)['url']], [url, url]);
 
-  // mysql-2 was seeded by CLONE.
-  await until(
-    'the switchover',
-    async () => (await restored.start('switchover', 'mysql-2').ended).code === 0,
-  );
-  await until('the new primary', async () => (await read(url)) === ROWS);
-  assert.equal(await read(url.replace(new URL(url).password, new URL(newest).password)), ROWS);
-});
+    // Switches over to mysql-2, to check that the passwords also work on a member that was seeded by
+    // CLONE.
+    await until(
+      'the switchover',
+      async () => (await restored.start('switchover', 'mysql-2').ended).code === 0,
+    );
+    await until('the new primary', async () => (await read(url)) === ROWS);
+    assert.equal(await read(url.replace(new URL(url).password, new URL(newest).password)), ROWS);
+  },
+);

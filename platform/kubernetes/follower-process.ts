@@ -1,6 +1,7 @@
 /*
- * Runs the follower of a migration (migrate/) as a child process of the active reconciler. It reads
- * its assignment from standard input, and rereads the cluster's password for each connection.
+ * The follower process, which copies an external MySQL server's data and changes during a migration
+ * (migrate/). The maintenance reconciler starts it, and passes its parameters on standard input. It
+ * rereads the cluster's password for each connection.
  */
 import { json } from 'node:stream/consumers';
 import { PORTS } from '../../common/deployment/kubernetes.ts';

@@ -7,7 +7,10 @@ import { memberTls } from './member-tls.ts';
 
 const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
   exec mysql -uroot -S /run/mysqld/mysqld.sock "$@"`;
-/** Dropping a large staging database takes a while. */
+/**
+ * The timeout for SQL that an import runs as root. It is long, because dropping a large staging
+ * database is slow.
+ */
 const ROOT_TIMEOUT_MS = 3_600_000;
 
 /** Gives an import access to the installation's primary, through exec and port forwarding. */

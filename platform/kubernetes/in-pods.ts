@@ -41,7 +41,10 @@ export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Or
   return JSON.parse(await kube.exec(where, argv, { timeoutMs: timeoutMs })) as T;
 }
 
-/** @throws Problem with the operator's reason when it refuses */
+/**
+ * Sends a command, such as a switchover, to the active operator.
+ * @throws Problem with the operator's reason if it refuses
+ */
 export async function sendToOperator(kube: Kube, order: Order): Promise<OperatorResponse> {
   try {
     const { ok, ...response } = await queryOperator<OperatorResponse & { ok: boolean }>(

@@ -32,7 +32,10 @@ export interface Access {
   readonly edgeNodes: readonly string[];
 }
 
-/** @throws Problem when the namespace has no installation, or the cluster cannot be reached */
+/**
+ * Reads an installation's passwords, and the names of its nginx nodes.
+ * @throws Problem if holdfast is not installed in the namespace, or the cluster is unreachable
+ */
 export async function findStack(kube: Kube, signal: AbortSignal): Promise<Access> {
   const secret = await kube.find('secrets', SECRET.name, { signal });
   if (secret === undefined) {

@@ -37,8 +37,8 @@ async function requireReconciler(kube: Kube): Promise<void> {
 }
 
 /**
- * The store of the operation record. Reading fails if the namespace has no reconciler to carry out
- * requests.
+ * The store through which the CLI requests a maintenance operation and follows its progress.
+ * Reading fails if the namespace has no maintenance reconciler to carry out the request.
  */
 export function kubernetesRecord(namespace: string): RecordStore {
   const kube = new Kube(namespace);

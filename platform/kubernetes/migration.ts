@@ -13,8 +13,8 @@ import { loginStore } from './installation/stores.ts';
 /* The CLI's side of a migration. It runs with the user's RBAC permissions. */
 
 /**
- * Creates a NetworkPolicy that lets the reconciler reach the source's port. It is garbage-collected
- * with the migration Secret.
+ * Creates a NetworkPolicy that lets the maintenance pod reach the MySQL server being migrated. The
+ * migration's Secret owns the policy, so both are deleted together.
  */
 async function allowSource(kube: Kube, sourcePort: number): Promise<void> {
   const existing = await kube.find('networkPolicies', WORKLOADS.maintenance);
@@ -35,8 +35,8 @@ async function allowSource(kube: Kube, sourcePort: number): Promise<void> {
 }
 
 /**
- * Stores the logins of a migration. Writing an `offer` also opens the network path to its source
- * server.
+ * Stores the credentials for a migration's source server. Writing new credentials (`offer`) also
+ * creates a NetworkPolicy that allows connections to that server.
  */
 export function kubernetesLogins(namespace: string): Store<Logins> {
   const kube = new Kube(namespace);

@@ -17,7 +17,10 @@ const SCRIPT = `mysqld --version || exit
 printf '%s%s' "$1" "$MYSQL_OPTIONS" >/tmp/my.cnf && shift && mkdir /tmp/data &&
   mysqld --defaults-file=/tmp/my.cnf --datadir=/tmp/data "$@"`;
 
-/** A pod with a member's options, user and scheduling constraints, but none of its volumes. */
+/**
+ * A temporary pod for testing a MySQL image. It has a member's mysqld options, user and scheduling
+ * constraints, but none of its volumes.
+ */
 function podOf({ spec }: V1StatefulSet, image: string): object {
   const member = spec?.template.spec;
   const container = member?.containers.find(({ name }) => name === WORKLOADS.mysql);

@@ -55,7 +55,7 @@ test('warns of members that share a zone', () => {
   ]);
 });
 
-test('does not warn of spread members, nodes without zones, or unscheduled members', () => {
+test('gives no placement warning if members are in different zones, on separate nodes without zone labels, or not scheduled yet', () => {
   assert.deepEqual(warningsOf(['a', 'b', 'c'], { a: 'east', b: 'west', c: 'north' }), []);
   assert.deepEqual(warningsOf(['a', 'b', 'c']), []);
   assert.deepEqual(warningsOf(['a', undefined, undefined], { a: 'east' }), []);

@@ -13,7 +13,7 @@ const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };
 async function victim(t: TestContext, word: string): Promise<ChildProcess> {
   const child = spawn('sleep', ['60'], { argv0: word, stdio: 'ignore' });
   t.after(() => child.kill('SIGKILL'));
-  // 'spawn' can come during the exec, while /proc still shows no command line.
+  // Polls /proc, because the 'spawn' event can fire before the new command line is visible there.
   await waitFor('the command line', () => commandLine(child.pid ?? 0).startsWith(word));
   return child;
 }

@@ -1,6 +1,6 @@
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 
-/** A server in a pod. */
+/** Identifies a server process inside a pod, so that a signal can be sent to it. */
 export interface Server {
   readonly container: string;
   /** A shell pattern that matches argv[0] of the server's process. */
@@ -45,7 +45,8 @@ export async function signalServer(
   signal: 'KILL' | 'STOP' | 'CONT',
 ): Promise<void> {
   await kube.exec({ pod, container }, signalScript(process, signal)).catch((error: Error) => {
-    // The shell may be killed with its container.
+    // Ignores exit code 137 after SIGKILL: killing the server can stop its container, and this
+    // shell with it.
     if (signal !== 'KILL' || !/\b137\b/.test(error.message)) throw error;
   });
 }

@@ -113,7 +113,10 @@ async function mysql(kube: Kube, options: readonly string[]): Promise<number> {
   return await attached(['kubectl', ...exec, 'sh', '-c', CLIENT, 'sh', ...options]);
 }
 
-/** @returns undefined without backups, null while their process does not respond */
+/**
+ * The status of the backup process: undefined if backups are not configured, and null if it does
+ * not respond.
+ */
 async function backupStatus(
   kube: Kube,
   pods: readonly Pod[],
@@ -123,7 +126,10 @@ async function backupStatus(
   return JSON.parse(await output.catch(() => 'null')) as BackupView | null;
 }
 
-/** Why a member's mysqld fails: see charts-ts/scripts/mysql.sh. */
+/**
+ * Prints why a member's mysqld keeps failing. The pod's entrypoint (charts-ts/scripts/mysql.sh)
+ * writes this file.
+ */
 const READ_PROBLEM = 'cat /run/mysqld/problem';
 const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
 /**
@@ -164,7 +170,8 @@ async function migrationStatus(kube: Kube, pods: readonly Pod[]): Promise<Status
   const [response] = (await outputs(kube, own, WORKLOADS.maintenance, script)).values();
   const body = response?.split('\r\n\r\n')[1];
   if (body !== undefined) return (JSON.parse(body) as Pick<StatusView, 'migration'>).migration;
-  // The user may lack the permission to read Secrets.
+  // The maintenance pod did not respond, so the migration's Secret tells whether a migration
+  // exists. Errors are ignored, because the user may lack permission to read Secrets.
   const logins = await loginStore(kube)
     .read()
     .catch(() => undefined);
@@ -183,7 +190,8 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
     kube.in(shardNamespace(kube.namespace, shard)),
   );
   const [record, gateways, migration, first, ...others] = await Promise.all([
-    // The user may lack the permission to read ConfigMaps.
+    // The status omits the maintenance operation on an error, because the user may lack permission
+    // to read ConfigMaps.
     recordStore(kube)
       .read()
       .catch(() => undefined),
@@ -218,7 +226,8 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
       timeoutMs: STATUS_TIMEOUT.timeoutMs,
     }).catch(() => null),
     leaderIn(kube),
-    // The user may lack access to the virtual IP's namespace.
+    // The status omits the virtual IP on an error, because the user may lack access to keepalived's
+    // namespace.
     observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
   ]);
   const started = pods

@@ -31,7 +31,8 @@ export async function currentCounts(kube: Kube): Promise<Counts & WantedCounts> 
 }
 
 /**
- * Requests new counts from the reconciler, and waits until they are reached.
+ * Asks the maintenance reconciler for new replica or shard counts, and waits until they are
+ * reached.
  * @throws Problem
  */
 export async function scale(
@@ -52,8 +53,8 @@ export async function scale(
 }
 
 /**
- * Rejects counts that the nodes cannot support. The reconciler may not list nodes, so it would only
- * find out by trying.
+ * Rejects nginx or Sentinel replica counts for which there are too few nodes. The CLI checks this,
+ * because the maintenance reconciler lacks permission to list nodes.
  * @throws Problem
  */
 async function checkCounts(kube: Kube, counts: Partial<Counts>): Promise<void> {

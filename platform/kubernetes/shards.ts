@@ -15,8 +15,8 @@ import type { ShardView, StatusView } from '../status/view.ts';
 import type { Pod } from './objects.ts';
 
 /**
- * The highest shard count that any pod is configured with. The old web pods keep running after
- * manifests with fewer shards are applied.
+ * The installation's shard count. It is the maximum over all pods, because old web pods keep using
+ * all shards even after manifests with fewer shards are applied.
  */
 export const shardsIn = (pods: readonly Pod[]): number =>
   Math.max(1, ...pods.map(({ spec }) => shardsKnownTo(spec)));
@@ -32,7 +32,10 @@ export const installedShards = async (kube: Kube): Promise<number> =>
 export const parentOf = async (kube: Kube): Promise<string> =>
   (await kube.find('deployments', WORKLOADS.operator))?.metadata.labels?.[SHARD_OF_LABEL] ?? '';
 
-/** How many shards are in use, and what the reconciler waits for. */
+/**
+ * The progress of adding shards: how many are fully added, and what the maintenance reconciler is
+ * still waiting for.
+ */
 async function shardProgress(
   kube: Kube,
   count: number,
@@ -60,8 +63,8 @@ export async function shardViews(
   }));
   return statuses.map((status, shard) => {
     const { problems, ...health } = healthOf(status);
-    // The pending message is shown only once. It can concern any shard, and names that shard
-    // itself.
+    // `pending` says what adding the shards is waiting for, and names the shard concerned. To avoid
+    // repeating it, it is attached to only one shard's status.
     const own = shard === Math.min(joined, count - 1) && pending !== '' ? [pending] : [];
     const namespace = shardNamespace(kube.namespace, shard);
     return { shard, namespace, joined: shard < joined, ...health, problems: [...problems, ...own] };

@@ -1,6 +1,7 @@
 /*
- * The program of the `databases` and `shards` sidecars in the manifests of release 0.3.0, which
- * have no reconciler. It runs the loops of installation/keep.ts, and adds shards inline.
+ * Supports the manifests of release 0.3.0, which run `databases` and `shards` sidecars instead of a
+ * maintenance Deployment. In those sidecars, this program creates the declared databases, copies
+ * the shards' Secrets and adds new shards.
  */
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { print } from '../../common/terminal/command.ts';

@@ -20,13 +20,16 @@ import { isOver, podsOf, type Pod } from './objects.ts';
 /** The `virtualIp` field of the status on Kubernetes. */
 export interface VirtualIpOnNodes extends VirtualIpView {
   /**
-   * The nodes, by descending priority. `name` is the node's edge pod, or the node's own name if it
-   * has no such pod.
+   * The nodes that can hold the virtual IP, by descending VRRP priority. `name` is the node's nginx
+   * pod, or the node's own name if it has none.
    */
   readonly nodes: readonly (VirtualIpView['nodes'][number] & { readonly node: string })[];
 }
 
-/** The timeout for querying an agent. An agent on a lost node never responds. */
+/**
+ * The timeout for querying the agent that runs keepalived on a node. It is short, because a lost
+ * node never responds.
+ */
 const AGENT_MS = 1000;
 
 const keepalivedIn = (kube: Kube): Kube => kube.in(virtualIpNamespace(kube.namespace));
@@ -37,7 +40,10 @@ async function keepalivedPods(kube: Kube, signal?: AbortSignal): Promise<readonl
   return pods.filter((pod) => !isOver(pod) && pod.spec.nodeName !== undefined);
 }
 
-/** @returns the agent's status, or null if it does not respond */
+/**
+ * Fetches the status of the agent that runs keepalived in a pod. Returns null if it does not
+ * respond.
+ */
 function queryAgent(
   kube: Kube,
   { metadata, spec }: Pod,
@@ -50,8 +56,8 @@ function queryAgent(
 }
 
 /**
- * A node's priority according to the configuration, for when its agent does not respond. Returns 0
- * if unknown.
+ * A node's configured VRRP priority, used when its keepalived pod does not respond. Returns 0 if
+ * unknown.
  */
 async function configuredPriority(kube: Kube, { metadata, spec }: Pod): Promise<number> {
   const priorities = (metadata.annotations?.[PRIORITIES_ANNOTATION] ?? '').split(',').map(Number);
@@ -65,9 +71,9 @@ const eventsOf = (agents: readonly (AgentStatus | null)[]): readonly VirtualIpEv
   agents.flatMap((agent) => agent?.events ?? []).toSorted((a, b) => a.at.localeCompare(b.at));
 
 /**
- * Queries the agent on each edge node for the holder of the virtual IP, and for its events.
+ * Asks each keepalived pod whether its node holds the virtual IP, and collects their events.
  * @param pods the installation's pods
- * @returns undefined when the installation has no virtual IP
+ * @returns undefined if the installation has no virtual IP
  */
 export async function observeVirtualIp(
   kube: Kube,
@@ -102,7 +108,10 @@ export async function keepalivedOn(kube: Kube, node: string): Promise<string> {
   return pod.metadata.name;
 }
 
-/** Freezes or resumes keepalived, but not its agent, in a pod from {@link keepalivedOn}. */
+/**
+ * Sends SIGSTOP or SIGCONT to keepalived's VRRP process in a pod. The Node.js agent that supervises
+ * it keeps running.
+ */
 export async function signalKeepalived(
   kube: Kube,
   pod: string,

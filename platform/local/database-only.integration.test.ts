@@ -46,18 +46,21 @@ slowTest(
         assert.match((await stack.run(...args)).stderr, /needs the API/);
     });
 
-    await t.test('an application gets time zones and the default lock wait timeout', async () => {
-      const uri = await stack.output('database', 'create', 'shop');
-      using app = await stack.logIn({ uri, rowsAsArray: true, dateStrings: true });
-      await app.query("SET time_zone = 'America/New_York'");
-      const [rows] = await app.query(
-        'SELECT FROM_UNIXTIME(1719835200), @@innodb_lock_wait_timeout',
-      );
-      assert.deepEqual(rows, [['2024-07-01 08:00:00', 50]]);
-    });
+    await t.test(
+      "an application can use named time zones, and gets MySQL's default lock wait timeout",
+      async () => {
+        const uri = await stack.output('database', 'create', 'shop');
+        using app = await stack.logIn({ uri, rowsAsArray: true, dateStrings: true });
+        await app.query("SET time_zone = 'America/New_York'");
+        const [rows] = await app.query(
+          'SELECT FROM_UNIXTIME(1719835200), @@innodb_lock_wait_timeout',
+        );
+        assert.deepEqual(rows, [['2024-07-01 08:00:00', 50]]);
+      },
+    );
 
     await t.test(
-      'slow statements are logged and have digests, and the log is rotated',
+      'slow statements appear in the slow query log and in Performance Schema digests, and the log is rotated',
       async () => {
         const query = (sql: string) => stack.query(sql, 'mysql-1');
         await query('SELECT SLEEP(0.3) AS tortoise');
@@ -77,25 +80,31 @@ slowTest(
       },
     );
 
-    await t.test('the time zones survive the loss of the primary and its disk', async () => {
-      await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
-      const old = await stack.primary();
-      stack.signal(old, 'SIGSTOP');
-      rmSync(join(stack.dataDir, old, 'data'), { recursive: true });
-      stack.signal(old, 'SIGKILL');
-      await stack.until('a new primary', ({ operator }) => (operator?.primary ?? old) !== old);
-      await stack.healthy();
-      await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
-    });
+    await t.test(
+      "MySQL's time zone tables survive the loss of the primary and its disk",
+      async () => {
+        await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
+        const old = await stack.primary();
+        stack.signal(old, 'SIGSTOP');
+        rmSync(join(stack.dataDir, old, 'data'), { recursive: true });
+        stack.signal(old, 'SIGKILL');
+        await stack.until('a new primary', ({ operator }) => (operator?.primary ?? old) !== old);
+        await stack.healthy();
+        await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
+      },
+    );
 
-    await t.test("the API can be added, and a user's time zones are kept", async () => {
-      await stack.query("DELETE FROM mysql.time_zone_name WHERE Name <> 'UTC'");
-      await stack.stop();
-      delete stack.env['HOLDFAST_CACHE_DIR'];
-      await stack.start();
-      assert.equal((await fetch(`${stack.url}/api/property`)).status, 200);
-      await stack.assertEverywhere('SELECT COUNT(*) FROM mysql.time_zone_name', ['1']);
-      await stack.assertEverywhere("SHOW DATABASES LIKE 'shop'", ['shop']);
-    });
+    await t.test(
+      "restarting without databaseOnly adds the API, and keeps the user's changes to the time zone tables",
+      async () => {
+        await stack.query("DELETE FROM mysql.time_zone_name WHERE Name <> 'UTC'");
+        await stack.stop();
+        delete stack.env['HOLDFAST_CACHE_DIR'];
+        await stack.start();
+        assert.equal((await fetch(`${stack.url}/api/property`)).status, 200);
+        await stack.assertEverywhere('SELECT COUNT(*) FROM mysql.time_zone_name', ['1']);
+        await stack.assertEverywhere("SHOW DATABASES LIKE 'shop'", ['shop']);
+      },
+    );
   },
 );

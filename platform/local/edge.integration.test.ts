@@ -69,13 +69,13 @@ slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) 
     patienceMs: 30_000,
   };
 
-  await t.test('the certificate is replaced under load', async () => {
+  await t.test('no request fails while the HTTPS certificate is replaced under load', async () => {
     t.diagnostic(`${await replaceCertificateUnderLoad(stack)} requests, none failed`);
   });
   await t.test('missing, wrong and revoked tokens get 401, also for cached responses', () =>
     refuseBadTokens(stack),
   );
-  await t.test('probes need no token', async () => {
+  await t.test('the health check endpoints need no API token', async () => {
     for (const path of ['/healthz', '/readyz', '/startupz'])
       assert.equal((await ask(url, path)).status, 200, path);
   });

@@ -24,8 +24,8 @@ const certificateFiles = ({ edge: { tls } }: Settings): PemFiles | undefined =>
       };
 
 /**
- * The access control variables of a Koa process. Empty values are set too, so that none is
- * inherited.
+ * The environment variables for an API process's authentication and CORS. Empty values are set too,
+ * so that none is inherited from the user's shell.
  */
 export const accessVariables = ({ api }: Settings): Record<string, string> => ({
   API_AUTH: api.auth,

@@ -1,6 +1,6 @@
 /*
- * The supervised process `follower`, which runs the follower of a migration (migrate/). It rereads
- * the cluster's password for each connection.
+ * The follower process, which copies an external MySQL server's data and changes during a migration
+ * (migrate/). It rereads the cluster's password for each connection.
  */
 import { serveFollower } from '../../migrate/process/serve.ts';
 import { localDatabases } from './databases/home.ts';

@@ -93,8 +93,8 @@ async function asRoot(host: Host, sql: string, timeout: number): Promise<readonl
 }
 
 async function restart({ supervisor, parts, signal }: Host, { name }: Unit): Promise<void> {
-  // Falls back to the supervisor's specs, because a failed reload may have left a process that is
-  // not in the settings.
+  // Also searches the currently supervised processes, because a failed `holdfast reload` may have
+  // left one running that the settings do not define.
   const spec = [...stackSpecs(parts()), ...supervisor.specs].find((one) => one.name === name);
   if (spec === undefined) return;
   await supervisor.replace(spec);

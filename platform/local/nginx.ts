@@ -12,13 +12,19 @@ import type { NginxSettings } from '../../servers/nginx/settings.ts';
 export const workerUser = (): { readonly user?: string } =>
   process.getuid?.() === 0 ? { user: 'root' } : {};
 
-/** Each configuration has its own drain file, so that a reload drains only the old worker. */
+/**
+ * Matches the marker file that makes nginx close keep-alive connections. Each generated
+ * configuration uses a new name, so that a reload drains only the old worker.
+ */
 const DRAIN_FILE = /draining-[0-9a-f]{16}/;
 
 /** How long active clients get to receive `Connection: close`, in milliseconds. */
 const DRAIN_MS = 1500;
 
-/** nginx retires the old worker 100 ms after it has started the new one. */
+/**
+ * How long to wait after SIGHUP. nginx retires the old worker 100 ms after it has started the new
+ * one.
+ */
 const RELOAD_MS = 300;
 
 /**
@@ -53,7 +59,8 @@ export async function drainNginx(directory: string): Promise<void> {
       if (DRAIN_FILE.test(name) && name !== current) rmSync(join(directory, name), { force: true });
     writeFileSync(join(directory, current), '');
   } catch {
-    // A full disk must not prevent a stop or a reload.
+    // Skips the drain if its marker file cannot be written, because a full disk must not prevent a
+    // stop or a reload.
     return;
   }
   await sleep(DRAIN_MS);

@@ -21,7 +21,7 @@ after(stack.kill);
 const pids = async () =>
   Object.fromEntries((await stack.status()).processes.map(({ name, pid }) => [name, pid]));
 
-test('an invalid configuration changes no process', async () => {
+test('holdfast reload rejects an invalid configuration without restarting any process', async () => {
   const running = await pids();
   for (const [settings, message] of [
     ['mysql.config.sync_binlog: 0', /sync_binlog \(holdfast.yaml\): this option is protected/],
@@ -43,7 +43,7 @@ test('an invalid configuration changes no process', async () => {
   await stack.assertEverywhere('SELECT @@max_connections', ['400']);
 });
 
-test('a member that does not start with the new options is rolled back', async () => {
+test('if a member fails to start with reloaded MySQL options, it is rolled back to the old options', async () => {
   const primary = (await stack.status()).operator?.primary ?? '';
   const running = await pids();
   // This value passes validation, because mysqld only resolves the time zone when it really starts.
@@ -100,7 +100,7 @@ mysql:
   assert.equal((await holdfast('reload')).stdout, 'All processes are up to date.\n');
 });
 
-test('nginx is reloaded in place', async () => {
+test('a changed nginx setting is applied without restarting nginx', async () => {
   const running = await pids();
   const { stdout } = await holdfast('reload', '--set', 'edge.cacheSeconds=3600');
   assert.match(stdout, /^changed: edge.cacheSeconds\nupdating nginx-0\nupdating nginx-1\nReloaded/);
@@ -111,7 +111,7 @@ test('nginx is reloaded in place', async () => {
   assert.deepEqual(await pids(), running);
 });
 
-test('flow control can be changed while a replica lags', async () => {
+test('holdfast reload can change gateway.flowControlSeconds even while a replica lags', async () => {
   const running = await pids();
   {
     using replica = await stack.connect(
@@ -129,7 +129,7 @@ test('flow control can be changed while a replica lags', async () => {
   assert.deepEqual(await pids(), running);
 });
 
-test('backups can be turned on and off', async () => {
+test('holdfast reload starts or stops the backup process when backup.repository is set or cleared', async () => {
   const on = await holdfast('reload', '--set', `backup.repository=${join(directory, 'backups')}`);
   assert.match(on.stdout, /starting backup\nReloaded/);
   assert.match(on.stderr, /STORE THE BACKUP PASSWORD/);

@@ -5,7 +5,7 @@ import type { RunningStack } from '../running-stack.ts';
 import { logs } from './commands/logs.ts';
 import { requireStatus, sendToOperator } from './commands/running.ts';
 
-/** The stack that runs on a data directory of this machine. */
+/** Implements the CLI's `RunningStack` interface for the local stack with this data directory. */
 export function localStack(data: string): RunningStack {
   return {
     status: () => requireStatus(data),

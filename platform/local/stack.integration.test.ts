@@ -13,7 +13,7 @@ import { TestStack } from '../../testing/stack.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 
-/** The timeout must suffice on two busy cores. */
+/** The test timeout, long enough for a busy machine with two cores. */
 const LIMIT = { timeout: 300_000 };
 
 const stack = await TestStack.create();
@@ -79,7 +79,8 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
   });
 
   await context.test('the status lists every process with its role', async () => {
-    // The stack is ready after its first write, when Redis and the Sentinels may still be starting.
+    // Waits, because the stack reports ready after its first write, when Redis and the Sentinels
+    // may still be starting.
     await until('all run, and one Redis is the master', async () => {
       const { processes } = await statusOf();
       return (
@@ -120,30 +121,36 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
     },
   );
 
-  await context.test('an attacker in a Koa process can change rows, but nothing else', async () => {
-    const redis = [0, 1, 2].map(portsFrom(config.basePort).redis);
-    const servers = redis.map((port) => ({ host: '127.0.0.1', port }));
-    await attackFrom(await pidOf('web-0'), 'mysql-0', servers);
-  });
+  await context.test(
+    'the credentials of a compromised API process allow changing rows, but not administering MySQL or Redis',
+    async () => {
+      const redis = [0, 1, 2].map(portsFrom(config.basePort).redis);
+      const servers = redis.map((port) => ({ host: '127.0.0.1', port }));
+      await attackFrom(await pidOf('web-0'), 'mysql-0', servers);
+    },
+  );
 
-  await context.test('importing a dump does not change the epoch', () =>
+  await context.test("importing a SQL dump does not change the cluster's failover epoch", () =>
     importDump(dataDir, portsFrom(config.basePort).mysql(0)),
   );
 
-  await context.test('holdfast status compares the transactions of the members', async () => {
-    const isHealthy =
-      /^healthy since \d\d:\d\d:\d\d: mysql-0 is the primary, and all replicas replicate from it$/m;
-    const hasAll =
-      /^mysql-1 {2}replica, epoch 1; reachable; receiver on; has every transaction that mysql-0 has$/m;
-    let stdout = '';
-    // The replicas may still be applying the dump.
-    await until('mysql-1 to have all rows', async () => {
-      ({ stdout } = await cli('status'));
-      return isHealthy.test(stdout) && hasAll.test(stdout);
-    });
-    assert.match(stdout, /^mysql-0 {2}primary, epoch 1; reachable; has \d+ transactions$/m);
-    assert.match(stdout, /^\d\d:\d\d:\d\d {2}mysql-0 promoted to primary after \d+ ms$/m);
-  });
+  await context.test(
+    "holdfast status shows whether each replica has all of the primary's transactions",
+    async () => {
+      const isHealthy =
+        /^healthy since \d\d:\d\d:\d\d: mysql-0 is the primary, and all replicas replicate from it$/m;
+      const hasAll =
+        /^mysql-1 {2}replica, epoch 1; reachable; receiver on; has every transaction that mysql-0 has$/m;
+      let stdout = '';
+      // Polls, because the replicas may still be applying the dump that the previous test imported.
+      await until('mysql-1 to have all rows', async () => {
+        ({ stdout } = await cli('status'));
+        return isHealthy.test(stdout) && hasAll.test(stdout);
+      });
+      assert.match(stdout, /^mysql-0 {2}primary, epoch 1; reachable; has \d+ transactions$/m);
+      assert.match(stdout, /^\d\d:\d\d:\d\d {2}mysql-0 promoted to primary after \d+ ms$/m);
+    },
+  );
 
   await context.test('holdfast switchover promotes another member', async () => {
     // On a busy machine the requested member may be too slow, in which case the other replica is

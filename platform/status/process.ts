@@ -30,7 +30,10 @@ export interface ProcessStatus {
   /** When the current run began, ISO 8601. */
   readonly startedAt: string | null;
   readonly health: 'ok' | 'silent' | 'unknown';
-  /** Why the process fails and how to fix it, worded to follow its name in a sentence. */
+  /**
+   * Why the process fails and how to fix it. It is printed after the process's name, as in "mysql-1
+   * has damaged data: …".
+   */
   readonly problem?: string;
 }
 

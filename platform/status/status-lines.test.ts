@@ -101,7 +101,7 @@ const factsOf = (operator: OperatorView, name: string): readonly string[] | unde
     ?.slice(name.length + 2)
     .split('; ');
 
-test('the status shows the address, the decision, processes, members and events', () => {
+test("the status shows the API address, the operator's last decision, processes, members and events", () => {
   assert.deepEqual(linesOf(STATUS), [
     'http://127.0.0.1:8000/api/property  up 65 s  epoch 3, primary mysql-1',
     'healthy since hh:mm:ss: mysql-1 is the primary, and all replicas replicate from it',
@@ -158,7 +158,7 @@ test('the member details can be hidden, and the number of events limited', () =>
   ]);
 });
 
-test('a refusal is shown with its remedy, and so is a paused operator', () => {
+test('the status shows why the operator refuses to fail over, the suggested fix, and that it is paused', () => {
   const decision = {
     kind: 'refuse',
     situation: 'no-primary',
@@ -297,7 +297,7 @@ test('the table has a line for each process, red when it does not run', (context
   );
 });
 
-test('a starting stack waits for processes, the operator, a primary and a write', () => {
+test('the startup progress message names what is still missing: processes, the operator, a primary or the first write', () => {
   const waiting = (processes: readonly ProcessView[], operator: OperatorView | null): string =>
     waitsFor({ ...STATUS, processes, operator });
   const starting = ['web-1', 'mysql-0'].map((name) => processView(name, { state: 'starting' }));
@@ -316,7 +316,7 @@ test('a starting stack waits for processes, the operator, a primary and a write'
   );
 });
 
-test('shows an errant mark, and a blocker with its remedy', () => {
+test('the status shows that a member is marked as having errant transactions, and a blocking lock with its suggested fix', () => {
   const blocker = {
     kind: 'table-lock',
     session: 7,

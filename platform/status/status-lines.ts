@@ -49,7 +49,8 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     processLines(processes, operator),
     members,
     shardLines(status.shards),
-    // Shows only the first line, because an operation's outcome can be a multi-line report.
+    // Truncates each event to its first line, because a maintenance operation can log a multi-line
+    // report.
     events.map((line) => styleText('dim', line.replace(/\n.+/s, ' …'))),
   ];
   return paragraphs.flatMap((lines, index) =>
@@ -57,7 +58,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   );
 }
 
-/** Why processes fail, each with its remedy. */
+/** One line for each failing process, with the cause and the suggested fix. */
 const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
   processes.flatMap(({ name, problem }) => (problem === undefined ? [] : [`${name} ${problem}`]));
 
@@ -102,8 +103,8 @@ function decisionLines(operator: OperatorView | null): readonly string[] {
 }
 
 /**
- * The durability mode. It is listed per member only while the members differ, as during a change of
- * the setting.
+ * The status line for `mysql.durability`. It lists each member separately only while their values
+ * differ, as during a change of that setting.
  */
 function durabilityLines(operator: OperatorView | null): readonly string[] {
   const known = (operator?.members ?? []).filter(({ durability }) => durability);
@@ -237,7 +238,7 @@ export const eventLine = ({ at, text }: EventView): string => `${timeOfDay(at)} 
 /** Formats a timestamp as HH:MM:SS in local time. */
 const timeOfDay = (iso: string): string => new Date(iso).toTimeString().slice(0, 8);
 
-/** An age, such as `2 h 1 min`. */
+/** Formats a duration for display, such as `2 h 1 min`. */
 export function duration(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 120) return `${seconds} s`;

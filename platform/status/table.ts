@@ -48,8 +48,8 @@ export function errantCount({ errant, missing }: MemberView): number | undefined
 }
 
 /**
- * Shows the errant mark as well as the count, because the mark persists while there is no primary
- * to compare with.
+ * The ERRANT column: a member's number of errant transactions, and whether the operator has marked
+ * it as errant. The mark is shown too, because the number is unknown while there is no primary.
  */
 function errantCell(member: MemberView): number | string | undefined {
   const many = errantCount(member);

@@ -1,11 +1,14 @@
-/** A shard whose writes are throttled by flow control. */
+/** A shard whose writes the gateways are delaying, because no replica keeps up (flow control). */
 export interface Throttling {
   readonly shard: number;
   /** The number of sessions that are being delayed, summed over all gateways. */
   readonly sessions: number;
 }
 
-/** @param pages the gateways' metrics, in the Prometheus text format */
+/**
+ * Finds the shards whose writes are being throttled.
+ * @param pages the gateways' metrics, in the Prometheus text format
+ */
 export function throttlingIn(pages: readonly string[]): readonly Throttling[] {
   const series = /^holdfast_gateway_(throttling|throttled_sessions)\{shard="(\d+)"\} ([1-9]\d*)$/gm;
   const byShard = new Map<number, number>();

@@ -13,8 +13,8 @@ export interface GatewayAddress {
   readonly port: number;
   readonly readPort: number;
   /**
-   * The path of the generated CA certificate. Set only in the status, and only without
-   * `gateway.tls`.
+   * The path of the CA certificate that holdfast generated for the gateway. Only status responses
+   * include it, and not if `gateway.tls` supplies a certificate.
    */
   readonly caFile?: string | undefined;
 }
@@ -29,7 +29,8 @@ export interface ShardView {
   /** False until adding the shard has completed. */
   readonly joined: boolean;
   /**
-   * The situation that the shard's operator reports, or null while the operator does not respond.
+   * The cluster state that the shard's operator reports, such as `healthy` or `degraded`. Null
+   * while the operator does not respond.
    */
   readonly situation: string | null;
   readonly paused: boolean;
@@ -48,7 +49,7 @@ export interface ShardView {
 export interface StackStatus {
   /** The API's base URL, without a path; empty with `databaseOnly`. */
   readonly url: string;
-  /** Undefined when the stack runs the API. */
+  /** True if the stack runs without the API, nginx and Redis. Otherwise omitted. */
   readonly databaseOnly?: true;
   /** Undefined without a gateway. */
   readonly gateway?: GatewayAddress;
@@ -57,7 +58,7 @@ export interface StackStatus {
   readonly dataDir: string;
   readonly basePort: number;
   readonly pid: number;
-  /** ISO 8601. */
+  /** When the supervisor started, in ISO 8601 format. */
   readonly startedAt: string;
   /** Seconds from the start to the first write that succeeded; null until then. */
   readonly readySeconds: number | null;
@@ -76,7 +77,10 @@ export interface StackStatus {
   readonly shards?: readonly ShardView[];
   /** The maintenance operation that is in progress, or the last one if it has failed. */
   readonly operation?: OperationView;
-  /** Undefined without a migration; null while its follower has no report. */
+  /**
+   * The progress of a migration from an external MySQL server. Undefined if there is none, and null
+   * while the process that copies the data has not reported.
+   */
   readonly migration?: MigrationStatus | null;
   /** The most recent events of all processes, oldest first. */
   readonly events: readonly EventView[];
@@ -109,7 +113,7 @@ export interface StatusView
     > {
   /** Set only on Kubernetes. */
   readonly namespace?: string;
-  /** Set only on Kubernetes. */
+  /** Warnings about members that share a node or a zone. Set only on Kubernetes. */
   readonly warnings?: readonly PlacementWarning[];
   readonly processes: readonly TableRow[];
 }

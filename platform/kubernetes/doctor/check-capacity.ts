@@ -34,14 +34,19 @@ const roomOn = ({ status }: V1Node, pods: readonly Tenant[] = []): Resources => 
   memory: sum([status?.allocatable?.['memory']]) - sum(pods.flatMap(({ memory }) => memory)),
 });
 
-/** Allows a small tolerance for CPU, because floating-point sums of millicores are inexact. */
+/**
+ * Whether a pod's requests fit a node's free resources. CPU gets a small tolerance for
+ * floating-point error.
+ */
 const fits = (wanted: Resources, room: Resources): boolean =>
   wanted.cpu <= room.cpu + 1e-6 && wanted.memory <= room.memory;
 
 const textOf = ({ cpu, memory }: Resources): string =>
   `${Math.round(cpu * 1000)}m CPU and ${Math.round(memory / 2 ** 20)}Mi memory`;
 
-/** The section of the settings with a workload's requests. */
+/**
+ * The name of the setting that holds a workload's CPU and memory requests, such as `web.resources`.
+ */
 export const resourcesSetting = (name: string): string =>
   ({
     [WORKLOADS.sentinel]: 'redis.sentinelResources',

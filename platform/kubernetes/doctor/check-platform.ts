@@ -89,7 +89,8 @@ export function checkIpFamily(
 }
 
 export function checkDomain(mysql: Workload, actual: string): Finding {
-  // The variable has the form `mysql.NAMESPACE.svc.DOMAIN`.
+  // Extracts the cluster domain from MEMBERS_DOMAIN, which has the form
+  // `mysql.NAMESPACE.svc.DOMAIN`.
   const used = variableOf(mysql, 'MEMBERS_DOMAIN')?.value?.split('.').slice(3).join('.') ?? '';
   if (used === actual) return ok('cluster-domain', `The cluster domain is ${actual}.`);
   return error(
@@ -99,7 +100,10 @@ export function checkDomain(mysql: Workload, actual: string): Finding {
   );
 }
 
-/** @param taken the NodePorts in use, keyed by the `NAMESPACE/NAME` of their Service */
+/**
+ * Checks that no other Service uses a NodePort that holdfast needs.
+ * @param taken the NodePorts in use, keyed by the `NAMESPACE/NAME` of their Service
+ */
 export function checkNodePorts(
   objects: readonly KubernetesObject[],
   taken: ReadonlyMap<string, readonly number[]>,

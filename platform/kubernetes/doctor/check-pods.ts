@@ -11,7 +11,10 @@ export interface Evidence {
   readonly logs: ReadonlyMap<string, string>;
 }
 
-/** Pods of a workload with the same `kind` of trouble are reported together. */
+/**
+ * A problem of one pod. Pods of the same workload with the same `kind` of problem are reported in
+ * one finding.
+ */
 interface Trouble {
   readonly kind: string;
   readonly finding: Finding;

@@ -49,7 +49,8 @@ function checkClass(
   const name = nameOf(workload);
   const template = workload.spec.volumeClaimTemplates?.[0];
   if (template === undefined) return [];
-  // A bound claim keeps its class, whatever the default is now.
+  // Prefers the StorageClass of an already bound claim, because the cluster's default may have
+  // changed since.
   const bound = claims.find((one) => componentOf(one) === name && one.status?.phase === 'Bound');
   const wanted = (bound ?? template).spec?.storageClassName;
   const found =
@@ -83,7 +84,10 @@ function checkClass(
   ];
 }
 
-/** @param claims the PersistentVolumeClaims that already exist */
+/**
+ * Checks that each workload's StorageClass exists, and allows volume expansion where that matters.
+ * @param claims the PersistentVolumeClaims that already exist
+ */
 export const checkStorageClasses = (
   workloads: readonly Workload[],
   classes: readonly V1StorageClass[],

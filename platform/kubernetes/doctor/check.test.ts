@@ -71,7 +71,8 @@ function problems(change: Partial<Cluster>, settings: object = {}): string {
     .join('\n');
 }
 
-test('a suitable cluster has no findings', () => assert.equal(problems({}), ''));
+test('doctor reports no problems for a cluster that meets all requirements', () =>
+  assert.equal(problems({}), ''));
 
 const tainted = { taints: [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }] };
 for (const [title, change, setting, value] of [
@@ -96,13 +97,13 @@ for (const [title, change, setting, value] of [
     [{ key: 'dedicated', value: 'db' }],
   ],
 ] as const) {
-  test(`${title}: the remedy names ${setting}, and that setting resolves the error`, () => {
+  test(`${title}: doctor reports an error that suggests changing ${setting}, and that change resolves it`, () => {
     assert.match(problems(change), new RegExp(`^error .*${setting}`));
     assert.equal(problems(change, { [setting]: value }), '');
   });
 }
 
-test('two zones are a warning, and an error where three are required', () => {
+test('nodes in only two zones cause a warning, or an error with scheduling.zones=required', () => {
   const nodes = { value: [node('a', 'east'), node('b', 'west'), node('c', 'west')] };
   assert.match(problems({ nodes }), /^warning zones: .* in 2 zones \(east, west\)/);
   assert.match(problems({ nodes }, { 'scheduling.zones': 'required' }), /^error zones/);
@@ -125,7 +126,7 @@ test("counts other namespaces' pods against the capacity, but not the installati
   assert.equal(problems({ tenants: tenants('holdfast') }), '');
 });
 
-test('needs a default StorageClass, and an expandable one for growTo', () => {
+test('reports a missing default StorageClass, and one that cannot expand volumes when storage.growTo is set', () => {
   assert.match(
     problems({ storageClasses: storageClass(false, true) }),
     /^error storage-class: .* no default .* one of: gp3/,
@@ -138,7 +139,7 @@ test('needs a default StorageClass, and an expandable one for growTo', () => {
   );
 });
 
-test('reports an old version, IPv6, and a Secret that the user must create', () => {
+test('reports an unsupported Kubernetes version, an IPv6 cluster and a missing backup Secret', () => {
   assert.match(problems({ version: 'v1.26.9' }), /^error version/);
   assert.match(problems({ apiServer: apiServer(443, 'IPv6') }), /^warning ip-family/);
   assert.match(
@@ -180,7 +181,7 @@ test('an OOM kill is an error while the container is down, and a warning afterwa
   assert.deepEqual(judged(true), ['warning: Raise redis.sentinelResources.memory.']);
 });
 
-test("reports a claim's expansion until its volume has the requested size", () => {
+test('warns about an unfinished volume expansion until the volume has the requested size', () => {
   const workloads = workloadsIn(manifests({ 'mysql.storage.growTo': '5Gi' }));
   const judged = (requested: string, capacity: string, types: readonly string[] = []) => {
     const claim = {

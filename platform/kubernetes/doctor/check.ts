@@ -84,7 +84,8 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
   const { objects, logs } = installation;
   const workloads = workloadsIn(objects);
   const events = valueOr(installation.events, []);
-  // Without these permissions, the status would wrongly report that no operator responds.
+  // Without permission for pods/exec and Leases, it would look as if no operator responds. The
+  // operator check is then reported as unable to run.
   const isBlind = valueOr(denied, undefined)?.operate.some(
     ({ resource, subresource }) => subresource === 'exec' || resource === 'leases',
   );

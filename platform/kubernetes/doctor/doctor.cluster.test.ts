@@ -45,7 +45,7 @@ const explains = (...patterns: readonly RegExp[]): Promise<void> =>
     2000,
   );
 
-test('passes before the installation, and creates nothing', async () => {
+test('doctor passes on a cluster where holdfast is not installed yet, and creates no namespace', async () => {
   const { code, installed, text } = await doctor(['edge.service=LoadBalancer']);
   assert.deepEqual([code, installed], [0, false], text);
   assert.equal(kubectl(['get', 'namespace', namespace, '--ignore-not-found']).out, '');
@@ -67,10 +67,11 @@ test('reports the settings that are incompatible with the cluster', async () => 
   assert.match(text, /^error nodes: mysql can run on 0 .* without the label disk=absent/m);
 });
 
-test('explains a wrong image, a missing class, impossible requests and a crash loop', async () => {
+test('doctor explains an image pull failure, a missing StorageClass, excessive CPU requests and a crash loop', async () => {
   apply({
     'images.holdfast': 'registry.invalid/holdfast:none',
-    // The Redis image has a shell but no nginx, which causes a crash loop.
+    // Provokes a crash loop by running the nginx pods with the Redis image, which has a shell but
+    // no nginx.
     'images.nginx': settingsFrom([]).images.redis,
     'mysql.storage.class': 'absent',
     'web.resources.cpu': '1000',
@@ -86,7 +87,7 @@ test('explains a wrong image, a missing class, impossible requests and a crash l
   );
 });
 
-test('checks that the user lacks permissions for are reported as unknown, not as passed', async () => {
+test('a check for which the user lacks RBAC permissions is reported as unknown instead of passed', async () => {
   const { env, grant } = viewerIn(namespace);
   const { code, text } = await doctor([], env);
   assert.equal(code, 1);

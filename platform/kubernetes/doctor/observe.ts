@@ -39,7 +39,10 @@ export interface Installation {
 export interface Cluster {
   readonly version: string;
   readonly basis: 'settings' | 'installation';
-  /** The objects to check against the cluster: generated or installed, as `basis` says. */
+  /**
+   * The Kubernetes objects to check. They are generated from the settings or read from the existing
+   * installation, depending on `basis`.
+   */
   readonly objects: readonly KubernetesObject[];
   readonly denied: Observed<Permissions>;
   readonly nodes: Observed<readonly V1Node[]>;
@@ -53,9 +56,14 @@ export interface Cluster {
   readonly nodePorts: Observed<ReadonlyMap<string, readonly number[]>>;
   /** The names of the Secrets in the namespace. */
   readonly secrets: Observed<readonly string[]>;
-  /** The prerequisites of the settings that are missing from the cluster. */
+  /**
+   * Objects that the manifests refer to but the cluster lacks, such as a ServiceAccount or a CRD.
+   */
   readonly absent: Observed<readonly Prerequisite[]>;
-  /** Undefined unless this is a kind cluster. */
+  /**
+   * The host's AppArmor and inotify settings. Undefined unless the cluster runs on kind (Kubernetes
+   * in Docker).
+   */
   readonly kindHost: KindHost | undefined;
   /** The value is undefined if holdfast is not installed in the namespace. */
   readonly installation: Observed<Installation | undefined>;
@@ -247,7 +255,11 @@ async function clusterOf(
   };
 }
 
-/** @param prefersSettings whether to check the settings against the cluster even if it has an installation */
+/**
+ * Collects everything that `holdfast doctor` checks on Kubernetes.
+ * @param prefersSettings check manifests generated from `settings`, even if holdfast is already
+ * installed
+ */
 export async function observeCluster(
   settings: Settings,
   prefersSettings: boolean,

@@ -33,7 +33,10 @@ const toApply = ({ apiVersion = '', kind = '', metadata }: KubernetesObject): Pe
     permission(verb, apiVersion.split('/').at(-2) ?? '', pluralOf(kind), metadata?.namespace),
   );
 
-/** Kubernetes lets a user grant only the permissions that the user has. */
+/**
+ * The permissions needed to create a Role: all that it contains, because Kubernetes lets users
+ * grant only permissions that they hold.
+ */
 const toGrant = ({ rules = [], metadata }: V1Role): Permission[] =>
   rules.flatMap(({ apiGroups: [group = ''] = [], resources = [], verbs }) =>
     resources.flatMap((path) =>
@@ -81,6 +84,7 @@ const OPTIONAL: Readonly<Record<string, string>> = {
 };
 
 /**
+ * Reports the RBAC permissions that the user lacks.
  * @param isInstalled makes missing install permissions only a warning, because another user or a
  * GitOps controller may apply the manifests
  */

@@ -10,7 +10,7 @@ const needed = (settings: object) =>
     'holdfast',
   ).map(({ kind, name }) => `${kind} ${name}`);
 
-test('the default manifests have no prerequisites', () => {
+test('the default manifests require no existing Namespace, PriorityClass, ServiceAccount or CRD', () => {
   assert.deepEqual(needed({}), []);
 });
 

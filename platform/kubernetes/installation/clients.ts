@@ -13,13 +13,14 @@ import { refreshPods, retryLater, rollOut } from './rollout.ts';
 import { secretStore } from './stores.ts';
 
 /**
- * The pod template annotation with the token of the last restart. It makes a restart idempotent.
+ * A pod template annotation that triggers a rolling restart. Its value identifies the restart
+ * request, so a retry does not restart the pods again.
  */
 const RESTARTED_FOR = 'holdfast/restarted-for';
 
 /**
- * Fetches a gateway's applied settings. It uses bash, because a second Node process would count
- * against the gateway's memory limit.
+ * A script that asks a gateway over HTTP which settings it has loaded. It uses bash, because a
+ * second Node process would count against the gateway's memory limit.
  */
 const GET_APPLIED = String.raw`exec bash -c 'exec 3<>/dev/tcp/${LOOPBACK}/${PORTS.gatewayMetrics} &&
   printf "GET ${APPLIED_PATH} HTTP/1.0\r\n\r\n" >&3 && tail -n 1 <&3'`;
@@ -50,7 +51,10 @@ const restarted = (kube: Kube, kind: 'web' | 'operator' | 'backup'): Client => (
   update: (token) => rollOut(kube, kind, { metadata: { annotations: { [RESTARTED_FOR]: token } } }),
 });
 
-/** A workload whose scripts read passwords from a volume. */
+/**
+ * A workload that reads passwords from a Secret volume, so a rotation only has to wait until the
+ * mounted files are updated.
+ */
 const mounting = (kube: Kube, kind: 'mysql' | 'redis' | 'sentinel', key: string): Client => ({
   name: `the password files of ${kind}`,
   kind,

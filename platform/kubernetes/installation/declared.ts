@@ -5,8 +5,9 @@ import type { Declared } from '../../../maintenance/databases/declared.ts';
 const { env } = process;
 
 /**
- * The reconciler's settings, from the environment in the manifests. The sidecars of release 0.3.0
- * each get only some of these variables.
+ * The maintenance reconciler's settings, read from its pod's environment. All have defaults,
+ * because the manifests of release 0.3.0 run this code in sidecars that set only some of the
+ * variables.
  */
 export const DECLARED = {
   shards: Number(env[SHARDS_VARIABLE] ?? 1),
@@ -20,8 +21,8 @@ export const DECLARED = {
   /** The Secret with the CA certificate, in the namespace of each shard. */
   caSecret: env['CA_SECRET'] ?? CERTIFICATE_SECRET.name,
   /**
-   * A shard's CA certificate. It is set only for the sidecars of 0.3.0, which may not read
-   * `caSecret`.
+   * A shard's CA certificate from the environment. Only the manifests of release 0.3.0 set it,
+   * because their sidecars lack permission to read `caSecret`.
    */
   caOf: (shard: number): string | undefined => env[shard === 0 ? 'MYSQL_CA' : `MYSQL_CA_${shard}`],
 } as const;

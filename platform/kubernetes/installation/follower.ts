@@ -14,15 +14,15 @@ const SILENT_MS = 120_000;
 const RESTART_MS = 2000;
 
 /**
- * Watches the follower's memory use and health.
- * @returns the reason, once the follower must be killed
+ * Monitors the migration's follower process until it exceeds its memory limit or stops responding.
+ * @returns the reason to kill it
  */
 async function watch(pid: number | undefined, signal: AbortSignal): Promise<string> {
   let heardAt = performance.now();
   while (performance.now() - heardAt < SILENT_MS) {
     await sleep(WATCH_MS, undefined, { signal });
-    // Enforces a lower memory limit here: at the container's limit, the OOM killer would also kill
-    // the reconciler.
+    // Checks the child's memory here, below the container's limit. At that limit, the OOM killer
+    // would also kill this process, the maintenance reconciler.
     const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
     if (Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024 > DECLARED.followerMemoryMiB)
       return `exceeded ${DECLARED.followerMemoryMiB} MiB: raise operator.followerMemoryMiB`;
@@ -34,7 +34,10 @@ async function watch(pid: number | undefined, signal: AbortSignal): Promise<stri
   return `did not respond for ${SILENT_MS / 1000} s`;
 }
 
-/** @returns why the process has ended */
+/**
+ * Runs the migration's follower process until it exits or has to be killed.
+ * @returns why it ended
+ */
 async function runOnce(assignment: Assignment, signal: AbortSignal): Promise<string> {
   const args = [
     // The heap gets half of the memory. The other half is for buffers, which are outside the heap.
@@ -68,8 +71,9 @@ async function keepRunning(assignment: Assignment, signal: AbortSignal): Promise
 }
 
 /**
- * Runs the follower as a child process.
- * @returns a function that stops the follower
+ * Starts the follower, the child process that copies data during a migration, and restarts it
+ * whenever it exits.
+ * @returns a function that stops it
  */
 export function startFollower(assignment: Assignment): () => Promise<void> {
   const stop = new AbortController();

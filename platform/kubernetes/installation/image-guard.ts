@@ -32,11 +32,14 @@ interface Desired {
 
 interface Observed {
   readonly set: Members;
-  /** Undefined unless a member has refused the template's image. */
+  /**
+   * The old and the new MySQL image, if a member refused to start because the new one is of another
+   * release series.
+   */
   readonly images?: { readonly running: string; readonly refused: string };
   /**
-   * The next thing to revert: a member that still has the refused image, or else the backup
-   * workload.
+   * The next pod or workload to return to the old MySQL image: a member that still has the new
+   * image, or else the backup StatefulSet.
    */
   readonly affected?: string | undefined;
 }
@@ -61,14 +64,15 @@ async function observe(kube: Kube): Promise<Observed> {
     const container = backup?.spec.template.spec?.containers.find(({ image }) => image === refused);
     return { set, images: held, affected: updated ?? (container && WORKLOADS.backup) };
   }
-  // Finds a pod at the current revision, which is the one that members below the partition are
-  // recreated with.
+  // Reads the old image from a pod at the StatefulSet's `currentRevision`. While the rollout is
+  // paused, deleted pods are recreated with that revision.
   const current = pods.find(
     ({ metadata }) => metadata.labels?.['controller-revision-hash'] === set.status.currentRevision,
   );
   const running = current ? imageOf(current.spec) : refused;
   if (updated === undefined || running === refused) return { set };
-  // charts-ts/scripts/mysql.sh creates the file.
+  // The pod's entrypoint (charts-ts/scripts/mysql.sh) creates `series-refused` when the image's
+  // MySQL release series differs from the data's.
   const where = { pod: updated, container: WORKLOADS.mysql };
   return await kube.exec(where, 'test -e /run/mysqld/series-refused', { timeoutMs: 5000 }).then(
     () => ({ set, images: { running, refused } }),
@@ -109,7 +113,11 @@ async function act(kube: Kube, { set, images, affected }: Step): Promise<void> {
   }
 }
 
-/** @param first the client for the namespace of shard 0 */
+/**
+ * The maintenance operation that pauses and reverts a rollout to another MySQL release series,
+ * unless `upgrade-mysql` started it.
+ * @param first the Kubernetes client for the namespace of shard 0
+ */
 export function imageGuard(first: Kube): Guard {
   const kubeOf = (shard: number): Kube => first.in(shardNamespace(first.namespace, shard));
   return {
@@ -118,8 +126,8 @@ export function imageGuard(first: Kube): Guard {
     next,
     act: (step, { desired }) => act(kubeOf(desired.shard), step),
     async discover(installation, last) {
-      // The status shows only the last operation. After a later operation succeeds, a held rollout
-      // is recorded again so that it stays visible.
+      // `holdfast status` shows only the last maintenance operation. If a later one has succeeded,
+      // a MySQL rollout that is still paused is reported again, so that the user keeps seeing it.
       const isHidden = last?.outcome?.kind === 'done';
       const shards = await installation.shardCount();
       for (let shard = 0; shard < shards; shard += 1) {

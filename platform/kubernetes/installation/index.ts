@@ -19,10 +19,11 @@ import { kubernetesTiers } from './scale.ts';
 import { KubernetesShards } from './shards.ts';
 import { loginStore, secretStore } from './stores.ts';
 
-/** A full backup of a large database takes hours. */
+/** The timeout of a full backup: one day, because a large database takes hours. */
 const BACKUP_MS = 86_400_000;
 
-// Passwords are sent on standard input, because arguments appear in audit logs.
+// These client commands take their input, including any password, on standard input, because exec
+// arguments appear in Kubernetes audit logs.
 const AS_ROOT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
   exec mysql -uroot -S /run/mysqld/mysqld.sock --raw --skip-column-names --default-character-set=utf8mb4`;
 const REDIS = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI} -p "$1"`;

@@ -46,7 +46,10 @@ export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null
   return Promise.any(acting).catch(() => null);
 }
 
-/** Why a member's mysqld keeps failing: see charts-ts/scripts/mysql.sh. */
+/**
+ * Reads why a member's mysqld keeps failing, from the file that the pod's entrypoint
+ * (charts-ts/scripts/mysql.sh) writes.
+ */
 async function memberProblem(kube: Kube, pod: string): Promise<string | undefined> {
   const where = { pod, container: WORKLOADS.mysql };
   const read = kube.exec(where, 'cat /run/mysqld/problem', { timeoutMs: RESPONSE_MS });

@@ -24,7 +24,7 @@ import { rollOut } from './rollout.ts';
 const UPGRADE = 'holdfast/mysql-upgrade';
 export const HELD = 'holdfast/mysql-image-held';
 const VOLUME = '/var/lib/mysql';
-/** Longer than the grace period of a member's pod. */
+/** How long to wait for a MySQL pod to terminate. It exceeds the pod's termination grace period. */
 const STOP = { timeoutMs: 180_000, everyMs: 500 };
 
 export type Members = Stored<V1StatefulSet>;
@@ -32,7 +32,10 @@ export type Members = Stored<V1StatefulSet>;
 /** The JSON values of the StatefulSet's annotations. */
 interface Annotations {
   readonly [UPGRADE]: { readonly from: Release; readonly to: Release };
-  /** The running and the refused image of a held rollout. See image-guard.ts. */
+  /**
+   * Set while image-guard.ts pauses a rollout to another MySQL release series: the image in use,
+   * and the rejected one.
+   */
   readonly [HELD]: { readonly running: string; readonly refused: string };
 }
 
@@ -59,8 +62,8 @@ export function upgradeIn(set: Members): Upgrade | undefined {
 }
 
 /**
- * Reasons why an upgrade cannot begin. All pods must be at the current revision, because pods below
- * the partition are recreated with it.
+ * Reasons why a MySQL upgrade cannot begin. Any earlier rollout must be complete, because members
+ * that are not upgraded yet are recreated with the StatefulSet's `currentRevision`.
  */
 export const whyNotBegin = (set: Members): readonly string[] =>
   set.status.currentRevision === set.status.updateRevision || annotationOf(set, HELD)
@@ -82,7 +85,10 @@ interface Change {
   readonly template?: object;
 }
 
-/** @throws ApiError when the StatefulSet has changed since it was read */
+/**
+ * Patches the MySQL StatefulSet's rollout partition, annotations and pod template.
+ * @throws ApiError if the StatefulSet has changed since it was read
+ */
 export async function updateMembers(
   kube: Kube,
   read: Members,

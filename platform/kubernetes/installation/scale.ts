@@ -17,15 +17,15 @@ import { listPods } from './observe.ts';
 
 /** How long a pod may be unschedulable before scaling fails. */
 const SCHEDULING_MS = 60_000;
-/** A ReplicaSet removes the pods with the lowest value first. */
+/** An annotation that makes a ReplicaSet delete this pod first when it scales down. */
 const DELETE_FIRST = { 'controller.kubernetes.io/pod-deletion-cost': '-1' };
 
 export const resourceOf = (tier: Tier): 'deployments' | 'statefulSets' =>
   SCALED[tier] === 'deployment' ? 'deployments' : 'statefulSets';
 
 /**
- * Scales the tiers on Kubernetes. As after `kubectl scale`, the pods' lifecycle hooks and the
- * operator update the tiers' clients.
+ * Scales the API, nginx, Redis and Sentinel workloads by setting their replica counts, like
+ * `kubectl scale`. The pods' lifecycle hooks and the operator reconfigure their clients.
  */
 export const kubernetesTiers = (kube: Kube): Tiers => ({
   check: (counts) => check(kube, counts),

@@ -33,8 +33,9 @@ export class ShardLinks {
     const kube = this.#kube;
     if (shard > 0) for (const name of DECLARED.sharedSecrets) await shareSecret(kube, shard, name);
     const name = shardSecret(shard);
-    // The copy is read before the credentials, so that the write below fails if a password rotation
-    // updates the copy meanwhile.
+    // Reads the main namespace's copy of the shard's Secret before the original. If a password
+    // rotation updates the copy meanwhile, the write below gets a conflict instead of storing stale
+    // passwords.
     const found = shard > 0 ? await readSecret(kube.api, kube.paths.secrets(name)) : undefined;
     const values = await readCredentials(kube, shard);
     if (!isDeepStrictEqual(values, this.#credentials.get(shard))) this.disconnect([shard]);
@@ -44,7 +45,10 @@ export class ShardLinks {
     await writeSecret(kube.api, kube.paths.secrets(), { name, found, values });
   }
 
-  /** Returns a shard's routing row. Throws if that shard or shard 0 has lost its data. */
+  /**
+   * Reads a shard's row of the `shard_routing` table. Throws if comparing it with shard 0's row
+   * shows that either shard has lost its data.
+   */
   async checkedRouting(shard: number): Promise<RoutingRow> {
     const before = await this.#routing(0);
     if (shard === 0) return before;

@@ -22,7 +22,10 @@ import { DECLARED } from './declared.ts';
 import { ShardLinks } from './shard-links.ts';
 import { observeRollout } from './web-rollout.ts';
 
-/** A step that exceeds one of these timeouts is retried. */
+/**
+ * Timeouts for the steps of adding a shard. The maintenance reconciler retries a step that times
+ * out.
+ */
 const RESPONSE_MS = 5000;
 const GROW_MS = 30_000;
 
@@ -34,9 +37,14 @@ export class KubernetesShards implements Shards {
   readonly declared = DECLARED.shards;
   readonly #kube: Kube;
   readonly #links: ShardLinks;
-  /** Why each shard is not linked; empty when it is. */
+  /**
+   * For each shard, the last error from reading or copying its credentials, or an empty string
+   * after a success.
+   */
   readonly #problems = new Map<number, string>();
-  /** How many shards this process has seen in use. */
+  /**
+   * The number of shards known to be fully added. It is cached so that they are not queried again.
+   */
   #joined = 1;
 
   constructor(kube: Kube) {
@@ -124,7 +132,8 @@ export class KubernetesShards implements Shards {
   async #rollout(count: number): Promise<string | undefined> {
     const web = DECLARED.hasApi ? await observeRollout(this.#kube, 'web', count) : undefined;
     if (web !== undefined || !DECLARED.hasGateway) return web;
-    // The operator's pods install the gateway's stored procedures on the new shards.
+    // Also waits for the operator's rollout, because its pods install the gateway's stored
+    // procedures on the new shards.
     const operator = await observeRollout(this.#kube, 'operator', count);
     if (operator !== undefined) return operator;
     const gateways = await gatewaysWithout(this.#kube, ({ shards }) => shards >= count);

@@ -28,7 +28,8 @@ const unlessConflict = (write: Promise<unknown>): Promise<boolean> =>
   );
 
 /**
- * Stores the operation record in a ConfigMap that is not in the manifests, so no apply changes it.
+ * Stores the state of the current maintenance operation in a ConfigMap. That ConfigMap is not in
+ * the manifests, so `kubectl apply` never changes it.
  */
 export const recordStore = (kube: Kube): RecordStore => ({
   async read() {
@@ -48,7 +49,7 @@ export const recordStore = (kube: Kube): RecordStore => ({
   },
 });
 
-/** The passwords of a shard. */
+/** Reads and updates the Secret with a shard's passwords, using compare-and-swap. */
 export const secretStore = (kube: Kube): Store<Secrets> => ({
   async read() {
     const { metadata, data } = await kube.get('secrets', SECRET.name);
@@ -67,8 +68,9 @@ export const secretStore = (kube: Kube): Store<Secrets> => ({
 });
 
 /**
- * Stores the logins of a migration. Their Secret exists only during a migration, and is not in the
- * manifests. The reconciler may not create it, so the CLI does when it writes the `offer`.
+ * Stores the credentials for a migration's source server, in a Secret that exists only during the
+ * migration. The CLI creates that Secret, because the maintenance reconciler may lack the
+ * permission.
  */
 export const loginStore = (kube: Kube): Store<Logins> => ({
   async read() {

@@ -15,7 +15,7 @@ const web = (shards: number, status = {}) => ({
   status: { observedGeneration: 5, replicas: 2, updatedReplicas: 2, ...status },
 });
 
-test('the rollout is pending while a web pod with fewer shards is running or can still be created', () => {
+test('adding a shard waits while a web pod with the old shard count is running or can still be created', () => {
   assert.equal(pendingRollout(web(2), [pod(2), pod(2)], 2), undefined);
   assert.match(pendingRollout(web(2), [pod(2), pod(2), pod(1)], 2) ?? '', /to replace web-1$/);
   assert.match(pendingRollout(web(1), [], 2) ?? '', /addresses of 2 shards/);

@@ -22,10 +22,11 @@ export interface WebPod {
 }
 
 /**
- * A web process that is configured with a single shard writes without the generation check, so no
- * key handover may begin while such a process is running or can still be started. A terminating pod
- * counts too, because its node may only be partitioned.
- * @returns the reason to wait, or undefined once all web pods are configured with all shards
+ * Checks that all pods of a Deployment know the new shard count. An API process configured with one
+ * shard does not check for routing changes when it writes, so the routing must not change while
+ * such a process runs or can still start. Terminating pods count too, because their node may only
+ * be partitioned.
+ * @returns the reason to wait, or undefined if there is none
  */
 export function pendingRollout(
   { metadata, spec, status = {} }: WebDeployment,
@@ -48,7 +49,8 @@ export function pendingRollout(
 }
 
 /**
- * Reads a Deployment and its pods, and applies {@link pendingRollout}.
+ * Returns why a Deployment's rollout to the new shard count is incomplete, or undefined if it is
+ * complete.
  * @throws ApiError
  */
 export async function observeRollout(

@@ -27,7 +27,8 @@ const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
 
 /** `holdfast backup`: takes a full backup now, and shows its progress until it is verified. */
 export async function now(scope: Scope): Promise<number> {
-  // Reports a stopped stack, or one without backups, once instead of for every shard.
+  // Fails early if the stack is stopped or has no backups, so that the error is not repeated for
+  // every shard.
   await backupPort(scope.data);
   return await onEachShard(directoriesIn(scope), async (data) =>
     copyNow(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
@@ -80,7 +81,10 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
   return EXIT.ok;
 }
 
-/** The remedy suggests a time, because several shards cannot be restored to a GTID. */
+/**
+ * The restore command to suggest for a sharded installation. It uses `--at TIME`, because a GTID
+ * identifies a position in only one shard.
+ */
 const BY_TIME = { remedy: 'npx holdfast restore --data NEW_DIRECTORY --at TIME_JUST_BEFORE_IT' };
 
 /** `holdfast backup changes`. */
@@ -88,8 +92,8 @@ export async function changes(
   options: Scope & { readonly from: number; readonly to: number },
 ): Promise<number> {
   const { data, from, to } = options;
-  // If the data directory exists, its local archives suffice, so the repository is opened only on
-  // demand.
+  // The backup repository is opened lazily, because an existing data directory normally has local
+  // copies of the binary logs.
   const openers = isDataDirectory(data)
     ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
     : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));

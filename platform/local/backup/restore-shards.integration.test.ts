@@ -26,7 +26,7 @@ function includes(repository: Repository, clusters: readonly string[] = []): Pro
   return isUnannounced(1, { repositories, target: 'newest', clusters }, () => undefined);
 }
 
-test('omits a shard only if its repository location does not exist, or --cluster excludes it', async () => {
+test("a restore skips a shard only if its backup repository's location does not exist, or --cluster excludes it", async () => {
   assert.equal(await includes(open('absent')), false);
   mkdirSync(join(directory, 'unmounted'));
   await assert.rejects(includes(open('unmounted')), REFUSED);
@@ -46,7 +46,8 @@ test(
     await open('shard').create();
     await assert.rejects(includes(open('shard', 'b')), REFUSED);
     const snapshots = join(directory, 'shard', 'snapshots');
-    // The name is the SHA-256 of the content, so restic does not retry for a minute.
+    // Writes a corrupt snapshot file. It is named after its SHA-256, because restic would retry a
+    // checksum mismatch for a minute.
     const content = Buffer.alloc(100, 1);
     writeFileSync(join(snapshots, hash('sha256', content)), content);
     await assert.rejects(includes(open('shard')), REFUSED);

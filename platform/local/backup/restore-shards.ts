@@ -13,7 +13,10 @@ import type { Repositories } from './repository.ts';
  * routing table only after its first verified backup, and holds no rows before that.
  */
 
-/** The repositories and the recovery target for all shards. */
+/**
+ * The inputs for restoring shards: their backup repositories, and the point in time or GTID to
+ * restore to.
+ */
 export interface ShardSource {
   readonly repositories: Repositories;
   readonly target: Target;
@@ -72,11 +75,11 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
 }
 
 /**
- * Whether a shard must be restored although no restored routing table announces it. Such a shard
- * can have rows if the earlier shards' backups were failing when it was added, or with
- * `databaseOnly`.
+ * Whether a shard must be restored although the routing tables restored so far do not list it. It
+ * can still have rows: with `databaseOnly`, or if the other shards' backups were failing when it
+ * was added.
  * @param say prints a notice if such a shard is left out
- * @throws Problem when its repository cannot be read, unless `--cluster` excludes the shard
+ * @throws Problem if its repository cannot be read, unless `--cluster` excludes the shard
  */
 export async function isUnannounced(
   shard: number,
@@ -85,7 +88,9 @@ export async function isUnannounced(
 ): Promise<boolean> {
   const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch(
     (cause: Error) => {
-      // The credentials of an unsharded repository may not grant access to its subdirectories.
+      // If `--cluster` lists no ID for this shard, the error is only a notice: an unsharded
+      // installation's credentials may not allow reading the subdirectory where a shard's backups
+      // would be.
       if (clusters.length === shard)
         return say(`If the installation had a shard ${shard}, it is left out: ${cause.message}`);
       throw new Problem(

@@ -49,7 +49,7 @@ interface Job extends ShardSource {
   readonly signal: AbortSignal;
 }
 
-/** `holdfast restore`. */
+/** `holdfast restore`: restores the backups of all shards into a new data directory. */
 export async function restore(options: Options): Promise<number> {
   const { data, of, cluster } = options;
   refuseData(data);
@@ -94,7 +94,8 @@ function interruption(): AbortSignal {
 /** Restores shard 0, and then every other shard that may have rows. */
 async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
   const plans = [first];
-  // `plans` grows during the loop, so a missing shard is detected before the next download starts.
+  // Each restored shard can reveal further shards, which are appended to `plans` during the loop. A
+  // missing backup is thus detected before the next download starts.
   for (const [shard, planned] of plans.entries()) {
     if (shard > 0) print(`\nShard ${shard}`);
     const announced = await restoreShard(shard, planned, job).catch((error: unknown) => {
@@ -110,7 +111,7 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 
 /**
  * Restores one shard into the first member of its new data directory.
- * @returns the result of {@link announcedShards}
+ * @returns the shard count in the restored routing table, if there is one
  */
 async function restoreShard(
   shard: number,

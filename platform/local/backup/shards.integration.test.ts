@@ -27,13 +27,13 @@ type Environment = Readonly<Record<string, string>>;
 interface Write {
   readonly address: string;
   readonly startedAt: number;
-  /** Infinity if the write failed. */
+  /** When the API acknowledged the write, or Infinity if it failed. */
   readonly acknowledgedAt: number;
 }
 
 const holdfast = (args: readonly string[], env: Environment) => stdoutOf(startCli(args, env));
 
-/** Runs a stack for the duration of some work. */
+/** Starts a local stack, runs `work`, and stops the stack. */
 async function withStack<T>(
   t: TestContext,
   data: string,
@@ -58,7 +58,8 @@ async function momentAmidWrites(url: string, writes: Write[]): Promise<number> {
       const address = randomUUID();
       const startedAt = Date.now();
       const { status } = await ask(url, API_PATH, { method: 'POST', body: { address } });
-      // Date.now() rounds down, and commit times have microseconds.
+      // Adds 1 ms to the acknowledgment time, because Date.now() rounds down and could precede the
+      // commit's microsecond timestamp.
       writes.push({
         address,
         startedAt,
@@ -141,8 +142,8 @@ slowTest(
     );
     rmSync(data, { recursive: true });
 
-    // In this repository, the backups of shard 0 end before its routing table announced the other
-    // shards.
+    // In the `outdated` repository, shard 0's backups predate the other shards. The restore must
+    // still find all three.
     cpSync(join(repository, 'shard-1'), join(outdated, 'shard-1'), { recursive: true });
     cpSync(join(repository, 'shard-2'), join(outdated, 'shard-2'), { recursive: true });
     await holdfast(restore, { ...env, BACKUP_REPOSITORY: outdated });

@@ -13,7 +13,7 @@ interface Options {
 
 const MEBI = 1024 * 1024;
 
-/** `holdfast footprint`. */
+/** `holdfast footprint`: prints the memory and CPU usage of each process of a running stack. */
 export async function footprint({
   data: dataDir,
   seconds,

@@ -68,7 +68,7 @@ export function lastLines(path: string, count: number): string {
 
 async function showNewLines(path: string, from: number): Promise<never> {
   let offset = from;
-  // A read may end in the middle of a multibyte character.
+  // Uses a StringDecoder, because a read may end in the middle of a multibyte character.
   const decoder = new StringDecoder();
   for (;;) {
     const read = readFrom(path, offset);

@@ -8,7 +8,7 @@ interface ReloadOptions extends Omit<ReloadRequest, 'env'> {
   readonly data: string;
 }
 
-/** `holdfast reload`. */
+/** `holdfast reload`: makes a running stack apply the current settings. */
 export async function reload({ data, settings, set }: ReloadOptions): Promise<number> {
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => isSettingVariable(name)),

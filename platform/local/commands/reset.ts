@@ -8,7 +8,7 @@ import { isDataDirectory, storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { leftoversOn } from './running.ts';
 
-/** `holdfast reset`. */
+/** `holdfast reset`: deletes the data of a stopped stack, but keeps the password of its backups. */
 export async function reset({
   data: dataDir,
   yes = false,

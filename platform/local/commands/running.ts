@@ -109,7 +109,7 @@ function parsed({ status, body }: HttpResponse, port: number): Parsed {
     const { ok, text } = response;
     if (typeof text === 'string' && text !== '') return { ...response, ok: ok === true, text };
   } catch {
-    // A response that is not JSON cannot be from the operator.
+    // A response that is not JSON cannot be from the operator, so fall through to the error below.
   }
   throw new Problem(
     `The response on port ${port} (HTTP ${status}) is not from an operator of this ` +

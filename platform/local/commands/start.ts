@@ -106,7 +106,10 @@ function addressLines(settings: Settings): readonly string[] {
   ].filter((line) => typeof line === 'string');
 }
 
-/** @throws Problem when the ports of the links are taken */
+/**
+ * Starts the TCP proxies (links) that simulate network partitions.
+ * @throws Problem if their ports are in use
+ */
 async function openLinks(basePort: number): Promise<Links> {
   const first = linkPortFrom(basePort);
   return Links.open(first, basePort).catch((cause: unknown) => {
@@ -153,9 +156,15 @@ async function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<
   signal.throwIfAborted();
 }
 
-/** An ID that no property has: the largest integer that JSON represents exactly. */
+/**
+ * An ID that no row of the API's `property` table has, so deleting it tests writes without changing
+ * data.
+ */
 const NO_PROPERTY = Number.MAX_SAFE_INTEGER;
-/** The timeout of one attempt. It is longer than the API holds a write. */
+/**
+ * The timeout of one test write at startup. It exceeds the time for which the API holds a write
+ * while there is no primary.
+ */
 const WRITE_MS = 12_000;
 
 /**
@@ -203,8 +212,8 @@ function stopRequests(display: Display): StopRequests {
   const ancestors = ancestorsUpToNpm();
   if (ancestors.length > 0)
     whenOneEnds(ancestors, () => stopping.abort(new Error('npm has exited')));
-  // There is an IPC channel if the launcher (cli/holdfast.cjs) started this process with another
-  // Node version.
+  // If the launcher (cli/holdfast.cjs) started this process with another Node version, the IPC
+  // channel closes when the launcher exits. The stack then stops too.
   process.once('disconnect', () => request('the parent process has exited'));
   process.channel?.unref();
   // Ignores write errors: when npm is killed the output pipes break, but the servers must still be

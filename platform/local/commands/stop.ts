@@ -9,12 +9,16 @@ import { pathsIn } from '../stack/layout.ts';
 import { readRecord } from '../supervisor/record.ts';
 import { notRunning } from './running.ts';
 
-/** Longer than the sum of all processes' stop timeouts. */
+/**
+ * How long to wait for the supervisor to exit. It exceeds the sum of all its processes' stop
+ * timeouts.
+ */
 const TIMEOUT_MS = 90_000;
 
-/** `holdfast stop`. */
+/** `holdfast stop`: stops a local stack, or the processes that a killed supervisor left running. */
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
-  // Checks the records of all shards, because an additional shard may be the last to stop.
+  // Looks for the supervisor's PID file in every shard's directory, because shard 0 may have
+  // stopped before the others.
   const record = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
     readRecord(pathsIn(shardDirectory(dataDir, shard)).record),
   ).find((found) => found !== undefined);

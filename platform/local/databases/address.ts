@@ -9,7 +9,10 @@ interface Status {
   readonly gateway?: { readonly host: string; readonly port: number };
 }
 
-/** The gateway if it runs, or else the current primary; undefined while there is neither. */
+/**
+ * The MySQL address for applications: the gateway's, or without a gateway the current primary's.
+ * Undefined if there is neither.
+ */
 export function addressOf({ basePort, operator, gateway }: Status): Address | undefined {
   if (gateway !== undefined) {
     const host = ['0.0.0.0', '::'].includes(gateway.host) ? LOOPBACK : gateway.host;

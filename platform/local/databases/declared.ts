@@ -5,7 +5,10 @@ import { runInline } from '../../../maintenance/inline.ts';
 import { localInstallation } from '../installation.ts';
 import type { Host } from '../stack/host.ts';
 
-/** @returns a line for each change */
+/**
+ * Creates the databases and accounts that the settings declare.
+ * @returns a message for each change
+ */
 async function createDeclared(host: Host): Promise<readonly string[]> {
   const { databases, accounts } = host.parts().config.settings;
   const context = { installation: localInstallation(host), report: () => {}, signal: host.signal };

@@ -9,10 +9,13 @@ import { pathsIn } from '../stack/layout.ts';
 import { addressOf } from './address.ts';
 import { fileStore } from './store.ts';
 
-/** The databases on one shard of the stack that runs on a data directory. */
+/**
+ * Gives the database commands access to one shard of a local stack: its primary and its stored
+ * credentials.
+ */
 export const localDatabases = (dataDir: string, shard = 0): Databases => ({
-  // Each shard has its own credentials file, because the lock that guards the file is taken on that
-  // shard.
+  // Each shard has its own credentials file, because writes to the file are serialized by a lock in
+  // that shard's MySQL.
   store: fileStore(shardDirectory(dataDir, shard)),
   async primary() {
     const directory = shardDirectory(dataDir, shard);

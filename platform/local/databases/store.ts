@@ -39,8 +39,9 @@ function writeAll(path: string, all: readonly Credentials[]): void {
 }
 
 /**
- * The passwords of applications. They are not in `secrets.json`, because `holdfast passwords change`
- * rewrites that file without the lock of the database commands.
+ * Stores the applications' MySQL passwords in `database-secrets.json`. They are not in
+ * `secrets.json`, because `holdfast passwords change` could rewrite that file concurrently with a
+ * `holdfast database` command.
  */
 export function fileStore(dataDir: string): CredentialStore {
   const path = join(dataDir, 'database-secrets.json');

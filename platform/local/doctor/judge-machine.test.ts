@@ -52,14 +52,14 @@ test('warns of the AppArmor profile and the inotify limits that break kind', () 
   ]);
 });
 
-test('a warning passes, and a check that could not run does not', () => {
+test('doctor passes despite a warning, but fails if a check could not run', () => {
   assert.equal(passes(checkMachine({ ...GOOD, freeMemoryBytes: 1e9 }).findings), true);
   const report = checkMachine({ ...GOOD, openFiles: { failure: 'no shell\u001b[2J' } });
   assert.equal(passes(report.findings), false);
   assert.match(reportLines(report).join('\n'), /could not run: no shell\\u001b/);
 });
 
-test("a finding includes the operator's reason and remedy", () => {
+test("for an unhealthy cluster, doctor reports the cause and the suggested fix from the operator's diagnosis", () => {
   const judged = (change: Partial<OperatorView>): readonly string[] =>
     checkOperator(operatorView(change))
       .filter(({ result }) => result !== 'ok')

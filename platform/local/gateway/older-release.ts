@@ -19,9 +19,9 @@ const needsRestarts = (metricsPort: number): Promise<boolean> =>
   );
 
 /**
- * Installs the current stored procedures if a supervisor of 0.3.0 runs the gateways. Those gateways
- * restart with the newly installed code, but that supervisor would not create the procedures it
- * needs.
+ * Installs this release's stored procedures if the package was upgraded while a supervisor of
+ * release 0.3.0 is still running. That supervisor would restart the gateways with the new code,
+ * without creating the procedures that they need.
  * @throws Problem
  */
 export async function prepareOlderGateways(

@@ -23,9 +23,9 @@ export interface LocalGateway {
 }
 
 /**
- * Writes one file per variable, in the given order. Unchanged files are skipped, so that a gateway
- * can restart on a full disk.
- * @param others whether to keep or remove the other variables in the directory
+ * Writes a gateway's settings to its directory, one file per setting, in the given order. Unchanged
+ * files are skipped, so that a gateway can restart on a full disk.
+ * @param others whether to keep or remove files that are not in `variables`
  * @throws Problem
  */
 export function writeVariables(

@@ -6,7 +6,7 @@ import { pathsIn } from '../stack/layout.ts';
 import type { StackDependencies } from '../stack/specs/parts.ts';
 import { gatewayCertificate } from './tls.ts';
 
-/** The settings that a reload can change. */
+/** The gateway settings that `holdfast reload` can change without restarting the gateway. */
 export function reloadable({ dataDir, config: { settings } }: StackDependencies): GatewayVariables {
   const { certificate, key } = gatewayCertificate(dataDir, settings);
   return {

@@ -35,7 +35,7 @@ test('without Sentinels, REDIS_SERVERS lists the Redis servers', () => {
   );
 });
 
-test('when links are enabled, all clients except web-1 connect through them', () => {
+test('with the fault-injection proxies (links) enabled, all clients except the API process web-1 use the proxy ports', () => {
   assert.deepEqual(
     membersForOperator(LINKED).map(({ port, adminPort }) => [port, adminPort]),
     [

@@ -20,7 +20,9 @@ export const membersForOperator = ({ basePort, linkPort }: Topology): readonly M
     return { ...member, port: mysql(index), adminPort: mysqlAdmin(index) };
   });
 
-/** The port of the link from web-0 to a member. */
+/**
+ * The port of the fault-injection proxy between the first API process (web-0) and a MySQL member.
+ */
 export const webToMysql = (linkPort: number, index: number): number => linkPort + 90 + index;
 
 /**
@@ -58,10 +60,10 @@ export function redisAddresses(
 }
 
 /**
- * The variables with which a Koa process reaches Redis. They do not depend on the replica counts,
- * so scaling restarts no process: the variable lists only the servers that always exist, and the
- * file lists all of them.
- * @param web the index of the Koa process
+ * The environment variables with which an API process finds Redis. They list only the servers that
+ * exist at the minimum replica count, and name a file with the full list, so that scaling Redis
+ * restarts no API process.
+ * @param web the index of the API process
  */
 export function redisSettings(
   config: Topology,
@@ -76,7 +78,8 @@ export function redisSettings(
     return { CACHE: cacheLayer, REDIS_SERVERS: list, REDIS_SERVERS_FILE: file };
   const sentinels = { REDIS_SENTINELS: list, REDIS_SENTINELS_FILE: file };
   if (!isLinked) return sentinels;
-  // The Sentinels report the real ports, so the client needs a NAT map to the links' ports.
+  // The Sentinels report Redis's real ports, so the client needs a NAT map to connect through the
+  // fault-injection proxies instead.
   const real = portsFrom(basePort);
   const reached = portsFrom(linkPort);
   const nat = numbered('redis', MAX_COUNTS.local).map(

@@ -6,10 +6,16 @@ import type { LinkHandle, Links, Traveller } from './links.ts';
 /** How often to poll for new connections of partitioned processes, in milliseconds. */
 const POLL_MS = 200;
 
-/** The first port of the links, for a stack that is started with `--links`. */
+/**
+ * The first port of the TCP proxies that simulate network partitions when a stack is started with
+ * `--links`.
+ */
 export const linkPortFrom = (basePort: number): number => basePort + 100;
 
-/** Partitions processes from the rest of the stack by cutting their links. */
+/**
+ * Simulates network partitions of single processes, by blocking the TCP proxies (links) that carry
+ * their connections.
+ */
 export class Cuts {
   readonly #links: Links;
   readonly #pidOf: (part: string) => number | null;

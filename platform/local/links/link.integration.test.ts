@@ -9,7 +9,10 @@ import { Link } from './link.ts';
 
 const LIMIT = { timeout: 10_000 };
 
-/** Starts an echo server, a link to it and a client of the link. All are closed after the test. */
+/**
+ * Starts an echo server, a TCP proxy (link) to it and a client of the proxy. All are closed after
+ * the test.
+ */
 async function openLink(t: TestContext) {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy()).pipe(socket);
@@ -44,26 +47,30 @@ function heardBy(client: Socket): () => string {
   return () => heard;
 }
 
-test('data sent during a cut is delivered once the link is restored', LIMIT, async (t) => {
-  const { client, link, port } = await openLink(t);
-  assert.equal(await echo(client, 'one'), 'one');
-  assert.equal(link.connections, 1);
-  const heard = heardBy(client);
-  link.cut();
-  client.write('two');
-  const late = connect(port, '127.0.0.1');
-  const heardLate = heardBy(late);
-  late.write('three');
-  await sleep(200);
-  assert.deepEqual([heard(), heardLate(), client.destroyed], ['', '', false]);
-  link.mend();
-  await until(() => heard() === 'two' && heardLate() === 'three');
-  // When one side closes, the other side is closed.
-  for (const socket of [client, late]) socket.destroy();
-  await until(() => link.connections === 0);
-});
+test(
+  'the proxy holds data during a simulated partition, and delivers it afterward',
+  LIMIT,
+  async (t) => {
+    const { client, link, port } = await openLink(t);
+    assert.equal(await echo(client, 'one'), 'one');
+    assert.equal(link.connections, 1);
+    const heard = heardBy(client);
+    link.cut();
+    client.write('two');
+    const late = connect(port, '127.0.0.1');
+    const heardLate = heardBy(late);
+    late.write('three');
+    await sleep(200);
+    assert.deepEqual([heard(), heardLate(), client.destroyed], ['', '', false]);
+    link.mend();
+    await until(() => heard() === 'two' && heardLate() === 'three');
+    // Closing the clients must also close the proxy's connections to the server.
+    for (const socket of [client, late]) socket.destroy();
+    await until(() => link.connections === 0);
+  },
+);
 
-test('a link can be cut in one direction, and for one client', LIMIT, async (t) => {
+test('the proxy can block only one direction, or only one client', LIMIT, async (t) => {
   const { client, link, port } = await openLink(t);
   const other = connect(port, '127.0.0.1');
   for (const socket of [client, other]) await echo(socket, 'one');
@@ -86,7 +93,7 @@ test('all data arrives in order despite delay and packet loss', LIMIT, async (t)
   await echo(client, 'one');
   link.expose({ delayMs: 60, lost: 0.3 });
   const heard = heardBy(client);
-  // This timer fires before the link's delay has passed.
+  // Nothing must have arrived after 50 ms, because the proxy delays data by 60 ms.
   const early = sleep(50).then(heard);
   const sent = Array.from({ length: 20 }, (_, index) => `${index},`);
   for (const text of sent) {
@@ -99,25 +106,29 @@ test('all data arrives in order despite delay and packet loss', LIMIT, async (t)
   assert.equal(await echo(client, 'last'), 'last');
 });
 
-test('a link refuses connections while its server does not listen', LIMIT, async (t) => {
-  const { client, link, port, server } = await openLink(t);
-  const { port: serverPort } = server.address() as AddressInfo;
-  const outcome = async (): Promise<string> => {
-    const socket = connect(port, '127.0.0.1');
-    try {
-      await once(socket, 'connect');
-      return await echo(socket, 'hello');
-    } catch (error) {
-      return (error as { code?: string }).code ?? 'no response';
-    } finally {
-      socket.destroy();
-    }
-  };
-  assert.equal(await echo(client, 'one'), 'one');
-  server.close();
-  client.destroy();
-  await until(() => link.connections === 0);
-  while ((await outcome()) !== 'ECONNREFUSED');
-  server.listen(serverPort, '127.0.0.1');
-  while ((await outcome()) !== 'hello');
-});
+test(
+  'the proxy refuses connections while the server behind it is not listening',
+  LIMIT,
+  async (t) => {
+    const { client, link, port, server } = await openLink(t);
+    const { port: serverPort } = server.address() as AddressInfo;
+    const outcome = async (): Promise<string> => {
+      const socket = connect(port, '127.0.0.1');
+      try {
+        await once(socket, 'connect');
+        return await echo(socket, 'hello');
+      } catch (error) {
+        return (error as { code?: string }).code ?? 'no response';
+      } finally {
+        socket.destroy();
+      }
+    };
+    assert.equal(await echo(client, 'one'), 'one');
+    server.close();
+    client.destroy();
+    await until(() => link.connections === 0);
+    while ((await outcome()) !== 'ECONNREFUSED');
+    server.listen(serverPort, '127.0.0.1');
+    while ((await outcome()) !== 'hello');
+  },
+);

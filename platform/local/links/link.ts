@@ -15,7 +15,9 @@ const PROBE_MS = 20;
 const REMOVED_AFTER_MS = 60_000;
 const SLOW_PROBE_MS = 500;
 
-/** One connection through a link. */
+/**
+ * One proxied connection: the sockets to the client and the server, and a pipe for each direction.
+ */
 interface Pair {
   readonly sockets: readonly [Socket, Socket];
   readonly from: Pipe;
@@ -42,7 +44,10 @@ export class Link {
    */
   #wasUsed = false;
   #cut: ReadonlySet<'from' | 'to'> = new Set();
-  /** The source ports of the clients that a cut applies to, or null for all clients. */
+  /**
+   * The source ports of the clients whose traffic is blocked during a partition, or null for all
+   * clients.
+   */
   #only: ReadonlySet<number> | null = null;
   #weather: LinkConditions = FAIR;
 
@@ -75,7 +80,7 @@ export class Link {
     for (const pair of this.#pairs) this.#apply(pair);
   }
 
-  /** Ends the cut, and removes any delay and packet loss. */
+  /** Ends the simulated partition, and removes any delay and packet loss. */
   mend(): void {
     this.#cut = new Set();
     this.#only = null;

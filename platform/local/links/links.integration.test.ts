@@ -21,7 +21,7 @@ const ECHO = `
   });`;
 
 test(
-  'links run in a worker thread, which counts connections and executes commands',
+  'the TCP proxies keep forwarding while the main thread is blocked, and can be inspected and controlled from it',
   LIMIT,
   async (t) => {
     const base = await reservePorts();

@@ -7,8 +7,8 @@ import { webToMysql } from './addresses.ts';
 import type { Link } from './link.ts';
 
 /**
- * The clients that connect through links. All replicas share one set of links, and so do all nginx
- * processes.
+ * The clients that connect through links, the TCP proxies that simulate network faults. All
+ * replicas share one set of links, and so do all nginx processes.
  */
 export type Traveller = 'replicas' | 'operator' | 'web-0' | 'nginx';
 
@@ -22,7 +22,10 @@ interface Route {
   readonly targetPort: number;
 }
 
-/** Every link of a stack, also for the processes that scaling may add. */
+/**
+ * The routes of all TCP proxies of a stack, including those for processes that scaling may add
+ * later.
+ */
 function routesOf(linkBase: number, basePort: number): readonly Route[] {
   const here = portsFrom(linkBase);
   const there = portsFrom(basePort);
@@ -51,7 +54,10 @@ function routesOf(linkBase: number, basePort: number): readonly Route[] {
   ];
 }
 
-/** A handle with which drills control a link. Calls take effect within a few milliseconds. */
+/**
+ * A handle with which drills control a TCP proxy in the worker thread. Calls take effect within a
+ * few milliseconds.
+ */
 export type LinkHandle = Pick<Link, 'connections' | 'cut' | 'mend' | 'expose'>;
 
 /**
@@ -73,8 +79,8 @@ export interface LinksData {
 }
 
 /**
- * The links (TCP proxies) of a stack. They run in a worker thread, because a drill that reads a
- * long history would otherwise block them.
+ * The links of a stack: TCP proxies that simulate network faults. They run in a worker thread, so
+ * that CPU-heavy work in a drill does not stall the proxied traffic.
  */
 export class Links {
   readonly #ways: readonly Route[];

@@ -83,7 +83,8 @@ test('an invalid option is not diagnosed as damaged data', LIMIT, async (t) => {
 });
 
 test('a lack of memory is not diagnosed as damaged data', LIMIT, async (t) => {
-  // One chunk that is larger than the address space, so that nothing is really allocated.
+  // Makes the buffer pool allocation fail without using memory, by requesting one chunk larger than
+  // the address space.
   const pool =
     'innodb_buffer_pool_instances = 1\ninnodb_buffer_pool_size = 200T\n' +
     'innodb_buffer_pool_chunk_size = 200T\n';
@@ -93,27 +94,35 @@ test('a lack of memory is not diagnosed as damaged data', LIMIT, async (t) => {
   );
 });
 
-test('ignores a set-aside request that was made before the problem occurred', LIMIT, async (t) => {
-  const problem = await diagnose(t, ({ root, data }) => {
-    writeFileSync(join(root, 'set-aside'), '');
-    writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
-  });
-  assert.match(problem, /^has damaged data: \[ERROR\].*last copy.*touch \S+\/set-aside$/);
-});
+test(
+  "a `set-aside` request file that predates the corruption does not cause the member's data to be moved aside",
+  LIMIT,
+  async (t) => {
+    const problem = await diagnose(t, ({ root, data }) => {
+      writeFileSync(join(root, 'set-aside'), '');
+      writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
+    });
+    assert.match(problem, /^has damaged data: \[ERROR\].*last copy.*touch \S+\/set-aside$/);
+  },
+);
 
-test('sets damaged data aside when the other members have 25,000 GTID tags', LIMIT, async (t) => {
-  const { members, stop } = await startMembers({ count: 2 });
-  t.after(() => stop());
-  await openReplication(members);
-  const declared = `+${largeGtidSet(crypto.randomUUID())}`;
-  for (const member of members) await member.run(`SET GLOBAL gtid_purged = '${declared}'`);
-  const { directory, repair } = await failToStart(
-    t,
-    ({ data }) => writeFileSync(join(data, 'ibdata1'), 'damage'),
-    members.map(({ adminPort }) => adminPort),
-  );
-  for (let failures = 0; failures < 3; failures += 1)
-    await repair.failed({ respondedMs: 0, wasKilled: false }, t.signal);
-  const copies = readdirSync(directory.root).filter((name) => name.startsWith('data-damaged-'));
-  assert.equal(copies.length, 1, repair.problem ?? '');
-});
+test(
+  "a member's corrupt data is moved aside for a re-seed, even if the other members have huge GTID sets (25,000 tags)",
+  LIMIT,
+  async (t) => {
+    const { members, stop } = await startMembers({ count: 2 });
+    t.after(() => stop());
+    await openReplication(members);
+    const declared = `+${largeGtidSet(crypto.randomUUID())}`;
+    for (const member of members) await member.run(`SET GLOBAL gtid_purged = '${declared}'`);
+    const { directory, repair } = await failToStart(
+      t,
+      ({ data }) => writeFileSync(join(data, 'ibdata1'), 'damage'),
+      members.map(({ adminPort }) => adminPort),
+    );
+    for (let failures = 0; failures < 3; failures += 1)
+      await repair.failed({ respondedMs: 0, wasKilled: false }, t.signal);
+    const copies = readdirSync(directory.root).filter((name) => name.startsWith('data-damaged-'));
+    assert.equal(copies.length, 1, repair.problem ?? '');
+  },
+);

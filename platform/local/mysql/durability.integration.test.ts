@@ -8,8 +8,9 @@ const OPTIONS = { timeout: 600_000 };
 const env = { HOLDFAST_DATABASE_ONLY: 'true' };
 
 /**
- * Asserts the durability mode on all members. The primary syncs in either mode. A replica that
- * skips relay log syncs records another member as its guarantor.
+ * Asserts that all members use the given `mysql.durability`. The primary syncs to disk in either
+ * mode. A replica that does not sync its relay log must record its guarantor: the member that has
+ * those transactions on disk.
  */
 async function assertMode(stack: TestStack, mode: string, replica: string): Promise<void> {
   await stack.healthy();
@@ -21,15 +22,19 @@ async function assertMode(stack: TestStack, mode: string, replica: string): Prom
   );
 }
 
-slowTest('a reload changes mysql.durability in both directions', OPTIONS, async (t) => {
-  const stack = await TestStack.create({ env });
-  t.after(() => stack.discard());
-  await stack.start();
-  await stack.output('reload', '--set', 'mysql.durability=received');
-  await assertMode(stack, 'received', '10001 mysql-_');
-  await stack.output('reload', '--set', 'mysql.durability=synced');
-  await assertMode(stack, 'synced', '1 ');
-});
+slowTest(
+  'holdfast reload switches mysql.durability from synced to received and back',
+  OPTIONS,
+  async (t) => {
+    const stack = await TestStack.create({ env });
+    t.after(() => stack.discard());
+    await stack.start();
+    await stack.output('reload', '--set', 'mysql.durability=received');
+    await assertMode(stack, 'received', '10001 mysql-_');
+    await stack.output('reload', '--set', 'mysql.durability=synced');
+    await assertMode(stack, 'synced', '1 ');
+  },
+);
 
 slowTest('restores a backup that was taken with mysql.durability=received', OPTIONS, async (t) => {
   const repository = join(temporaryDirectory('holdfast-durability-'), 'backups');
@@ -38,8 +43,9 @@ slowTest('restores a backup that was taken with mysql.durability=received', OPTI
   t.after(() => Promise.all([stack.discard(), copy.discard()]));
   await stack.start('--set', 'mysql.durability=received');
   await stack.healthy();
-  // Makes mysql-2 the guarantor in the backup. The restored cluster must elect its first primary
-  // without it.
+  // With mysql-2 as primary, the backup names it as the guarantor: the member that has all
+  // acknowledged transactions on disk. The restored cluster must elect a primary although its
+  // mysql-2 is empty.
   await stack.output('switchover', 'mysql-2');
   await stack.output('backup');
   await stack.stop();

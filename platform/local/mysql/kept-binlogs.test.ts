@@ -10,7 +10,7 @@ import { dropOldBinlogs } from './kept-binlogs.ts';
 const UUID = '11111111-2222-3333-4444-555555555555';
 
 test(
-  'purging binary logs on a running member also removes their hard links',
+  'when a running member purges binary logs, their hard links in binlogs-kept/ are removed too',
   { timeout: 60_000 },
   async (t) => {
     const directory = memberDirectory(temporaryDirectory('holdfast-binlogs-'));

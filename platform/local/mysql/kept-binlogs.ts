@@ -4,15 +4,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
 
 const POLL_MS = 5000;
-/** The cleanup runs at least this often, because hard links also expire without a purge. */
+/**
+ * The longest interval between cleanups. Preserved binary logs also expire by age, even if mysqld
+ * purges nothing.
+ */
 const EXPIRE_MS = 3_600_000;
 
-/** Deletes a running member's obsolete hard links to binary logs, as its pod does on Kubernetes. */
+/**
+ * Deletes purged or expired binary logs from `binlogs-kept/`, where hard links preserve them, until
+ * the signal aborts.
+ */
 export async function dropOldBinlogs(
   directory: MemberDirectory,
   signal: AbortSignal,
 ): Promise<void> {
-  // mysqld rewrites the index when it purges.
+  // Detects a purge by the modification time of binlog.index, which mysqld then rewrites.
   const changedAt = (): number | undefined =>
     statSync(join(directory.data, 'binlog.index'), { throwIfNoEntry: false })?.mtimeMs;
   let last = { changedAt: changedAt(), at: performance.now() };

@@ -20,7 +20,10 @@ export function usesLowerCaseNames({ dataDir, config }: Shard, inherited = false
   return wantsLowerCaseNames(config.settings.mysql.config) ?? inherited;
 }
 
-/** @throws ConfigError if the settings contradict the data */
+/**
+ * @throws ConfigError if the configured `lower_case_table_names` differs from the value that the
+ * data was initialized with
+ */
 export function checkNameCase(shard: Shard): void {
   const wanted = wantsLowerCaseNames(shard.config.settings.mysql.config);
   if (wanted === undefined || wanted === usesLowerCaseNames(shard)) return;

@@ -96,7 +96,8 @@ before(async () => {
     (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 500) SELECT id, REPEAT('x', 500) FROM n`,
   );
   await healthy();
-  // Without the old binlogs, a re-seed needs CLONE.
+  // Purges the binary logs, so that an emptied member must be re-seeded by CLONE instead of
+  // replaying them.
   for (const name of MEMBERS) {
     await hasRows(name);
     await sql(name, 'FLUSH LOCAL BINARY LOGS');
@@ -128,23 +129,28 @@ test('re-seeds a replica that starts without a tablespace', LIMIT, async () => {
   await reseeded(name);
 });
 
-slowTest('keeps the data of a member whose port is in use', LIMIT, async () => {
-  const [name] = await replicas();
-  const { pid, port } = await processNamed(name);
-  const squatter = createServer((socket) => socket.destroy());
-  signalGroup(pid ?? 0, 'SIGKILL');
-  await waitFor(
-    'the port',
-    () => once(squatter.listen(port, '127.0.0.1'), 'listening').then(() => true),
-    WAIT_MS,
-    1,
-  );
-  await problemOf(name, /fails to start: .*Address already in use.*Stop the other process/).finally(
-    () => void squatter.close(),
-  );
-  await healthy();
-  assert.deepEqual(copiesOf(name), []);
-});
+slowTest(
+  'a member that cannot start because its port is in use is not treated as damaged, and keeps its data',
+  LIMIT,
+  async () => {
+    const [name] = await replicas();
+    const { pid, port } = await processNamed(name);
+    const squatter = createServer((socket) => socket.destroy());
+    signalGroup(pid ?? 0, 'SIGKILL');
+    await waitFor(
+      'the port',
+      () => once(squatter.listen(port, '127.0.0.1'), 'listening').then(() => true),
+      WAIT_MS,
+      1,
+    );
+    await problemOf(
+      name,
+      /fails to start: .*Address already in use.*Stop the other process/,
+    ).finally(() => void squatter.close());
+    await healthy();
+    assert.deepEqual(copiesOf(name), []);
+  },
+);
 
 slowTest(
   'with two damaged members, reports the errors and waits for an administrator to run the suggested commands',
@@ -160,7 +166,8 @@ slowTest(
     assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
     follow(unsafe);
     follow(full);
-    // The first member is empty now, so it does not count as a second copy of the data.
+    // The first member is empty now, so the second might hold the last copy of a write. It
+    // therefore also waits for the manual command.
     follow(await problemOf(second, /last copy of a write/));
     await hasRows(first);
     await hasRows(second);

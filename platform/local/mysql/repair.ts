@@ -8,7 +8,10 @@ import type { Programs } from '../programs/programs.ts';
 import { olderPart } from '../supervisor/log-file.ts';
 import type { Ending, Recovery } from '../supervisor/spec.ts';
 
-/* Runs damage.sh for a member on this machine, as its pod does on Kubernetes. */
+/*
+ * Detects corrupt data on a local MySQL member, and moves it aside so that the member can be
+ * re-seeded. The logic is in servers/mysql/damage.sh, which the pods also use.
+ */
 
 /** The options of {@link MemberRepair}. */
 export interface RepairOptions {
@@ -41,7 +44,10 @@ const KILLED = 137;
 const statOf = (path: string): { readonly size: number; readonly mtimeMs: number } =>
   statSync(path, { throwIfNoEntry: false }) ?? { size: 0, mtimeMs: 0 };
 
-/** Finds out why a member fails, and sets damaged data aside when that is safe. */
+/**
+ * Diagnoses why a member's mysqld fails. Corrupt data is moved aside for a re-seed, unless it might
+ * hold the last copy of a write.
+ */
 export class MemberRepair implements Recovery {
   readonly everyMs: number;
   readonly #options: RepairOptions;

@@ -48,7 +48,7 @@ test('a derivative distribution gets the code name of its base release', () => {
   );
 });
 
-test("the newest suite comes from the machine's own mirror", () => {
+test('the apt source for Debian unstable uses the mirror that the machine is already configured with', () => {
   assert.deepEqual(newestSources(DEBIAN, parseDeb822(SOURCES)), [
     {
       uris: ['http://mirror.example/debian'],

@@ -96,7 +96,10 @@ export class Apt {
   }
 }
 
-/** Reads lines such as `'http://m/x_1%3a2-3_amd64.deb' x_1%3a2-3_amd64.deb 123 SHA256:…`. */
+/**
+ * Parses the output of `apt-get --print-uris`, which has a URL, file name, size and checksum on
+ * each line.
+ */
 export function parsePrintUris(text: string): readonly Package[] {
   const lines = text.matchAll(/^'\S+' ([^_\s]+)_([^_\s]+)_\S+\.deb (\d+) /gm);
   return [...lines].map(([, name = '', version = '', bytes = '']) => ({
@@ -213,7 +216,7 @@ export function renderSources(sources: readonly Source[]): string {
 
 /** The distribution, from `/etc/os-release`. */
 export interface Release {
-  /** Such as `debian`, `ubuntu` or `linuxmint`. */
+  /** The distribution's ID in /etc/os-release, such as `debian`, `ubuntu` or `linuxmint`. */
   readonly id: string;
   /** The distribution's own ID, followed by the distributions that it derives from. */
   readonly family: readonly string[];
@@ -253,7 +256,10 @@ export const ownSources = (release: Release, sources: readonly Source[]): readon
 export const newestSuite = (release: Release): string =>
   release.family.includes('ubuntu') ? 'devel' : 'unstable';
 
-/** The newest suite, on the mirrors of the machine's own release. */
+/**
+ * The apt sources for Debian `unstable` or Ubuntu `devel`, on the mirrors that the machine already
+ * uses.
+ */
 export const newestSources = (release: Release, sources: readonly Source[]): readonly Source[] =>
   sources
     .filter(({ components }) => components.includes('main'))

@@ -84,10 +84,14 @@ test(
   },
 );
 
-test('a directory without write access is refused', LIMIT, async () => {
-  const directory = mkdtempSync(join(cacheDir, 'closed-'));
-  chmodSync(directory, 0o555);
-  const { ended, output } = fetching(directory);
-  assert.equal(await ended, 1);
-  assert.match(output(), /Problem: Downloading programs in .* failed: permission denied/);
-});
+test(
+  'downloading into a read-only cache directory fails with a permission error',
+  LIMIT,
+  async () => {
+    const directory = mkdtempSync(join(cacheDir, 'closed-'));
+    chmodSync(directory, 0o555);
+    const { ended, output } = fetching(directory);
+    assert.equal(await ended, 1);
+    assert.match(output(), /Problem: Downloading programs in .* failed: permission denied/);
+  },
+);

@@ -63,9 +63,9 @@ type Wanted = Readonly<Partial<Record<Product, readonly string[]>>>;
 type Fetched = ReadonlyMap<Product, ProgramsByName>;
 
 /**
- * Downloads products from the machine's package mirrors and unpacks them, without root. A product
- * is moved into place only after its programs have run successfully, so an interruption never
- * leaves a partial installation.
+ * Downloads products, such as MySQL or nginx, from the machine's apt mirrors and unpacks them,
+ * without root. A product is moved into place only after its programs have run successfully, so an
+ * interruption never leaves a partial installation.
  * @param wanted the names of the required programs, by product
  * @throws Problem
  */
@@ -131,7 +131,8 @@ async function fetchAll(
 ): Promise<Fetched> {
   const remove = (path: string): void =>
     rmSync(path, { recursive: true, force: true, maxRetries: 3 });
-  // This process holds the lock, so any partial directories were left by a process that was killed.
+  // Removes unfinished downloads. This process holds the lock, so they can only be from a process
+  // that was killed.
   const left = readdirSync(directory).filter((name) => name.startsWith(PARTIAL));
   for (const name of left) remove(join(directory, name));
   const partial = mkdtempSync(join(directory, PARTIAL));
@@ -250,7 +251,10 @@ async function checkPrograms(root: string, { product, names, version }: Unpacked
   }
 }
 
-/** The machine's own release, then the newest suite of the same mirrors. */
+/**
+ * The apt suites to download from: the machine's own release, then Debian `unstable` or Ubuntu
+ * `devel` on the same mirrors.
+ */
 async function findSuites(partial: string, options: FetchOptions): Promise<readonly Suite[]> {
   const release = parseRelease(readFileSync('/etc/os-release', 'utf8'));
   const sources = machineSources();
@@ -285,8 +289,8 @@ function machineSources(): readonly Source[] {
 }
 
 /**
- * The order in which to try the suites. For MySQL the newest comes first, because nearly all stable
- * releases have too old a version.
+ * The order in which to try the apt suites. For MySQL the development suite comes first, because
+ * nearly all stable distributions ship too old a version.
  */
 const suitesFor = (product: Product, suites: readonly Suite[]): readonly Suite[] =>
   product.startsWith('mysql') ? suites.toReversed() : suites;

@@ -41,7 +41,7 @@ test('ignores a program on PATH that is too old or is a different product', asyn
   assert.equal(await programsOnPath('mysql', ['mysql'], undefined), undefined);
 });
 
-test('uses a product from PATH only if all its programs are there', async () => {
+test('ignores the MySQL on PATH if one of its required binaries is missing', async () => {
   program('mysql', 'mysql  Ver 8.4.6 for Linux on x86_64 (MySQL Community Server - GPL)');
   assert.equal(
     await programsOnPath('mysql', ['mysql', 'mysql-of-another-name'], undefined),

@@ -43,25 +43,33 @@ test(
   },
 );
 
-test('falls back to another suite that has a supported MySQL series', NEEDS_APT, async () => {
-  const suites = [suiteWith('devel', '9.6.0'), suiteWith('stable', '8.4.6')];
-  const { suite, version } = await chooseSuite('mysql', suites, {});
-  assert.deepEqual([suite, version], ['stable', '8.4.6']);
-});
+test(
+  'falls back to the next apt suite if the first has no supported MySQL release series',
+  NEEDS_APT,
+  async () => {
+    const suites = [suiteWith('devel', '9.6.0'), suiteWith('stable', '8.4.6')];
+    const { suite, version } = await chooseSuite('mysql', suites, {});
+    assert.deepEqual([suite, version], ['stable', '8.4.6']);
+  },
+);
 
-test('refuses an unsupported MySQL series unless it is requested', NEEDS_APT, async () => {
-  const suites = [suiteWith('devel', '10.1.0'), suiteWith('stable', '8.0.40')];
-  await assert.rejects(chooseSuite('mysql', suites, {}), {
-    code: 'DOWNLOAD_FAILED',
-    message:
-      'MySQL 8.4 or 9.7 could not be downloaded: devel offers version 10.1.0; stable offers ' +
-      'version 8.0.40. Check the apt sources and the network, or install it manually and add it ' +
-      'to PATH. To download MySQL 10.1 instead, set HOLDFAST_MYSQL_SERIES=10.1. holdfast is tested ' +
-      'only with 8.4 and 9.7, and MySQL cannot downgrade its data to an older series.',
-  });
-  assert.equal((await chooseSuite('mysql', suites, { mysqlSeries: '10.1' })).version, '10.1.0');
-  await assert.rejects(
-    chooseSuite('mysql', suites, { mysqlSeries: '8.0' }),
-    /HOLDFAST_MYSQL_SERIES must be/,
-  );
-});
+test(
+  'refuses to download an unsupported MySQL release series, unless HOLDFAST_MYSQL_SERIES requests it',
+  NEEDS_APT,
+  async () => {
+    const suites = [suiteWith('devel', '10.1.0'), suiteWith('stable', '8.0.40')];
+    await assert.rejects(chooseSuite('mysql', suites, {}), {
+      code: 'DOWNLOAD_FAILED',
+      message:
+        'MySQL 8.4 or 9.7 could not be downloaded: devel offers version 10.1.0; stable offers ' +
+        'version 8.0.40. Check the apt sources and the network, or install it manually and add it ' +
+        'to PATH. To download MySQL 10.1 instead, set HOLDFAST_MYSQL_SERIES=10.1. holdfast is tested ' +
+        'only with 8.4 and 9.7, and MySQL cannot downgrade its data to an older series.',
+    });
+    assert.equal((await chooseSuite('mysql', suites, { mysqlSeries: '10.1' })).version, '10.1.0');
+    await assert.rejects(
+      chooseSuite('mysql', suites, { mysqlSeries: '8.0' }),
+      /HOLDFAST_MYSQL_SERIES must be/,
+    );
+  },
+);

@@ -20,7 +20,7 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   'mysql-router': ['^mysql-router(-community)?$'],
 };
 
-/** A suite of the machine's mirrors. */
+/** An apt suite, such as `bookworm` or `unstable`, on the machine's configured mirrors. */
 export interface Suite {
   readonly title: string;
   /** Reads the suite's package lists on the first call, and caches the result. */
@@ -29,7 +29,7 @@ export interface Suite {
 
 interface Choice {
   readonly apt: Apt;
-  /** The packages with the programs. */
+  /** The names of the packages that contain the wanted programs, without their dependencies. */
   readonly roots: readonly string[];
   readonly version: string;
   readonly suite: string;
@@ -55,8 +55,8 @@ const otherSeriesHint = (series: string): string =>
   `only with ${SUPPORTED_SERIES.join(' and ')}, and MySQL cannot downgrade its data to an older series.`;
 
 /**
- * Chooses the first suite with an acceptable version. MySQL must be of a supported series, because
- * a development suite can move to an untested one at any time.
+ * Chooses the first apt suite that offers an acceptable version of a product. MySQL must be of a
+ * supported release series, because a development suite can move to an untested one at any time.
  * @throws Problem that lists what each suite offers
  */
 export async function chooseSuite(

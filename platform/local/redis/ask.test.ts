@@ -10,7 +10,8 @@ test('times out when the server does not respond', async (context) => {
   await once(silent, 'listening');
   const { port } = silent.address() as AddressInfo;
   const request = { commands: ['ROLE'], password: 'secret' };
-  // ioredis closes the connection when its login times out.
+  // The timeout appears as this error, because ioredis closes the connection when authentication
+  // times out.
   await assert.rejects(askRedis({ host: '127.0.0.1', port }, request), {
     message: 'Connection is closed.',
   });

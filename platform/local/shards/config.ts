@@ -12,7 +12,8 @@ import { hasJoined } from './status.ts';
 
 /**
  * The configuration of an additional shard: a database-only stack with the MySQL settings of shard
- * 0. It keeps `configuredCounts`, from which `max_connections` is derived.
+ * 0. It keeps shard 0's `configuredCounts`, because `max_connections` is derived from the number of
+ * API processes.
  */
 export function shardConfig(
   { config, backupPassword }: Pick<StackDependencies, 'config' | 'backupPassword'>,
@@ -75,7 +76,8 @@ export function checkShards(
 export function shardVariables(parts: StackDependencies): Readonly<Record<string, string>> {
   const { dataDir, config, shards = 1 } = parts;
   const wanted = config.settings.mysql.shards;
-  // At the first start, the web processes start before the shards that hold their resources exist.
+  // At the first start, the API processes start before the additional shards exist.
+  // MYSQL_SHARDS_WANTED tells them how many shards to expect.
   const pending = wanted > shards && { MYSQL_SHARDS_WANTED: String(wanted) };
   if (shards === 1) return { ...pending };
   const numbered = furtherShards(shards).flatMap((shard): [string, string][] => [

@@ -15,8 +15,8 @@ import { hasJoined, markJoined } from './status.ts';
 type Report = (step: string) => void;
 
 /**
- * Adds shards to a local stack. Its state is only in memory, so every start prepares all shards
- * again for the running release.
+ * Adds shards to a local stack. It tracks progress only in memory, so each start of the stack runs
+ * the schema migrations and installs the stored procedures on all shards again.
  */
 export class LocalShards implements Shards {
   readonly #host: () => Host;
@@ -81,8 +81,8 @@ export class LocalShards implements Shards {
     if (backup === undefined || typeof backup?.provenAt === 'string') return { state };
     const problem = backup === null ? 'the backup process is not responding' : backup.problem;
     const since = this.#backupFailsSince.get(shard) ?? performance.now();
-    // The failure time only accumulates while all members are healthy, because the backup is only
-    // retried then.
+    // Tracks how long the new shard's first backup has been failing. The timer resets while a
+    // member is unhealthy, because the backup is not retried then.
     if (problem === null || whyNotHealthy(operator) !== undefined)
       this.#backupFailsSince.delete(shard);
     else this.#backupFailsSince.set(shard, since);

@@ -36,7 +36,7 @@ test("a shard's subdirectory counts toward the length limit of a socket path", (
   assert.throws(() => checkShards(dataDir, load(), 2), /at most 70 bytes/);
 });
 
-test('a missing shard is not replaced by an empty one', async () => {
+test('a shard whose data directory has disappeared is reported as missing, instead of being recreated empty', async () => {
   const data = temporaryDirectory('holdfast-shards-');
   const directory = shardDirectory(data, 1);
   mkdirSync(directory);
@@ -49,7 +49,7 @@ test('a missing shard is not replaced by an empty one', async () => {
   assert.match((await runCli(['--data', data, 'doctor'])).stdout, /shard-1\s+has\s+had\s+data/);
 });
 
-test('the port ranges of the shards and of the links do not overlap', () => {
+test('the port ranges of the shards and of the fault-injection proxies do not overlap', () => {
   const bases = Array.from({ length: MAX_SHARDS }, (_, shard) => shardBasePort(18_000, shard));
   const blocks = [...bases, linkPortFrom(18_000)].map((port) => Math.floor(port / 100));
   assert.equal(new Set(blocks).size, MAX_SHARDS + 1);
@@ -65,7 +65,7 @@ test('an additional shard has the MySQL settings of shard 0, its own repository,
   assert.equal(config.settings.databaseOnly, false);
 });
 
-test('suggested commands name the shard, unless they act on the whole installation', () => {
+test('withShard adds --shard to the commands in a message, except to installation-wide commands', () => {
   assert.equal(
     withShard('npx holdfast failover, npx holdfast database list, npx holdfast start', 1),
     'npx holdfast --shard 1 failover, npx holdfast database list, npx holdfast start',

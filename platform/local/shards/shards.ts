@@ -15,21 +15,21 @@ import { shardView } from './status.ts';
 type Report = (step: string) => void;
 
 export interface BringUp {
-  /** Absolute path. */
+  /** The absolute path of the stack's data directory. */
   readonly dataDir: string;
   readonly config: LocalConfig;
   readonly progress: Progress;
   readonly signal: AbortSignal;
   /**
-   * The finished upgrade of shard 0, so that a new shard runs the same MySQL series even if PATH
-   * has another.
+   * The record of shard 0's completed MySQL upgrade. A new shard copies it, so that it runs the
+   * same MySQL release series even if PATH has another.
    */
   readonly inherited?: UpgradeRecord | undefined;
   /** For a new shard: whether shard 0 has `lower_case_table_names = 1`. */
   readonly lowerCaseNames?: boolean;
 }
 
-/** The part of an additional shard's stack that shard 0 uses. */
+/** The interface through which shard 0 controls an additional shard's processes. */
 interface Stack extends Pick<Host, 'dataDir' | 'status'> {
   readonly host: Host;
   readonly servesSql: boolean;
@@ -95,7 +95,7 @@ export class ShardStacks {
     return count;
   }
 
-  /** @returns undefined when there is only shard 0 */
+  /** A status summary of each shard, or undefined if there is only one shard. */
   async views(first: Promise<StackStatus>): Promise<readonly ShardView[] | undefined> {
     const count = storedShards(this.#dataDir);
     if (count === 1) return undefined;

@@ -20,7 +20,10 @@ export function markJoined(directory: string): void {
   }
 }
 
-/** @param status undefined when the shard does not run */
+/**
+ * Summarizes one shard for `holdfast status`.
+ * @param status undefined if the shard is not running
+ */
 export const shardView = (shard: number, dataDir: string, status?: StackStatus): ShardView => ({
   shard,
   dataDir,

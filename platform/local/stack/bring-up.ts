@@ -69,13 +69,14 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
     }
     await initializeMembers(members, progress).catch((error: unknown) => {
-      // This error is expected during a rollback: a member rejects its upgraded data until the
-      // reconciler sets that data aside.
+      // Ignores a version error during an unfinished MySQL upgrade. In a rollback, the old mysqld
+      // rejects the upgraded data until the maintenance reconciler moves it aside.
       const isRefused = error instanceof Problem && error.code === 'UNSUPPORTED_VERSION';
       if (!isRefused || upgrade?.isFinished !== false) throw error;
     });
     signal.throwIfAborted();
-    // All Redis servers are empty now, so the first one may be the master again.
+    // Resets the Sentinels' saved state. All Redis servers start empty, so redis-0 can be the
+    // master again.
     for (const { name } of numbered('sentinel', config.counts))
       forgetMaster(pathsIn(dataDir).process(name));
     await release();

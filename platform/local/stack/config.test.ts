@@ -51,7 +51,7 @@ test('reports all invalid variables at once', () => {
   });
 });
 
-test('rejects an API port within the range of local.basePort', () => {
+test('rejects an API port inside the range of ports that starts at local.basePort', () => {
   assert.throws(
     () => load({ PORT: '18089' }),
     /18089 is in the range of local.basePort \(18000 to 18089\)/,
@@ -59,7 +59,7 @@ test('rejects an API port within the range of local.basePort', () => {
   assert.equal(load({ PORT: '18090' }).httpPort, 18_090);
 });
 
-test('refuses a path with a variable or a stray quote, unless backups are already there', () => {
+test('rejects a backup path that starts with an unexpanded variable, a quote or a drive letter, unless that directory exists', () => {
   for (const BACKUP_REPOSITORY of [
     '${PWD}/backups',
     '“/mnt/b”',

@@ -9,7 +9,10 @@ import { countsOf, type Counts } from '../../../config/sections/counts.ts';
 
 export { PORT_SPAN } from '../../../config/schema.ts';
 
-/** The variable with the base port of the links, for drills. */
+/**
+ * The environment variable with the base port of the TCP proxies through which drills simulate
+ * network faults.
+ */
 export const LINK_SETTING = 'HOLDFAST_LINK_PORT';
 
 /** The ports and the Redis topology of a local stack. */
@@ -31,7 +34,7 @@ export interface LocalConfig extends Topology, Loaded {
    * `databaseOnly`.
    */
   readonly counts: Counts;
-  /** The counts from the settings, without the overrides of `holdfast scale`. */
+  /** The number of processes in each tier according to the settings, ignoring `holdfast scale`. */
   readonly configuredCounts: Counts;
   /** The sources of this configuration, which a reload reads again. */
   readonly sources: Sources;
@@ -54,13 +57,14 @@ const UNRESOLVED = /^["'`“”„‘’$%]|^[A-Z]:\\/;
 
 /**
  * Resolves the path of a backup directory.
- * @throws ConfigError for an `UNRESOLVED` path, which would create an oddly named directory next to
- * the data
+ * @throws ConfigError if it starts with a quote, an unexpanded variable or a drive letter, which
+ * would create an oddly named directory
  */
 function directoryAt(written: string): string {
   if (!UNRESOLVED.test(written)) return pathFrom(written);
   const literal = resolve(pathFrom('.'), written);
-  // Earlier releases created such directories, so an existing one is still accepted.
+  // Earlier releases took a path such as `$VAR/backups` literally, so it is still accepted if that
+  // directory exists.
   if (existsSync(literal)) return literal;
   throw new ConfigError([
     `backup.repository: ${JSON.stringify(written)} is not a usable path: it starts with a quote, a variable or a drive letter. Write the full path, such as /mnt/backups`,

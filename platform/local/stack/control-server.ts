@@ -22,16 +22,22 @@ export interface Control {
   readonly migration: () => Promise<Report>;
   /** The bearer token that all POST requests must present. */
   readonly token: () => string;
-  /** @returns a summary */
+  /**
+   * Applies changed settings to the running stack.
+   * @returns a summary for the user
+   */
   readonly reload: (
     request: ReloadRequest,
     send: (report: ReloadReport) => void,
   ) => Promise<string>;
-  /** Rejects when the members could not be upgraded to these programs. */
+  /** Checks that the members can be upgraded to these MySQL binaries, and rejects otherwise. */
   readonly checkUpgrade: (to: MysqlPrograms) => Promise<void>;
   readonly writeRecord: RecordStore['write'];
   readonly writeLogins: Store<Logins>['write'];
-  /** For the CLI of 0.3.0, which does not record operations. */
+  /**
+   * Scales the stack. Only the CLI of release 0.3.0 calls this; later ones request scaling through
+   * `writeRecord`.
+   */
   readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
 }
 
@@ -84,7 +90,8 @@ async function respond(
     return reply(response, 401, { detail: 'The token is missing or invalid.' });
   const body = (await json(request)) as object;
   response.writeHead(200, { 'content-type': 'application/x-ndjson' });
-  // The change continues if the client disconnects.
+  // Streams progress to the client. The requested operation continues even if the client
+  // disconnects.
   const send = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
   const change = async (): Promise<string> => {
     if (route === 'POST /upgrade') {

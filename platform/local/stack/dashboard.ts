@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 
 /** The `workerData` of the dashboard's worker thread. */
 export interface DashboardData {
-  /** Absolute path. */
+  /** The absolute path of the stack's data directory. */
   readonly dataDir: string;
   readonly statusPort: number;
   readonly dashboardPort: number;
@@ -33,8 +33,9 @@ export interface DashboardOptions {
 const RESTART_AFTER_MS = 1000;
 
 /**
- * Serves the dashboard from a worker thread of the supervisor. There it survives the faults that it
- * injects, and cannot block the supervisor. A failed thread is restarted.
+ * Serves the dashboard from a worker thread of the supervisor. There it is unaffected when the user
+ * kills or freezes the stack's processes, and cannot block the supervisor. A failed thread is
+ * restarted.
  * @returns a function that stops the thread
  */
 export async function openDashboard({

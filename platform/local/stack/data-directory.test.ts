@@ -56,7 +56,7 @@ test('adds missing passwords to a data directory of an older release', () => {
   assert.equal(readSecrets(path).redis.password, old['redis']);
 });
 
-test('a later start keeps the passwords', () => {
+test('reopening an existing data directory keeps its passwords', () => {
   openDataDirectory(directory);
   const before = readFileSync(path, 'utf8');
   openDataDirectory(directory);
@@ -107,7 +107,7 @@ test('reports missing passwords instead of regenerating them', () => {
   assertRefused(() => readSecrets(path), /contains the passwords of this installation/);
 });
 
-test('the backup password is generated once, and is kept under another key when it is replaced', () => {
+test('the backup password is generated once, and secrets.json keeps the old one when it is replaced', () => {
   openDataDirectory(directory);
   const before = readSecrets(path);
   const { password, isNew } = backupPassword(path);
@@ -120,7 +120,7 @@ test('the backup password is generated once, and is kept under another key when 
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test('a directory that cannot be written is refused', () => {
+test('rejects a data directory path that is a regular file, or lies below one', () => {
   const file = join(directory, 'file');
   writeFileSync(file, '');
   assertRefused(
@@ -134,7 +134,7 @@ test('a directory that cannot be written is refused', () => {
 });
 
 test(
-  'a directory of another user is refused',
+  'rejects a data directory that the user has no permission to create',
   { skip: process.getuid?.() === 0 ? 'root may write everywhere' : false },
   () => {
     chmodSync(directory, 0o500);
@@ -150,7 +150,7 @@ test('rejects a disk with too little free space, and reports the required space'
   checkSpace('/data', 300_000_000, 300_000_000);
 });
 
-test('a path that is too long for a socket is refused', () => {
+test('rejects a data directory whose path is too long for the Unix sockets in it', () => {
   assertRefused(
     () => checkPath(`/${'x'.repeat(78)}`),
     /too long for the Unix sockets in it\. Use --data to choose a path of at most 78 bytes/,

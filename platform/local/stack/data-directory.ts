@@ -120,7 +120,7 @@ function describe(dataDir: string): void {
 export interface Secrets {
   readonly mysql: Passwords;
   readonly redis: RedisPasswords;
-  /** Signs the cookie that a client gets after a write. */
+  /** The key that signs the API's read-your-writes cookie. */
   readonly cookie: string;
 }
 

@@ -55,7 +55,7 @@ export function jsonStore<T>(path: string, load: (path: string) => T): Store<T> 
   };
 }
 
-/** The operation record of a data directory. */
+/** The store for `operation.json`, which records the current or last maintenance operation. */
 export const recordFile = (dataDir: string): RecordStore =>
   jsonStore(pathsIn(dataDir).operation, (path) => {
     try {
@@ -70,7 +70,9 @@ export const recordFile = (dataDir: string): RecordStore =>
     }
   });
 
-/** The logins of a migration. */
+/**
+ * The store for `migration.json`, which holds the credentials for the MySQL server being migrated.
+ */
 export const loginFile = (dataDir: string): Store<Logins> =>
   jsonStore(pathsIn(dataDir).migration, (path) =>
     existsSync(path) ? parseLogins(readFileSync(path, 'utf8'), path) : {},

@@ -14,7 +14,8 @@ export function superviseFollower(keeper: FollowerSupervisor, host: Host): void 
   void keeper.run({
     start() {
       supervisor.start(spec);
-      // When the whole stack stops, the supervisor already stops all processes in order.
+      // The stop function does nothing during a shutdown of the whole stack, because the supervisor
+      // then stops all processes in order.
       return () => (signal.aborted ? Promise.resolve() : supervisor.remove(spec.name));
     },
     log: (text) => supervisor.say('supervisor', 'MAINTENANCE', text),

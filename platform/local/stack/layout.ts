@@ -36,14 +36,15 @@ const span = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 /**
- * Port offsets of the Koa processes. Beyond the first ten they fill the gaps between other ports,
- * so that no other port changes.
+ * The API processes' ports, as offsets from the base port. After the first ten they use unassigned
+ * offsets, so that no other component's port has to move.
  */
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
 const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];
 
 /**
- * The offsets 6 and 7 are taken by the gateway's client ports. See `config/sections/gateway.ts`.
+ * The gateways' metrics ports, as offsets from the base port. Their MySQL ports (offsets 6 and 7)
+ * are defined in `config/sections/gateway.ts`.
  */
 const GATEWAY_METRICS_OFFSETS = [29, 39, 78];
 
@@ -121,13 +122,13 @@ export const pathsIn = (dataDir: string) =>
     mysqlUpgrade: join(dataDir, 'mysql-upgrade.json'),
     /** The current or last maintenance operation. */
     operation: join(dataDir, 'operation.json'),
-    /** The login of a migration's source. */
+    /** The credentials for the external MySQL server that is being migrated. */
     migration: join(dataDir, 'migration.json'),
-    /** The counts that `holdfast scale` has set. */
+    /** The process counts that `holdfast scale` has set, which override the settings. */
     scale: join(dataDir, 'scale.json'),
     /**
-     * The file of Redis addresses that the Koa processes poll. A second file has the links'
-     * addresses.
+     * The file of Redis addresses that the API processes poll. With `isLinked`, the variant that
+     * lists the fault-injection proxies instead.
      */
     redisAddresses: (isLinked: boolean) =>
       join(dataDir, `redis-addresses${isLinked ? '-linked' : ''}`),

@@ -7,8 +7,8 @@ import { refusal } from '../../../maintenance/request.ts';
 import { recordFile } from './file-store.ts';
 
 /**
- * Runs the reconciler inside the supervisor, and keeps reloads from overlapping with its
- * operations.
+ * Runs the maintenance reconciler inside the supervisor, and keeps `holdfast reload` from
+ * overlapping with its operations, such as a password rotation.
  */
 export class Maintenance {
   readonly #store: RecordStore;
@@ -19,7 +19,10 @@ export class Maintenance {
     this.#store = recordFile(dataDir);
   }
 
-  /** Resumes the recorded operation, and serves requests until the signal aborts. */
+  /**
+   * Starts the reconciler. It resumes any interrupted maintenance operation, and runs new ones
+   * until the signal aborts.
+   */
   start(options: Pick<ReconcilerOptions, 'installation' | 'log' | 'signal'>): void {
     this.#isStarted = true;
     void new Reconciler({
@@ -36,15 +39,18 @@ export class Maintenance {
     throw new Problem('The stack is still starting. Retry later.', { code: 'OPERATION_REFUSED' });
   };
 
-  /** An unreadable record does not fail the status. The reconciler reports it as an event. */
+  /**
+   * The maintenance operation to show in `holdfast status`. An unreadable `operation.json` is
+   * ignored here, because the reconciler logs that error.
+   */
   async status(): Promise<ReturnType<typeof operationStatus>> {
     return operationStatus((await this.#store.read().catch(() => undefined))?.value);
   }
 
   /**
-   * Makes a change while the reconciler is suspended.
-   * @throws Problem during an operation, unless the operation is stalled, since it may need this
-   * change to continue
+   * Runs a change, such as a reload, while the maintenance reconciler is suspended.
+   * @throws Problem if a maintenance operation is in progress. A stalled one does not count,
+   * because it may need this change to continue.
    */
   async exclusively<T>(change: () => Promise<T>): Promise<T> {
     const { value: record } = await this.#store.read();

@@ -14,7 +14,10 @@ import { pathsIn } from './layout.ts';
 import { withScaledCounts } from './scaled-counts.ts';
 import type { StackDependencies } from './specs/parts.ts';
 
-/** The settings that `holdfast reload` adds to the sources that the stack was started with. */
+/**
+ * The settings file, `--set` options and environment of a `holdfast reload` command. They override
+ * those that the stack was started with.
+ */
 export interface ReloadRequest {
   readonly settings?: string | undefined;
   readonly set: readonly string[];
@@ -52,7 +55,8 @@ export function prepareBackups(
 }
 
 /**
- * Validates `mysql.config` with mysqld. During an upgrade, both series must accept it.
+ * Validates `mysql.config` with mysqld. During a MySQL upgrade, both the old and the new mysqld
+ * must accept it.
  * @throws ConfigError
  */
 export async function validateForMembers(

@@ -45,8 +45,8 @@ const SWITCHOVER_ATTEMPTS = 3;
 const SETTLE_MS = 1000;
 
 /**
- * Gateways may be updated while MySQL is unhealthy: they need no restart, and changing flow control
- * may be the fix.
+ * Whether updating this kind of process must wait for a healthy MySQL cluster. Gateways are exempt:
+ * they update without a restart, and a new flow control setting may be what fixes replication lag.
  */
 const needsHealthyMysql = (kind: ProcessKind): boolean => kind !== 'gateway';
 
@@ -62,7 +62,8 @@ const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boo
  */
 export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): Promise<number> {
   const { supervisor, report } = rollout;
-  // The follower is never removed here, because it runs independently of the settings.
+  // Stops processes that the new settings no longer define. The migration's `follower` process is
+  // exempt, because it is not started from the settings.
   const removed = supervisor.specs.filter(
     ({ name, kind }) => kind !== 'follower' && !specs.some((spec) => spec.name === name),
   );

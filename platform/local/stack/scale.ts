@@ -28,7 +28,9 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
 
 const FIXED: readonly ProcessKind[] = ['mysql', 'operator', 'backup', 'follower'];
 const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web'];
-/** The process kinds in front of the backends: nginx, keepalived, the relay and the gateway. */
+/**
+ * The client-facing process kinds: nginx, the gateway, and the virtual IP's keepalived and relay.
+ */
 const EDGE = STOP_ORDER.filter((kind) => ![...FIXED, ...BACKENDS].includes(kind));
 
 /** The time for the Koa processes to notice new Redis addresses, which they poll once a second. */
@@ -67,8 +69,8 @@ export const localTiers = (host: Host): Tiers => ({
     storeCounts(config, dataDir);
     host.commit({ ...host.parts(), config });
     const added = without(stackSpecs(host.parts()), supervisor.specs);
-    // An earlier Sentinel of the same name may have left a file with stale state and a stale
-    // password.
+    // Deletes any configuration left by an earlier Sentinel of the same name, because its master
+    // and password may be stale.
     for (const { name } of ofKind(added, 'sentinel')) forgetMaster(pathsIn(dataDir).process(name));
     if (added.length > 0) report(`starting ${namesOf(added)}`);
     for (const spec of added) supervisor.start(spec);
@@ -90,7 +92,8 @@ async function check(host: Host, counts: Partial<Counts>): Promise<void> {
   const added = without(stackSpecs({ ...parts, config }), host.supervisor.specs);
   await requireFree(
     allPorts(config.basePort, config.counts).filter(({ name }) =>
-      // With a virtual IP, the relay already listens for every possible nginx.
+      // With a virtual IP, a new nginx's port is not checked, because our own relay process already
+      // listens on it.
       added.some((spec) => spec.name === name && (spec.kind !== 'nginx' || !parts.network)),
     ),
   );
@@ -135,8 +138,8 @@ async function updateRemaining(
     else if (EDGE.includes(spec.kind)) changed.push(spec);
   }
   if (changed.length > 0) report(`reloading ${namesOf(changed)}`);
-  // Reloads them all at once. If they were reloaded in turn, all keep-alive clients would end up on
-  // the same nginx.
+  // Reloads all nginx processes at once. If they were reloaded in turn, all keep-alive clients
+  // would end up on the same one.
   const reloadable = changed.filter(({ reload }) => reload !== undefined);
   await Promise.all(reloadable.map((spec) => supervisor.replace(spec)));
   for (const spec of changed.filter(({ reload }) => reload === undefined))
@@ -153,7 +156,8 @@ async function shrinkSentinelGroup(
   if (servers.length > 0) {
     const { password } = readSecrets(pathsIn(parts.dataDir).secrets).redis;
     const master = await currentMaster(endpointsOf('sentinel', parts.config), password);
-    // Surplus replicas are removed first, so that the handover cannot promote one of them.
+    // When scaling Redis down, the departing replicas stop first, so that the Sentinels cannot
+    // promote one of them if the master is removed too.
     await remove(
       servers.filter(({ port }) => port !== master?.port),
       scaling,

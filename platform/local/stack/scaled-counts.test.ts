@@ -12,7 +12,7 @@ const file = join(directory, 'scale.json');
 const load = (...set: string[]) =>
   withScaledCounts(loadLocalConfig({ env: {}, directory, set }), directory);
 
-test('a count from holdfast scale applies until the corresponding setting changes', () => {
+test('a process count set with holdfast scale overrides its setting, such as web.replicas, until that setting is edited', () => {
   storeCounts(withCounts(load(), { web: 5, redis: 4 }), directory);
   assert.deepEqual(load().counts, { web: 5, edge: 2, redis: 4, sentinel: 3 });
   assert.deepEqual(load().effective.get('web.replicas'), { value: 5, source: 'holdfast scale' });

@@ -15,7 +15,7 @@ import { pathsIn } from './layout.ts';
 
 const SOURCE = 'holdfast scale';
 
-/** Overrides counts of a configuration, without validating them. */
+/** Returns the configuration with different process counts, without validating them. */
 export function withCounts(config: LocalConfig, counts: Partial<Counts>): LocalConfig {
   const settings = structuredClone(config.settings);
   const effective = new Map(config.effective);
@@ -48,8 +48,9 @@ function readStored(path: string): unknown {
 }
 
 /**
- * Applies the stored counts whose settings are unchanged.
- * @throws Problem when the file is corrupt; ConfigError when a count conflicts with the settings
+ * Applies the process counts that `holdfast scale` saved in `scale.json`, except where the
+ * corresponding setting was edited since.
+ * @throws Problem if the file is corrupt; ConfigError if a count conflicts with the settings
  */
 export function withScaledCounts(config: LocalConfig, dataDir: string): LocalConfig {
   const { scale: path } = pathsIn(dataDir);
@@ -70,12 +71,13 @@ export function withScaledCounts(config: LocalConfig, dataDir: string): LocalCon
 }
 
 /**
- * Stores the counts that differ from their settings, and forgets all others.
- * @throws Problem when the file cannot be written
+ * Rewrites `scale.json` with only those process counts that differ from the settings.
+ * @throws Problem if the file cannot be written
  */
 export function storeCounts(config: LocalConfig, dataDir: string): void {
   const { counts, configuredCounts, settings } = config;
-  // Keeps the stored counts, so that they apply again when the API is re-enabled.
+  // Leaves `scale.json` unchanged while the API is disabled, so that its process counts apply again
+  // once it is re-enabled.
   if (settings.databaseOnly) return;
   const { scale: path } = pathsIn(dataDir);
   const entries = TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(

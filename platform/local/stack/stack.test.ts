@@ -14,7 +14,7 @@ test("the stack's ports are distinct and within PORT_SPAN of the base port", () 
   assert.equal(baseOf(portsFrom(18_000).supervisor), 18_000);
 });
 
-test('the largest stack fits into PORT_SPAN without changing the default ports', () => {
+test('with the maximum process counts, all ports are distinct and within PORT_SPAN of the base port', () => {
   const gateways = [18_006, 18_007, ...[0, 1, 2].map(portsFrom(18_000).gatewayMetrics)];
   const ports = [...allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port), ...gateways];
   assert.deepEqual([ports.length, new Set(ports).size], [83, 83]);

@@ -125,8 +125,8 @@ export class Stack {
   }
 
   /**
-   * Serves the status and writes the supervisor's record. No process is started yet.
-   * @throws Problem when the port is taken or the record cannot be written
+   * Starts the control API and writes `supervisor.json`. No server process is started yet.
+   * @throws Problem if the port is in use or the file cannot be written
    */
   async open(): Promise<void> {
     const statusPort = portsFrom(this.config.basePort).supervisor;
@@ -168,7 +168,8 @@ export class Stack {
         signal: this.#stopping.signal,
       }),
     );
-    // The setup steps retry forever, and reject only when the stack stops.
+    // Rejections can be ignored here: the setup steps retry forever, and reject only when the stack
+    // stops.
     void Promise.allSettled(setups).then(() => (this.#isSetUp = true));
   }
 
@@ -214,7 +215,10 @@ export class Stack {
     };
   }
 
-  /** Call this only on shard 0, whose reconciler serves all shards. */
+  /**
+   * Starts the maintenance reconciler. Call it only on shard 0, because one reconciler serves all
+   * shards.
+   */
   startReconciler(): void {
     superviseFollower(this.#follower, this.host);
     this.#maintenance.start({
@@ -231,13 +235,14 @@ export class Stack {
   }
 
   /**
-   * Migrates all shards, adds any more that the settings require, and completes an interrupted
-   * addition.
+   * Runs the schema migrations on all shards, and adds shards up to `mysql.shards`, including any
+   * whose addition was interrupted.
    */
   async growShards(report: Report): Promise<void> {
     const { shards } = this.#running.parts.config.settings.mysql;
     const count = Math.max(shards, storedShards(this.dataDir));
-    // If the shards are already in use, waits for them without a timeout, as for shard 0.
+    // The timeout applies only when adding new shards. Startup waits indefinitely for existing
+    // shards, as it does for shard 0.
     const isInUse = hasJoined(shardDirectory(this.dataDir, count - 1));
     const operation = isInUse ? { ...addShards, timeoutMs: Infinity } : addShards;
     await runInline(operation, { kind: 'shards', count }, this.#inline('shards', report));
@@ -277,8 +282,8 @@ export class Stack {
     if (shards < Math.min(stored, running.parts.config.settings.mysql.shards))
       send({ warning: `mysql.shards is ${shards}, but all ${stored} stay: none can be removed.` });
     const report = (step: string): void => send({ step });
-    // Scales first, still with the old settings, because only the rollout can roll back a bad
-    // setting.
+    // Changes the process counts first, with the other settings still unchanged. Only the rolling
+    // update that follows can roll back a bad setting.
     const isScaled = await this.#scaleTo(parts.config, report);
     const count = (await this.#rollOut(parts, report)) + (await this.#shards.reload(parts, report));
     const isGrown = shards > 1 && !hasJoined(shardDirectory(this.dataDir, shards - 1));
@@ -312,7 +317,10 @@ export class Stack {
     return count;
   }
 
-  /** @returns whether a count has changed */
+  /**
+   * Scales each tier to its configured process count.
+   * @returns whether any count changed
+   */
   async #scaleTo({ counts, configuredCounts }: LocalConfig, report: Report): Promise<boolean> {
     const tiers = TIERS.filter((tier) => counts[tier] !== this.#running.parts.config.counts[tier]);
     if (tiers.length === 0) return false;

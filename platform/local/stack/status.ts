@@ -21,7 +21,10 @@ export interface KnownStatus extends Omit<StackStatus, Learned> {
 
 const EVENTS_SHOWN = 100;
 const STATUS_TIMEOUT_MS = 1000;
-/** A frozen gateway must not hold up the status for long. */
+/**
+ * The timeout for reading a gateway's metrics. It is short, so that a frozen gateway barely delays
+ * `holdfast status`.
+ */
 const GATEWAY_TIMEOUT_MS = 300;
 
 /**

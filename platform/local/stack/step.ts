@@ -8,17 +8,20 @@ import { rotateLog } from '../supervisor/log-file.ts';
 import type { Launch } from '../supervisor/spec.ts';
 
 /**
- * The exit code EX_CONFIG, which means that a retry would fail too. The reason is the last line on
- * standard error.
+ * The exit code (EX_CONFIG) with which a setup program reports a permanent failure. Its last line
+ * on standard error is the reason.
  */
 const REFUSED = 78;
 const PAUSE_MS = 1000;
 
-/** An idempotent program that prepares MySQL. */
+/** An idempotent setup program, such as the schema migration, that is retried until it succeeds. */
 export interface Step {
   /** A description of the step, used as the subject in messages such as "… failed". */
   readonly what: string;
-  /** Called for each attempt, since passwords may change. */
+  /**
+   * Returns the command line and environment. It is called for each attempt, because passwords may
+   * change in between.
+   */
   readonly launch: () => Launch;
   readonly logFile: string;
   /** Called with a message when an attempt fails. */

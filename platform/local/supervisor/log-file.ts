@@ -33,6 +33,6 @@ export function appendLine(path: string, text: string, at: number): void {
   try {
     appendFileSync(path, `${new Date(at).toISOString()} ${text}\n`);
   } catch {
-    // The event is still visible in the status.
+    // A failed write is ignored, because `holdfast status` still shows the event from memory.
   }
 }

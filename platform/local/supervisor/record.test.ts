@@ -21,20 +21,20 @@ const RECORD = {
   processes: [PROCESS],
 } as const;
 
-test('reads back a written record, and returns undefined if there is no file', () => {
+test('reads back a written supervisor.json, and returns undefined if the file is missing', () => {
   assert.equal(readRecord(path), undefined);
   writeRecord(path, RECORD);
   assert.deepEqual(readRecord(path), RECORD);
 });
 
-test('treats a record that was truncated by a power loss as absent', () => {
+test('treats a supervisor.json that was truncated by a power loss as absent', () => {
   for (const text of ['', '{"superv', '\0\0']) {
     writeFileSync(path, text);
     assert.equal(readRecord(path), undefined);
   }
 });
 
-test("reports an error if the record's path is a directory", () => {
+test('reports an error if supervisor.json is a directory', () => {
   rmSync(path, { force: true });
   mkdirSync(path);
   assert.throws(() => readRecord(path), {

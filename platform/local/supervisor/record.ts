@@ -26,28 +26,29 @@ export interface RecordedProcess extends Identity {
  */
 export interface SupervisorRecord {
   readonly supervisor: Identity;
-  /** The port of the supervisor's status. */
+  /** The port of the supervisor's HTTP status and control API. */
   readonly statusPort: number;
   readonly processes: readonly RecordedProcess[];
 }
 
 /**
- * Reads the record of a data directory.
+ * Reads `supervisor.json`, which lists the PIDs of a supervisor and its processes.
  * @returns undefined if the last supervisor shut down cleanly, or none has ever run
- * @throws Problem when the file cannot be read
+ * @throws Problem if the file cannot be read
  */
 export function readRecord(path: string): SupervisorRecord | undefined {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as SupervisorRecord;
   } catch (error) {
-    // Only a power loss can leave a truncated record, and no process survives that.
+    // Invalid JSON means that nothing is running: only a power loss can truncate this file, and no
+    // process survives that.
     if (error instanceof SyntaxError) return undefined;
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw diskProblem(error, 'Reading the process list', path);
   }
 }
 
-/** Writes the record atomically. */
+/** Writes `supervisor.json` atomically. */
 export function writeRecord(path: string, record: SupervisorRecord): void {
   const next = `${path}.next`;
   try {
@@ -58,10 +59,12 @@ export function writeRecord(path: string, record: SupervisorRecord): void {
   }
 }
 
-/** Removes the record, once everything has stopped. */
+/** Deletes `supervisor.json`. Call it after all processes have stopped. */
 export const removeRecord = (path: string): void => rmSync(path, { force: true });
 
-/** Returns the record only if its supervisor is still running. */
+/**
+ * Reads `supervisor.json`. Returns undefined unless the supervisor that wrote it is still running.
+ */
 export function runningRecord(path: string): SupervisorRecord | undefined {
   const record = readRecord(path);
   return record !== undefined && isAlive(record.supervisor) ? record : undefined;
@@ -101,8 +104,9 @@ async function untilGone(process: RecordedProcess): Promise<void> {
 }
 
 /**
- * Kills workers that outlived their process group's leader. The leader's PID cannot be reused while
- * they live, so a group that has a live leader, or that runs another program, is not ours.
+ * Kills worker processes, such as nginx's, whose recorded group leader has exited. If the group has
+ * a live leader or runs another program, an unrelated process has reused the PID, and nothing is
+ * killed.
  */
 function endWorkers({ pid: group, program }: RecordedProcess): void {
   const members = groupMembers(group);

@@ -1,13 +1,13 @@
 import type { CpuUse } from '../../../common/system/processes.ts';
 
 /**
- * If two polls are further apart than this, the supervisor's own probes are late too, so the excess
- * is not counted against the process.
+ * A longer gap between two health polls means that the supervisor itself is running late, so the
+ * excess does not count as time that the process was unresponsive.
  */
 const LATE_MS = 300;
 /**
- * If two polls are further apart than this, the supervisor itself was suspended, and the
- * measurement restarts.
+ * A longer gap between two health polls means that the supervisor itself was suspended, so the
+ * process's unresponsive time is reset.
  */
 const STALL_MS = 750;
 /** How long an unresponsive process must be idle before it counts as frozen. */
@@ -42,8 +42,8 @@ export class Silence {
   }
 
   /**
-   * Must be called every 250 ms.
-   * @returns the time without a response
+   * Returns how long the process has not responded. Call it every 250 ms, because longer gaps are
+   * treated as stalls of the supervisor.
    */
   look(now: number): number {
     if (now - this.#lookedAt > STALL_MS) this.heard(now);
@@ -62,7 +62,10 @@ export class Silence {
     return isRunnable && usedMs - this.#usedBeforeMs < timeoutMs / 4;
   }
 
-  /** @param usedMs the CPU time that the process has used since it started */
+  /**
+   * Whether the process has used almost no CPU for `OBSERVED_MS`.
+   * @param usedMs its total CPU time since it started
+   */
   isFrozen(now: number, usedMs: number): boolean {
     if (this.#idle === undefined || usedMs - this.#idle.usedMs >= WORKING_MS)
       this.#idle = { since: now, usedMs };

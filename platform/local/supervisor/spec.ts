@@ -42,7 +42,7 @@ export interface Patience {
 export interface Launch {
   /** Program and arguments. */
   readonly argv: readonly string[];
-  /** The whole environment. */
+  /** The process's complete environment. Nothing else is inherited. */
   readonly env: Readonly<Record<string, string>>;
   /** Events to show in the status, for example that the data directory was replaced. */
   readonly events?: readonly string[];
@@ -60,7 +60,10 @@ export interface Ending {
 
 /** Diagnoses and repairs a process that a restart alone does not heal. */
 export interface Recovery {
-  /** The diagnosis and its remedy, worded to follow the process's name in a sentence. */
+  /**
+   * Why the process fails and how to fix it. It is printed after the process's name, as in "mysql-1
+   * has damaged data: …".
+   */
   readonly problem: string | undefined;
   /** Called before each start. */
   readonly starting: () => void;
@@ -96,8 +99,8 @@ export interface ProcessSpec {
   /** Prepares each start, including restarts. An error counts as a failed start. */
   readonly launch: (signal: AbortSignal) => Launch | Promise<Launch>;
   /**
-   * A serialization of the settings that `launch` uses. A reload updates the process if it has
-   * changed.
+   * A fingerprint of the process's settings. `holdfast reload` restarts or reloads the process when
+   * it changes.
    */
   readonly revision?: string;
   /**

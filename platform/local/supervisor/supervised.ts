@@ -127,7 +127,10 @@ export class Supervised {
     }
   }
 
-  /** @returns whether anything was repaired */
+  /**
+   * Runs the process's recovery hook after a failure.
+   * @returns whether the hook repaired anything
+   */
   async #recover(ending: Ending, signal: AbortSignal): Promise<boolean> {
     const { recovery } = this.spec;
     if (recovery === undefined || signal.aborted) return false;

@@ -98,7 +98,7 @@ test(
 );
 
 test(
-  'kills a frozen process first, a busy one later, and never one without a liveness probe',
+  'an unresponsive process is killed sooner if it is idle than if it uses CPU, and never if it has no liveness probe',
   LIMIT,
   async () => {
     const busy = `${SERVER} process.on('SIGUSR2', () => { for (;;); });`;
@@ -160,31 +160,35 @@ test('stops processes in order, and kills one that ignores SIGTERM', LIMIT, asyn
   assert.equal(existsSync(join(directory, 'supervisor.json')), false);
 });
 
-test('a process that exits with a restart code is restarted without backoff', LIMIT, async () => {
-  const stopRequests: number[] = [];
-  const script = `${SERVER} process.on('SIGUSR2', () => process.exit(16)); process.on('SIGHUP', () => process.exit(0));`;
-  const askToStop = async (pid: number): Promise<void> => {
-    stopRequests.push(pid);
-    process.kill(pid, 'SIGHUP');
-  };
-  supervisor.start(
-    await specOf('mysql-0', script, { kind: 'mysql', restartCodes: [16], askToStop }),
-  );
-  for (let round = 0; round < 3; round += 1) {
+test(
+  "a process whose exit code requests a restart, like mysqld's 16, is restarted without backoff",
+  LIMIT,
+  async () => {
+    const stopRequests: number[] = [];
+    const script = `${SERVER} process.on('SIGUSR2', () => process.exit(16)); process.on('SIGHUP', () => process.exit(0));`;
+    const askToStop = async (pid: number): Promise<void> => {
+      stopRequests.push(pid);
+      process.kill(pid, 'SIGHUP');
+    };
+    supervisor.start(
+      await specOf('mysql-0', script, { kind: 'mysql', restartCodes: [16], askToStop }),
+    );
+    for (let round = 0; round < 3; round += 1) {
+      await running('mysql-0');
+      const before = pidOf('mysql-0');
+      process.kill(before, 'SIGUSR2');
+      await waitFor('restarted', () => ![null, before].includes(status('mysql-0').pid));
+    }
     await running('mysql-0');
-    const before = pidOf('mysql-0');
-    process.kill(before, 'SIGUSR2');
-    await waitFor('restarted', () => ![null, before].includes(status('mysql-0').pid));
-  }
-  await running('mysql-0');
-  assert.deepEqual(
-    texts().filter((text) => !text.includes('is running again')),
-    Array.from({ length: 3 }, () => 'mysql-0 requested a restart'),
-  );
-  const last = pidOf('mysql-0');
-  await supervisor.stop();
-  assert.deepEqual(stopRequests, [last]);
-});
+    assert.deepEqual(
+      texts().filter((text) => !text.includes('is running again')),
+      Array.from({ length: 3 }, () => 'mysql-0 requested a restart'),
+    );
+    const last = pidOf('mysql-0');
+    await supervisor.stop();
+    assert.deepEqual(stopRequests, [last]);
+  },
+);
 
 test('a failed start is logged as an event and retried', LIMIT, async () => {
   let attempts = 0;
@@ -228,7 +232,7 @@ test('a failed write of supervisor.json is reported once and retried', LIMIT, as
   await waitFor('it is written', () => recorded().includes(pidOf('web-0')));
 });
 
-test('a record whose supervisor is gone does not count as running', () => {
+test('a supervisor.json whose supervisor has exited does not count as a running stack', () => {
   const path = join(directory, 'supervisor.json');
   writeRecord(path, {
     supervisor: { pid: process.pid, born: 'another time' },

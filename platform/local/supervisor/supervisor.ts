@@ -34,13 +34,13 @@ export class Supervisor {
   readonly #leaving = new Set<Supervised>();
   readonly #events: SupervisorEvent[] = [];
   readonly #files: NodeJS.Timeout;
-  /** The pids in the record as it was last written. */
+  /** The PIDs last written to `supervisor.json`, used to skip redundant writes. */
   #recordedPids = '';
   /** The last write error of each file, so that it is reported only once. */
   readonly #problems = new Map<string, string>();
   #stopping: Promise<void> | undefined;
 
-  /** @throws Problem when the record cannot be written */
+  /** @throws Problem if `supervisor.json` cannot be written */
   constructor(options: SupervisorOptions) {
     this.#options = options;
     this.#writeRecord([]);
@@ -140,7 +140,7 @@ export class Supervisor {
   }
 
   /**
-   * Stops all processes in order, and removes the record. A second call waits for the same
+   * Stops all processes in order, and deletes `supervisor.json`. A second call waits for the same
    * shutdown.
    * @param onStop called before each kind of process is stopped
    */
@@ -161,8 +161,8 @@ export class Supervisor {
   }
 
   /**
-   * Records the running processes immediately. An unrecorded process could not be found after the
-   * supervisor is killed.
+   * Writes the running processes to `supervisor.json` immediately, so that they can be found and
+   * stopped if the supervisor is killed.
    */
   #record(): void {
     const processes = this.#processes.flatMap(({ spec: { name, kind }, run }) =>
@@ -181,7 +181,7 @@ export class Supervisor {
     writeRecord(recordPath, { supervisor, statusPort, processes });
   }
 
-  /** Rotates the logs, and retries writing the record in case the disk was full. */
+  /** Rotates the logs, and retries writing `supervisor.json` in case the disk was full. */
   #lookAfterFiles(): void {
     this.#record();
     const logs = this.#processes.flatMap(({ spec }) => [spec.logFile, ...(spec.otherLogs ?? [])]);

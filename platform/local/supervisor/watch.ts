@@ -39,7 +39,10 @@ export interface Watcher {
 export interface Watched {
   readonly ready: Probe;
   readonly alive?: Probe & Patience;
-  /** Called only while the process is unresponsive. */
+  /**
+   * Reads the process's CPU usage, to tell a frozen process from a busy one. Called only while it
+   * is unresponsive.
+   */
   readonly cpuUse: () => CpuUse;
 }
 

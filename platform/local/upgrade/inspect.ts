@@ -49,7 +49,10 @@ async function findIn(directory: string): Promise<MysqlPrograms> {
   );
 }
 
-/** MySQL on PATH if it is of a newer series than the members', else the one that holdfast downloads. */
+/**
+ * Finds the MySQL binaries to upgrade to when `--to` is omitted: those on PATH if their release
+ * series is newer than the running one, or else a downloaded copy.
+ */
 async function findNewer(dataDir: string, progress: Progress): Promise<MysqlPrograms> {
   const running = primaryIn((await requireStatus(dataDir)).operator)?.version ?? '';
   const onPath = await programsOnPath('mysql', NAMES.mysql);

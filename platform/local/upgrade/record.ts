@@ -8,8 +8,8 @@ import { writeJson } from '../stack/file-store.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 
 /**
- * Records which MySQL binaries each local member runs. It exists from the beginning of an upgrade
- * until `holdfast start` finds the new series by default.
+ * The content of `mysql-upgrade.json`: which MySQL binaries each member runs. The file exists from
+ * the start of an upgrade until the MySQL on PATH or in the cache is of the new release series.
  */
 export interface UpgradeRecord {
   readonly from: MysqlPrograms;
@@ -26,8 +26,8 @@ interface WithPrograms {
 }
 
 /**
- * The MySQL programs of a member. Without a member, returns those for backups, which are upgraded
- * last.
+ * The MySQL binaries that a member must run, taking an upgrade into account. Without `member`,
+ * those for the backup process, which is upgraded last.
  */
 export function mysqlOf({ programs, upgrade }: WithPrograms, member = ''): MysqlPrograms {
   const isNew = upgrade?.isFinished === true || upgrade?.assigned.includes(member) === true;
@@ -35,7 +35,10 @@ export function mysqlOf({ programs, upgrade }: WithPrograms, member = ''): Mysql
   return { mysqld, mysql, mysqlbinlog };
 }
 
-/** @throws Problem when the file is corrupt */
+/**
+ * Reads `mysql-upgrade.json`, if it exists.
+ * @throws Problem if the file is corrupt
+ */
 export function readUpgrade(dataDir: string): UpgradeRecord | undefined {
   const path = pathsIn(dataDir).mysqlUpgrade;
   if (!existsSync(path)) return undefined;
@@ -66,8 +69,8 @@ export function pendingIn(record: UpgradeRecord | undefined): Upgrade | undefine
 }
 
 /**
- * The members that a pending upgrade has not reached yet. Empty if the record is corrupt, so that
- * the operator can still start.
+ * The members that still run the old MySQL during an upgrade. If `mysql-upgrade.json` is corrupt,
+ * it returns an empty list instead of throwing, so that the operator can still start.
  */
 export function outdatedMembers(dataDir: string): readonly string[] {
   try {
@@ -79,7 +82,7 @@ export function outdatedMembers(dataDir: string): readonly string[] {
   }
 }
 
-/** @param record pass undefined to delete the file */
+/** Writes `mysql-upgrade.json`, or deletes it if `record` is undefined. */
 export function writeUpgrade(dataDir: string, record: UpgradeRecord | undefined): void {
   const path = pathsIn(dataDir).mysqlUpgrade;
   try {
@@ -90,16 +93,18 @@ export function writeUpgrade(dataDir: string, record: UpgradeRecord | undefined)
   }
 }
 
-/** Whether the programs are still installed, and of the same series. */
+/**
+ * Whether a recorded mysqld binary still exists, and still has the recorded MySQL release series.
+ */
 export async function isInstalled({ mysqld }: MysqlPrograms): Promise<boolean> {
   const version = await askVersion('mysql', mysqld);
   return version !== undefined && compareSeries(version, mysqld.version) === 0;
 }
 
 /**
- * Refreshes the upgrade record at startup: the programs just found replace the recorded ones of the
- * same series.
- * @throws Problem when a series that a member needs is no longer installed
+ * Updates `mysql-upgrade.json` at startup: the MySQL binaries that this start found replace the
+ * recorded ones of the same release series.
+ * @throws Problem if a series that a member needs is no longer installed
  */
 export async function upgradeAtStart(
   dataDir: string,

@@ -35,7 +35,11 @@ export function localReleases(host: Host): Releases {
   };
 }
 
-/** @throws Problem or ConfigError when the members could not run with both releases */
+/**
+ * Checks before an upgrade that the old MySQL is still installed, and that the new one accepts
+ * `mysql.config`.
+ * @throws Problem or ConfigError otherwise
+ */
 export async function checkPrograms(parts: StackDependencies, to: MysqlPrograms): Promise<void> {
   const from = mysqlOf(parts);
   if (!(await isInstalled(from))) {
@@ -49,7 +53,10 @@ export async function checkPrograms(parts: StackDependencies, to: MysqlPrograms)
   await validateOptions(to.mysqld, parts.config.settings.mysql.config);
 }
 
-/** Stores the record, and lets exactly the assigned members upgrade their data. */
+/**
+ * Saves the state of a MySQL upgrade. Only the members in `assigned` get the permit file, which
+ * lets a newer mysqld upgrade their data.
+ */
 function recordUpgrade(
   parts: StackDependencies,
   record: Omit<UpgradeRecord, 'from'> | null,
@@ -67,13 +74,16 @@ function recordUpgrade(
     }
   }
   writeUpgrade(parts.dataDir, upgrade);
-  // After a rollback, pins the old binaries, because `holdfast start` may have found the new
-  // series.
+  // After a rollback (`record` is null), keeps using the old MySQL binaries, even if `holdfast
+  // start` found the newer ones on PATH.
   const programs = record === null ? { ...parts.programs, ...mysqlOf(parts) } : parts.programs;
   return { ...parts, programs, upgrade };
 }
 
-/** Stores the record, and restarts each member or backup process whose MySQL version changes. */
+/**
+ * Saves the state of a MySQL upgrade, and restarts each member or backup process whose MySQL
+ * version changes.
+ */
 async function apply(
   { supervisor, parts, commit }: Host,
   record: Omit<UpgradeRecord, 'from'> | null,

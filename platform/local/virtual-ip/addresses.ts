@@ -2,12 +2,16 @@ import { MAX_COUNTS } from '../../../config/sections/counts.ts';
 import { LOCAL_NETWORK } from '../../../config/sections/virtual-ip.ts';
 
 /*
- * The hub namespace has two bridges, and each nginx has a namespace with a link to both. The front
- * network carries clients and VRRP. The back network carries requests to Koa and the supervisor's
- * probes, so an nginx that is cut off from its clients is not mistaken for a frozen one.
+ * To run a virtual IP on one machine, each nginx gets its own network namespace, attached to two
+ * bridges in a central "hub" namespace. The front network carries clients and VRRP. The back
+ * network carries requests to the API and the supervisor's probes, so an nginx that is cut off from
+ * its clients is not mistaken for a frozen one.
  */
 
-/** A network. Its name is that of the bridge in the hub, and of the interface in each node. */
+/**
+ * A subnet that connects the nginx network namespaces (nodes) to the central one (hub). `name` is
+ * used for both the hub's bridge and each node's interface.
+ */
 export interface Subnet {
   readonly name: string;
   readonly hub: string;
@@ -24,8 +28,8 @@ export const FRONT: Subnet = subnet('front', 0);
 export const BACK: Subnet = subnet('back', 1);
 
 /**
- * The indexes of all possible nginx processes. Each gets a namespace at startup, so scaling does
- * not affect the others.
+ * The indexes of all possible nginx processes. Each gets its network namespace at startup, so that
+ * scaling up does not disturb the running ones.
  */
 export const NODES: readonly number[] = Array.from(
   { length: MAX_COUNTS.local.edge },

@@ -8,8 +8,8 @@ import { agentFilesIn } from './node.ts';
 import { relayFileIn } from './specs.ts';
 
 /**
- * Cuts an nginx of a running stack off from its clients and peers, or reconnects it. Its link stays
- * up, so only VRRP can detect the cut.
+ * Partitions one nginx from its clients and VRRP peers, or reconnects it. Its network interface
+ * stays up, so only missing VRRP advertisements reveal the fault.
  */
 export async function setCut(dataDir: string, index: number, isCut: boolean): Promise<void> {
   const read = (path: string): unknown => JSON.parse(readFileSync(path, 'utf8'));

@@ -6,19 +6,29 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** `relay.json`. A port has the same number on both sides of the relay. */
+/**
+ * The configuration (`relay.json`) of the relay, which forwards TCP ports between the host and the
+ * hub, the virtual IP's central network namespace. Port numbers are the same on both sides.
+ */
 export interface RelayFile {
-  /** The command prefix that runs a program in the hub namespace. */
+  /**
+   * The `nsenter` command prefix that runs a program in the hub, the virtual IP's central network
+   * namespace.
+   */
   readonly enterHub: readonly string[];
   /**
-   * Endpoints in the hub to which the same ports on the host's loopback interface are forwarded.
+   * Addresses in the virtual IP's private network that the relay exposes on the same port of the
+   * host's loopback interface.
    */
   readonly inbound: readonly Endpoint[];
-  /** Endpoints in the hub that are forwarded to the host's loopback interface. */
+  /**
+   * Addresses in the virtual IP's private network whose connections the relay forwards to the
+   * host's loopback interface.
+   */
   readonly outbound: readonly Endpoint[];
   /**
-   * The relay's own health endpoint. It is also in `inbound`, so a probe passes through both relay
-   * processes.
+   * The relay's health endpoint. It is also listed in `inbound`, so that a probe tests both the
+   * relay's host process and its child in the network namespace.
    */
   readonly health: Endpoint;
 }
@@ -55,7 +65,8 @@ export function forward(client: Socket, to: Endpoint): void {
   const link = (from: Socket, other: Socket): void => {
     from.pipe(other);
     from.on('error', () => {
-      // A socket that is connecting or shutting down cannot be reset.
+      // Passes the error on as a TCP reset. A socket that is connecting or shutting down cannot be
+      // reset, so it is only closed.
       if (other.connecting || other.writableEnded || other.destroyed) other.destroy();
       else other.resetAndDestroy();
     });

@@ -1,4 +1,7 @@
-/* The half of the relay that runs in the hub namespace. See relay-process.ts. */
+/*
+ * The child of relay-process.ts that runs in the virtual IP's central network namespace (the hub).
+ * Together they forward TCP connections between that namespace and the host.
+ */
 import type { Server } from 'node:net';
 import { LOOPBACK } from '../../../common/names.ts';
 import { EXIT } from '../../../common/terminal/command.ts';

@@ -1,6 +1,6 @@
 /*
- * The supervised process `keepalived-N`. It runs the virtual IP's agent in the network namespace of
- * its nginx. The only argument is the agent's directory.
+ * The supervised process `keepalived-N`. In the network namespace of `nginx-N`, it runs the agent
+ * that configures and monitors keepalived. The only argument is the directory with `agent.json`.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Problem } from '../../../common/errors/problem.ts';

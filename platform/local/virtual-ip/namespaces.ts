@@ -72,8 +72,8 @@ export class Namespace {
 }
 
 /**
- * Drops the privileges of the mapped root. nginx would otherwise try to switch to a user that does
- * not exist in the namespace.
+ * Wraps a command so that it runs as a non-root user in the user namespace. As root, nginx would
+ * try to switch to a user that does not exist there.
  */
 export const unprivileged = (argv: readonly string[]): readonly string[] => [
   'unshare',

@@ -31,7 +31,8 @@ const hubCommands = (nodes: readonly Namespace[], virtualIp: string): readonly s
       `link set dev ${name}${index} master ${name} up`,
     ]),
   ]),
-  // With this TTL, a packet of an unknown connection visits every node and is then rejected.
+  // A node passes packets of connections that it does not know on to the next node. This TTL lets
+  // such a packet visit each node once before it is rejected.
   `route add ${virtualIp}/32 dev ${FRONT.name} hoplimit ${LAST_TTL + nodes.length - 1}`,
 ];
 
@@ -52,8 +53,8 @@ async function connect({ programs, hub, nodes }: VirtualNetwork, virtualIp: stri
 }
 
 /**
- * Tests the kernel features that the processes need, so that a failure is explained once instead of
- * causing restart loops.
+ * Tests that nested user namespaces and nftables work, so that a missing kernel feature gives one
+ * clear error instead of restart loops.
  */
 async function verify({ programs, hub }: VirtualNetwork, config: LocalConfig): Promise<void> {
   await run(hub.enter(unprivileged(['true'])));

@@ -39,22 +39,28 @@ export function nodeSettings(config: LocalConfig, index: number): NodeSettings {
   };
 }
 
-/** The files in the directory of a `keepalived-N`, other than keepalived's own. */
+/**
+ * The files of the agent, our Node.js wrapper around keepalived, in the directory of a
+ * `keepalived-N` process.
+ */
 export const agentFilesIn = (directory: string) =>
   ({
     /** The settings file that the agent polls. */
     settings: join(directory, 'agent.json'),
     pid: join(directory, 'agent.pid'),
-    /** A marker file that exists while the agent's nginx is stopping. */
+    /**
+     * A marker file that exists while nginx is stopping, and makes this node give up the virtual
+     * IP.
+     */
     leaving: join(directory, 'leaving'),
   }) as const;
 
-/** Whether the agent in this directory is stopped by SIGSTOP. */
+/** Whether the `keepalived-N` process that uses this directory is suspended by SIGSTOP. */
 export function isPaused(directory: string): boolean {
   try {
     return stateOf(Number(readFileSync(agentFilesIn(directory).pid, 'utf8'))) === 'stopped';
   } catch {
-    // The agent has not started yet.
+    // There is no PID file before the process first starts, so it is not paused.
     return false;
   }
 }

@@ -10,7 +10,7 @@ const explain = (error: string, sysctls: Record<string, string> = {}, facts = {}
     new Error(error),
   ).message;
 
-test('names the sysctl that forbids user namespaces', () => {
+test("the virtual IP's setup error names the sysctl that forbids user namespaces", () => {
   assert.equal(
     explain(DENIED, { 'kernel.apparmor_restrict_unprivileged_userns': '1' }),
     'Setting up the virtual IP failed. AppArmor restricts user namespaces, as it does by default ' +
@@ -22,7 +22,7 @@ test('names the sysctl that forbids user namespaces', () => {
   assert.doesNotMatch(explain(DENIED, { 'user.max_user_namespaces': '5' }), /sysctl/);
 });
 
-test('has a remedy for macOS, containers, missing programs and missing modules', () => {
+test("the virtual IP's setup error suggests a fix for macOS, containers, missing programs and missing kernel modules", () => {
   assert.match(explain('', {}, { platform: 'darwin' }), /Linux virtual machine/);
   assert.match(explain(DENIED, {}, { isContainer: true }), /seccomp=unconfined/);
   assert.match(explain('spawn unshare ENOENT'), /Install util-linux/);

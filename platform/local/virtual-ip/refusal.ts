@@ -21,7 +21,10 @@ export const thisSystem = (): SystemFacts => ({
   },
 });
 
-/** Each is a sysctl, the value that forbids user namespaces, one that allows them, and the reason. */
+/**
+ * The sysctls that can forbid user namespaces, as [name, forbidding value, allowing value,
+ * explanation].
+ */
 const SYSCTLS = [
   ['user.max_user_namespaces', '0', '10000', 'User namespaces are disabled'],
   ['kernel.unprivileged_userns_clone', '0', '1', 'Only root may create user namespaces'],

@@ -54,7 +54,8 @@ hub.on('message', (message: RelayMessage, server: Server) => {
     return;
   }
   server.on('connection', respondHealthy);
-  // The health socket was requested last, so nginx can now reach Koa, and clients may be accepted.
+  // The child returns the health socket last, so the forwarding from nginx to the API is now
+  // complete. Only now are the client ports opened.
   process.on('SIGHUP', () => void updateInbound());
   void updateInbound();
 });

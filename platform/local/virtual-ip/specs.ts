@@ -18,16 +18,18 @@ import { unprivileged, type Namespace } from './namespaces.ts';
 import type { VirtualNetwork } from './network.ts';
 import { agentFilesIn, clientPortsIn, isPaused, nodeSettings } from './node.ts';
 
-/**
- * The time for the agent to notice that its nginx is stopping, and for a VRRP backup to take over.
- */
+/** How long a stopping nginx waits for the virtual IP to move to another node. */
 const HANDOVER_MS = 500;
 
-/** The relay gets longer liveness timeouts, because killing it breaks every connection. */
+/**
+ * The relay, which forwards all traffic between the host and the virtual IP, gets longer liveness
+ * timeouts, because killing it breaks every connection.
+ */
 const RELAY_PATIENCE: Patience = { silentMs: 3000, busyMs: 15_000 };
 /**
- * The liveness timeouts of nginx and keepalived. Their probes go through the relay, so a hung relay
- * must time out first. Meanwhile VRRP routes around a frozen nginx.
+ * The liveness timeouts of nginx and keepalived. They exceed those of the relay process, which
+ * forwards their probes, so that a hung relay does not get them killed. Meanwhile VRRP routes
+ * around a frozen nginx.
  */
 const NODE_PATIENCE: Patience = { silentMs: 6000, busyMs: 20_000 };
 
@@ -177,7 +179,10 @@ function nginxInNamespace(
   };
 }
 
-/** The edge of a stack with a virtual IP: the relay, and each nginx with its keepalived. */
+/**
+ * The process specs for the virtual IP: each nginx with its keepalived, and the relay that connects
+ * their network namespaces to the host.
+ */
 export function virtualIpSpecs(
   { config, dataDir }: StackDependencies,
   network: VirtualNetwork,

@@ -16,12 +16,12 @@ import type { ProcessStatus } from '../../status/process.ts';
 const STATUS_TIMEOUT_MS = 1000;
 
 /**
- * The last events of each agent, by port. They are cached so that the status keeps them while an
- * agent is paused.
+ * The last events of each keepalived process, by port. They are cached so that `holdfast status`
+ * still shows them while that process is paused.
  */
 const lastEvents = new Map<number, readonly VirtualIpEvent[]>();
 
-/** Queries an agent's status. Returns null if the agent is down or paused. */
+/** Queries the status of a `keepalived-N` process. Returns null if it is down or paused. */
 export async function agentStatus({
   pid,
   port,
@@ -32,7 +32,8 @@ export async function agentStatus({
 }
 
 /**
- * The holder of the virtual IP, and the events of all agents. Undefined if the virtual IP is off.
+ * Reports which nginx holds the virtual IP, with the events of all keepalived processes. Returns
+ * undefined if the virtual IP is off.
  */
 export async function observeVirtualIp(
   settings: VirtualIpSettings | undefined,

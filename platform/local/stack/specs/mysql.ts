@@ -16,7 +16,10 @@ import { readSecrets, type Secrets } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackDependencies } from './parts.ts';
 
-/** The hooks that stop a member. They also work for an orphan of a killed supervisor. */
+/**
+ * The hooks that shut a member's mysqld down gracefully. They also work for a mysqld that a killed
+ * supervisor left running.
+ */
 export function mysqlStop(
   mysql: Program,
   adminPort: number,
@@ -69,7 +72,8 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
   const launch = async (signal: AbortSignal): Promise<Launch> => {
     const password = readSecrets(pathsIn(dataDir).secrets).mysql.supervisor;
     const peers = { mysql, adminPorts: peersOf(parts, name), password };
-    // A member whose data was lost starts empty, and the operator re-seeds it.
+    // If the member's data is missing, this initializes an empty data directory, which the operator
+    // later re-seeds.
     const { argv, env, events } = await prepareMember({ ...start, peers, signal });
     return { argv, env: { ...inherited(), ...env }, events };
   };
@@ -110,7 +114,8 @@ function repairOf(parts: StackDependencies, index: number): MemberRepair {
     lowerCaseNames: usesLowerCaseNames(parts),
     peers: peersOf(parts, name),
     password: () => readSecrets(paths.secrets).mysql.supervisor,
-    // Different for each member, so that two damaged replicas do not stop at the same moment.
+    // The interval between corruption checks differs per member, so that two damaged replicas are
+    // not stopped for repair at the same moment.
     everyMs: 5000 + index * 1000,
   });
 }

@@ -7,7 +7,11 @@ import type { ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, pathsIn, portsFrom } from '../layout.ts';
 import { apiPrograms, PATIENCE, type StackDependencies } from './parts.ts';
 
-/** @param overrides for an nginx that runs in a network namespace */
+/**
+ * Defines how the supervisor runs one nginx.
+ * @param overrides the settings that differ when nginx runs in a network namespace, for the virtual
+ * IP
+ */
 export function nginxSpec(
   parts: StackDependencies,
   index: number,

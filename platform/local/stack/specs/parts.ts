@@ -10,13 +10,16 @@ import { type Secrets } from '../data-directory.ts';
 export const PATIENCE: Patience = { silentMs: 2000, busyMs: 10_000 };
 
 export interface StackDependencies {
-  /** Absolute path. */
+  /** The absolute path of the stack's data directory. */
   readonly dataDir: string;
   readonly config: LocalConfig;
   readonly secrets: Secrets;
   /** The server binaries. With `databaseOnly`, only MySQL's are present. */
   readonly programs: Programs | MysqlPrograms;
-  /** Overrides the MySQL of `programs`: see `mysqlOf`. */
+  /**
+   * Set by `holdfast upgrade-mysql`. It selects each member's MySQL binaries, overriding
+   * `programs`.
+   */
   readonly upgrade?: UpgradeRecord | undefined;
   /** Undefined if the virtual IP is off. */
   readonly network?: VirtualNetwork | undefined;

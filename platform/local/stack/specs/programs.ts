@@ -71,13 +71,13 @@ function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
   };
 }
 
-/** A program that connects to every shard. */
+/** The process spec for a program that needs the addresses and passwords of every shard. */
 function specForAllShards(parts: StackDependencies, { env, ...program }: OwnProgram): ProcessSpec {
   const { dataDir, shards = 1 } = parts;
   return {
     ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
-    // The revision omits the shards' passwords, because a password rotation already restarts the
-    // process.
+    // A reload restarts the process when `revision` changes. The additional shards' passwords are
+    // left out, because a password rotation does its own restart.
     revision: JSON.stringify({ ...env, shards }),
   };
 }
@@ -127,7 +127,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     file: 'backup/main.ts',
     env,
     nodeOptions: SMALL,
-    // Long enough for the last upload.
+    // Leaves the backup process time to upload its last binary log events.
     stopTimeoutMs: 15_000,
     patience: { silentMs: 10_000, busyMs: 60_000 },
   });
@@ -197,7 +197,8 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
   });
   return {
     ...spec,
-    // The revision omits `env`, which has only settings that a reload refuses to change.
+    // A reload updates the gateway when `revision` changes. `env` is left out, because its settings
+    // cannot change while the stack runs.
     revision: JSON.stringify({ ...reloadable(parts), shards }),
     launch: (signal) => {
       writeVariables(directory, gatewayVariables(parts), 'remove');
