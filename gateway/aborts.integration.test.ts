@@ -5,7 +5,10 @@ import type { Connection } from 'mysql2/promise';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 import { bed, session } from './testing/shared-bed.ts';
 
-/** Statements whose errors a framework may ignore, and their outcomes in an aborted transaction. */
+/**
+ * Statements whose errors a framework may ignore, each with its outcome (`ok` or an error number)
+ * after a failover has rolled back the transaction.
+ */
 const HARMLESS = {
   'RELEASE SAVEPOINT nested': 1213,
   'SAVEPOINT another': 'ok',
@@ -24,8 +27,8 @@ const HARMLESS = {
 };
 
 /**
- * Statements that a client without autocommit sends after the abort if it ignores every error, with
- * the expected outcome of each.
+ * Sequences of statements that a client without autocommit sends if it ignores every error after a
+ * failover has rolled back its transaction, with the expected outcome of each.
  */
 const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
   { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
@@ -49,7 +52,7 @@ async function outcomes(connection: Connection, statements: readonly string[]) {
   return seen;
 }
 
-test('an aborted transaction is never partially committed', async (t) => {
+test('a transaction that a failover has rolled back is never partially committed', async (t) => {
   await bed.startGateway(0);
   const observer = await session(
     'CREATE TABLE wallet (id INT, side INT, PRIMARY KEY (id, side))',
@@ -93,7 +96,7 @@ test('an aborted transaction is never partially committed', async (t) => {
 
   for (const { begin, sql, outcome, ignoring, retrying } of cases) {
     await t.test(
-      `after ${begin}, nothing commits if the client ignores the error of ${sql}`,
+      `if a failover aborts a transaction opened by ${begin}, nothing commits even if the client ignores the error of ${sql}`,
       async () => {
         const { connection, second, sides } = ignoring;
         const seen = await outcomes(connection, [sql, 'SELECT 1 FROM wallet', second, 'COMMIT']);
@@ -102,7 +105,7 @@ test('an aborted transaction is never partially committed', async (t) => {
       },
     );
     await t.test(
-      `after ${begin}, a retry without a ROLLBACK commits all rows of a transaction with ${sql}`,
+      `if a failover aborts a transaction opened by ${begin} that contains ${sql}, a retry without a ROLLBACK commits all rows`,
       async () => {
         const { connection, first, second, sides } = retrying;
         const rest = [sql, second, 'COMMIT'];
@@ -119,33 +122,48 @@ test('an aborted transaction is never partially committed', async (t) => {
       assert.deepEqual(await sides(), []);
     });
   await t.test(
-    'with completion_type = CHAIN, error 1213 does not start a new transaction',
+    "with completion_type = CHAIN, reporting a failover's rollback as error 1213 does not start a new transaction",
     async () => {
       const { connection, second, sides } = chaining;
       const seen = await outcomes(connection, ["SET completion_type = 'CHAIN'", second, second]);
       assert.deepEqual([seen, await sides()], [['ok', 1213, 'ok'], [2]]);
     },
   );
-  await t.test('COMMIT fails if the transaction has read from two snapshots', async () => {
-    const seen = await outcomes(reading, ['TABLE wallet', 'TABLE wallet', 'COMMIT']);
-    assert.deepEqual(seen, [1213, 'ok', 1213]);
-  });
-  await t.test('a SELECT gets error 1213 if it calls a function that writes', async () => {
-    const { connection, id, sides } = calling;
-    const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);
-    assert.deepEqual([seen, await sides()], [[1213, 1213], []]);
-  });
-  await t.test('a ROLLBACK at the start of a multi-statement query ends the abort', async () => {
-    await outcomes(resetting, ['ROLLBACK; SET autocommit = 1', 'INSERT INTO wallet VALUES (0, 2)']);
-    assert.deepEqual(await rows(observer, 'SELECT side FROM wallet WHERE id = 0'), [[2]]);
-  });
-  await t.test('COMMIT still gets error 1213 after a second failover', async () => {
-    await run(twice[0].connection, 'SELECT UUID()');
-    await outcomes(twice[1].connection, ['TABLE wallet', 'SELECT UUID() FROM wallet']);
-    await bed.fail('SIGKILL');
-    for (const { connection } of twice)
-      assert.equal(await outcomeOf(connection.query('COMMIT')), 1213);
-  });
+  await t.test(
+    'COMMIT fails if a transaction read from one snapshot before a failover and from another after it',
+    async () => {
+      const seen = await outcomes(reading, ['TABLE wallet', 'TABLE wallet', 'COMMIT']);
+      assert.deepEqual(seen, [1213, 'ok', 1213]);
+    },
+  );
+  await t.test(
+    'after a failover aborts a transaction, a SELECT that calls a writing function gets error 1213',
+    async () => {
+      const { connection, id, sides } = calling;
+      const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);
+      assert.deepEqual([seen, await sides()], [[1213, 1213], []]);
+    },
+  );
+  await t.test(
+    'after a failover aborts a transaction, a multi-statement query that begins with ROLLBACK lets the session write again',
+    async () => {
+      await outcomes(resetting, [
+        'ROLLBACK; SET autocommit = 1',
+        'INSERT INTO wallet VALUES (0, 2)',
+      ]);
+      assert.deepEqual(await rows(observer, 'SELECT side FROM wallet WHERE id = 0'), [[2]]);
+    },
+  );
+  await t.test(
+    'the COMMIT of a transaction that one failover aborted still gets error 1213 after a second failover',
+    async () => {
+      await run(twice[0].connection, 'SELECT UUID()');
+      await outcomes(twice[1].connection, ['TABLE wallet', 'SELECT UUID() FROM wallet']);
+      await bed.fail('SIGKILL');
+      for (const { connection } of twice)
+        assert.equal(await outcomeOf(connection.query('COMMIT')), 1213);
+    },
+  );
 });
 
 test('a write that gets a table-full error is retried on the next primary', async () => {

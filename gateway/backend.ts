@@ -52,7 +52,10 @@ function otherPlugin(user: Buffer): ServerError {
 /** One connection to a member, with a client's account. */
 export class Backend extends Wire {
   readonly member: Member;
-  /** Both values come from the member's greeting. The version is a number such as 90704. */
+  /**
+   * The connection ID and MySQL version from the member's handshake. Version 9.7.4 is stored as
+   * 90704.
+   */
   connectionId = 0;
   version = 0;
 

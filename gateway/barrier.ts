@@ -9,10 +9,14 @@ import { SessionEnded } from './errors.ts';
 import { isReplaced, runOn } from './primary.ts';
 import { BARRIER_TABLE, OPENED, RECORD_EPOCH, WITHDRAW } from './procedures/barrier.ts';
 
-/** The longest time that the barrier waits for the replays of all gateways. */
+/**
+ * The longest time that new statements wait after a failover for all gateways to replay their open
+ * transactions.
+ */
 const DEADLINE_MS = 10_000;
 /**
- * The wait ends early if no replay makes progress, or another gateway stays absent, for this long.
+ * New statements are admitted early if no transaction replay makes progress, or another gateway
+ * stays absent, for this long.
  */
 const STALL_MS = 3000;
 const POLL_MS = 5;
@@ -32,7 +36,10 @@ interface Row {
 /** The sessions on a gateway's write port. */
 export interface Replayers {
   readonly exist: () => boolean;
-  /** Whether any session has a transaction that has yet to regain its locks in this epoch. */
+  /**
+   * Whether any session has an open transaction that must still be replayed on this epoch's primary
+   * to regain its locks.
+   */
   readonly mustReplayIn: (epoch: number) => boolean;
 }
 
@@ -79,8 +86,8 @@ export class ReplayBarrier {
   }
 
   /**
-   * Joins or withdraws from the barrier of a new primary. The other gateways wait for this gateway
-   * even if its clients are idle or gone.
+   * On a new primary, joins the barrier if this gateway has write sessions, and otherwise deletes
+   * its row. Until then the other gateways wait for it, even if its clients are idle or gone.
    */
   followPrimary(): void {
     const primary = this.#options.topology.primary();
@@ -154,7 +161,8 @@ export class ReplayBarrier {
     const opened = openedIn(rows);
     const record = (gateway: number): Promise<unknown> =>
       runOn(topology, primary, `CALL ${RECORD_EPOCH}(${gateway}, ${epoch})`);
-    // A gateway that missed the last opening has no transaction that could still be replayed.
+    // Do not wait for a gateway whose row predates the last epoch in which the barrier opened: its
+    // transactions can no longer be replayed.
     const isAwaited = (row: Row): boolean =>
       row.gateway !== OPENED &&
       row.epoch >= opened &&
@@ -162,9 +170,10 @@ export class ReplayBarrier {
       elapsedMs < (row.isPresent === 1 ? DEADLINE_MS : STALL_MS);
     const isEnrolled = rows.some((row) => row.gateway === index && row.epoch === epoch);
     if (opened === epoch) {
-      // A dump tool can hold the global read lock until its other sessions are admitted, so do not
-      // wait long for this write. Without the row, the other gateways do not wait for this
-      // gateway's next replays, which at worst roll back.
+      // Do not wait long for this gateway's barrier row to be written: a dump tool can hold the
+      // global read lock until its other sessions are admitted. Without the row, other gateways
+      // will not wait for this one's replays at the next failover, which at worst rolls those
+      // transactions back.
       if (!isEnrolled) await Promise.race([this.#enroll(primary), sleep(ENROLL_MS)]);
       this.#openEpoch = Math.max(this.#openEpoch, epoch);
     } else if (!isEnrolled) await record(index);

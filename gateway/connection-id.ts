@@ -1,8 +1,11 @@
-/** The connection IDs of gateways begin here, far from those of the members. */
+/**
+ * The lowest connection ID that a gateway gives to a client. It is far above MySQL's own IDs, so a
+ * KILL can tell them apart.
+ */
 export const FIRST_CONNECTION_ID = 2 ** 30;
 /** The number of connection IDs that are reserved for each gateway. */
 export const IDS = 2 ** 24;
 
-/** The index of the gateway that has sent this ID in a greeting. */
+/** Returns the index of the gateway that assigned this connection ID to a client. */
 export const gatewayOf = (connectionId: number): number =>
   Math.floor((connectionId - FIRST_CONNECTION_ID) / IDS);

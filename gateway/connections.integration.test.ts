@@ -22,7 +22,10 @@ import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts'
 import { bed, session } from './testing/shared-bed.ts';
 import { startWriters } from './testing/writers.ts';
 
-/* Compression, local files, changed passwords, sessions without tags, and readers without a primary. */
+/*
+ * Tests compression, LOAD DATA LOCAL, changed passwords, sessions without GTID tags, and the read
+ * port while there is no primary.
+ */
 
 const OPTIONS = { timeout: 240_000 };
 const directory = temporaryDirectory('holdfast-gateway-');
@@ -191,7 +194,7 @@ test(
       await bed.configure({ GATEWAY_STALE_READ_SECONDS: '300' });
     });
     await Promise.all([primary.freeze(), frozen.freeze()]);
-    // The first statement is sent to the frozen replica.
+    // The first reader is still connected to the frozen replica, so the gateway must move it.
     for (const { port } of [frozen, survivor])
       assert.equal(await read(readers.get(port) ?? assert.fail()), survivor.port);
 
@@ -207,26 +210,32 @@ test(
   },
 );
 
-test('a switchover after a password change locks no account', OPTIONS, async () => {
-  const logIn = (user: string, password: string) => bed.connect({ user, password, database: '' });
-  const eight = (user: string) => Promise.all(Array.from({ length: 8 }, () => logIn(user, 'old')));
-  await bed.asRoot(`CREATE USER replaced IDENTIFIED BY 'old', retained IDENTIFIED BY 'old'
+test(
+  'reconnecting sessions in a switchover after a password change does not trigger a FAILED_LOGIN_ATTEMPTS lockout',
+  OPTIONS,
+  async () => {
+    const logIn = (user: string, password: string) => bed.connect({ user, password, database: '' });
+    const eight = (user: string) =>
+      Promise.all(Array.from({ length: 8 }, () => logIn(user, 'old')));
+    await bed.asRoot(`CREATE USER replaced IDENTIFIED BY 'old', retained IDENTIFIED BY 'old'
       FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1;
     CREATE USER discarded IDENTIFIED BY 'old' FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1;
     ALTER USER discarded IDENTIFIED BY 'new' RETAIN CURRENT PASSWORD`);
-  const groups = [
-    ['replaced', 'closed', await eight('replaced')],
-    ['retained', 'ok', await eight('retained')],
-    ['discarded', 'closed', await eight('discarded')],
-  ] as const;
-  await bed.asRoot(`ALTER USER replaced IDENTIFIED BY 'new'; ALTER USER discarded DISCARD OLD PASSWORD;
+    const groups = [
+      ['replaced', 'closed', await eight('replaced')],
+      ['retained', 'ok', await eight('retained')],
+      ['discarded', 'closed', await eight('discarded')],
+    ] as const;
+    await bed.asRoot(`ALTER USER replaced IDENTIFIED BY 'new'; ALTER USER discarded DISCARD OLD PASSWORD;
     ALTER USER retained IDENTIFIED BY 'new' RETAIN CURRENT PASSWORD`);
-  await bed.switchover();
-  for (const [user, expected, connections] of groups) {
-    for (const one of connections) assert.equal(await outcomeOf(one.query('DO 1')), expected, user);
-    await logIn(user, 'new');
-  }
-});
+    await bed.switchover();
+    for (const [user, expected, connections] of groups) {
+      for (const one of connections)
+        assert.equal(await outcomeOf(one.query('DO 1')), expected, user);
+      await logIn(user, 'new');
+    }
+  },
+);
 
 test(
   'without GTID tags, a failover closes a connection only if its commit is in doubt',
@@ -304,49 +313,59 @@ slowTest(
 );
 
 for (const fault of ['kill', 'switchover'])
-  slowTest(`a ${fault} rolls back unfinished loads with error 1213`, OPTIONS, async (t) => {
-    await allowFiles();
-    const names = ['done', 'open', 'alone', 'inside', 'untagged'].map((name) => `${fault}_${name}`);
-    const done = await session(...names.map(table));
-    const open = await session('BEGIN');
-    const alone = await session();
-    const inside = await session('BEGIN');
-    const infileStreamFactory = fileOf('1\n2\n');
-    await done.query({
-      sql: `LOAD DATA LOCAL INFILE 'file' INTO TABLE ${fault}_done (@n) SET n = @n`,
-      infileStreamFactory,
-    });
-    await open.query({ sql: loadInto(`${fault}_open`), infileStreamFactory });
-    await inside.query(`INSERT INTO ${fault}_inside (n) VALUES (1)`);
-    await withoutTags(t);
-    const loading = Object.entries({ alone, inside, untagged: await session() });
-    const finishes = await Promise.all(
-      loading.map(([name, one]) => startLoad(one, `${fault}_${name}`)),
-    );
-    await (fault === 'kill' ? bed.fail('SIGKILL') : bed.switchover());
-    assert.equal(await outcomeOf(open.query('COMMIT')), 1213);
-    for (const finish of finishes) assert.equal(await finish(), 1213);
-    assert.equal(await value(done, 'SELECT @n'), '2');
-    const counts = `SELECT ${names.map((name) => `(SELECT COUNT(*) FROM ${name})`).join()}`;
-    for (const one of [done, open, alone, inside])
-      assert.deepEqual(await rows(one, counts), [[2, 0, 0, 0, 0]]);
-  });
-
-slowTest('a load whose commit is in flight is not repeated', OPTIONS, async () => {
-  await allowFiles();
-  const connection = await session(table('landed'));
-  let outcome: Promise<unknown> | undefined;
-  await bed.killDuringCommit(() => {
-    outcome = outcomeOf(
-      connection.query({ sql: loadInto('landed'), infileStreamFactory: fileOf('1\n') }),
-    );
-  });
-  assert.equal(await outcome, 'closed');
-  assert.deepEqual(await rows(await session(), 'SELECT n FROM landed'), [[1]]);
-});
+  slowTest(
+    `a ${fault} rolls back an unfinished LOAD DATA LOCAL with error 1213`,
+    OPTIONS,
+    async (t) => {
+      await allowFiles();
+      const names = ['done', 'open', 'alone', 'inside', 'untagged'].map(
+        (name) => `${fault}_${name}`,
+      );
+      const done = await session(...names.map(table));
+      const open = await session('BEGIN');
+      const alone = await session();
+      const inside = await session('BEGIN');
+      const infileStreamFactory = fileOf('1\n2\n');
+      await done.query({
+        sql: `LOAD DATA LOCAL INFILE 'file' INTO TABLE ${fault}_done (@n) SET n = @n`,
+        infileStreamFactory,
+      });
+      await open.query({ sql: loadInto(`${fault}_open`), infileStreamFactory });
+      await inside.query(`INSERT INTO ${fault}_inside (n) VALUES (1)`);
+      await withoutTags(t);
+      const loading = Object.entries({ alone, inside, untagged: await session() });
+      const finishes = await Promise.all(
+        loading.map(([name, one]) => startLoad(one, `${fault}_${name}`)),
+      );
+      await (fault === 'kill' ? bed.fail('SIGKILL') : bed.switchover());
+      assert.equal(await outcomeOf(open.query('COMMIT')), 1213);
+      for (const finish of finishes) assert.equal(await finish(), 1213);
+      assert.equal(await value(done, 'SELECT @n'), '2');
+      const counts = `SELECT ${names.map((name) => `(SELECT COUNT(*) FROM ${name})`).join()}`;
+      for (const one of [done, open, alone, inside])
+        assert.deepEqual(await rows(one, counts), [[2, 0, 0, 0, 0]]);
+    },
+  );
 
 slowTest(
-  'heartbeats show that a replica is current only if it has applied its whole relay log',
+  'a LOAD DATA LOCAL is not repeated if the primary dies during its commit',
+  OPTIONS,
+  async () => {
+    await allowFiles();
+    const connection = await session(table('landed'));
+    let outcome: Promise<unknown> | undefined;
+    await bed.killDuringCommit(() => {
+      outcome = outcomeOf(
+        connection.query({ sql: loadInto('landed'), infileStreamFactory: fileOf('1\n') }),
+      );
+    });
+    assert.equal(await outcome, 'closed');
+    assert.deepEqual(await rows(await session(), 'SELECT n FROM landed'), [[1]]);
+  },
+);
+
+slowTest(
+  'without a primary, reads are held if the replica receives heartbeats but has not applied its whole relay log',
   OPTIONS,
   async () => {
     const primary = await bed.primary();

@@ -4,9 +4,12 @@ import type { Topology } from '../mysql-client/topology.ts';
 
 /** Idle sessions stay off a new primary for this long, so that waiting sessions reconnect first. */
 const HEAD_START_MS = 250;
-/** The pause after a move, as a multiple of its duration. The pace thus follows the member's load. */
+/**
+ * The pause after reconnecting an idle session, as a multiple of the time that it took. The pace
+ * thus follows the member's load.
+ */
 const PAUSE_FACTOR = 2;
-/** Limits both the wait for one move and the pause after it. */
+/** Limits both the wait for one idle session to reconnect and the pause before the next. */
 const MAX_WAIT_MS = 500;
 
 /** An idle session that has lost its connection to a member. */
@@ -15,7 +18,7 @@ export interface Detached {
   readonly isMemberServing: () => Promise<boolean>;
   /** Called if the member no longer serves clients, which means that the session was not killed. */
   readonly memberHasFailed: () => void;
-  /** Moves the session, or ends it. Never rejects. */
+  /** Reconnects the session to a member, or ends the session. Never rejects. */
   readonly move: () => Promise<void>;
 }
 

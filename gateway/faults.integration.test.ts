@@ -55,7 +55,8 @@ slowTest(
       const gateway = bed.gateways[0] ?? assert.fail();
       const exit = once(gateway, 'exit');
       gateway.kill(signal);
-      // The kernel closes the sockets of a killed process in no fixed order, including its listener.
+      // Wait for the exit: the kernel closes a killed process's sockets in no fixed order, so its
+      // listener could still take the next connection.
       if (signal === 'SIGKILL') await exit;
       await waitFor(
         'the idle connection to close',
@@ -83,24 +84,29 @@ slowTest(
   },
 );
 
-slowTest('commits of failed statements and of functions are counted', OPTIONS, async (t) => {
-  const bed = await start(t);
-  const connection = await bed.connect();
-  await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
-  await connection.query(
-    'CREATE FUNCTION more() RETURNS INT BEGIN INSERT INTO one VALUES (); RETURN 1; END',
-  );
-  const selecting = await bed.connect();
-  const failing = await bed.connect();
-  await selecting.query('SELECT more()');
-  await failing.query('BEGIN');
-  await failing.query('INSERT INTO one VALUES ()');
-  await assert.rejects(failing.query('CREATE TABLE one (id INT)'), { errno: 1050 });
-  await bed.fail('SIGKILL');
-  // An uncounted commit would close these connections.
-  for (const one of [selecting, failing])
-    assert.deepEqual((await one.query('SELECT COUNT(*) AS n FROM one'))[0], [{ n: 2 }]);
-});
+slowTest(
+  'a session survives a failover after it has committed through a failed statement or a stored function',
+  OPTIONS,
+  async (t) => {
+    const bed = await start(t);
+    const connection = await bed.connect();
+    await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
+    await connection.query(
+      'CREATE FUNCTION more() RETURNS INT BEGIN INSERT INTO one VALUES (); RETURN 1; END',
+    );
+    const selecting = await bed.connect();
+    const failing = await bed.connect();
+    await selecting.query('SELECT more()');
+    await failing.query('BEGIN');
+    await failing.query('INSERT INTO one VALUES ()');
+    await assert.rejects(failing.query('CREATE TABLE one (id INT)'), { errno: 1050 });
+    await bed.fail('SIGKILL');
+    // Had the gateway missed one of their commits, it would have closed these connections at the
+    // failover.
+    for (const one of [selecting, failing])
+      assert.deepEqual((await one.query('SELECT COUNT(*) AS n FROM one'))[0], [{ n: 2 }]);
+  },
+);
 
 /** Shuts the primary down while a statement waits for a commit that no replica receives. */
 async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: string) {
@@ -121,20 +127,24 @@ async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: stri
   return sent;
 }
 
-test("a commit's OK is not trusted if the primary is shutting down", OPTIONS, async (t) => {
-  const bed = await start(t);
-  const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
-  assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');
-  assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), [[1]]);
-  assert.deepEqual(await rows(connection, 'TABLE one'), [[1]]);
-});
+test(
+  'a commit that only a primary in shutdown has confirmed is repeated on the next primary',
+  OPTIONS,
+  async (t) => {
+    const bed = await start(t);
+    const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
+    assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');
+    assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), [[1]]);
+    assert.deepEqual(await rows(connection, 'TABLE one'), [[1]]);
+  },
+);
 
 for (const { name, tags, outcome, stored } of [
   { name: 'with tags', tags: 'yes', outcome: 'ok', stored: [[1]] },
   { name: 'without tags', tags: 'no', outcome: 'closed', stored: [] },
 ] as const)
   slowTest(
-    `${name}, a COMMIT is not falsely acknowledged if the only write was through a view`,
+    `${name}, a COMMIT during the primary's shutdown is not falsely acknowledged if the only write was through a view`,
     OPTIONS,
     async (t) => {
       const bed = await start(t);

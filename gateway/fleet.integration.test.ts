@@ -37,57 +37,64 @@ async function holdJobs(table: string, count: number) {
   };
 }
 
-test('transactions are replayed in an order that avoids lock conflicts', OPTIONS, async (t) => {
-  const checkJobs = await holdJobs('job', 6);
-  const observer = await session(
-    'CREATE TABLE gap (id INT PRIMARY KEY)',
-    'CREATE TABLE race (id INT PRIMARY KEY)',
-    'INSERT INTO race VALUES (1), (2), (3)',
-  );
-  // If the second transaction were replayed first, its gap lock would block the first one's insert.
-  const gaps = [
-    await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
-    await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
-  ];
-  // The first transaction skips a row that the second transaction locks only later.
-  const take = ['BEGIN', 'SELECT id FROM race ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED'];
-  await run(observer, ...take);
-  const racers = [await run(await bed.connectTo(0), ...take)];
-  await observer.query('ROLLBACK');
-  racers.push(await run(await bed.connectTo(1), ...take));
-  await run(observer, ...take);
-  const overtaken = await session(...take);
-  await observer.query('ROLLBACK');
-  const nested = await session(
-    'CREATE TABLE nested (id INT PRIMARY KEY AUTO_INCREMENT)',
-    'BEGIN',
-    'INSERT INTO nested VALUES (40 + 2)',
-    'SAVEPOINT a',
-    'ROLLBACK TO a',
-  );
+test(
+  'after a failover, open transactions are replayed in an order that avoids lock conflicts',
+  OPTIONS,
+  async (t) => {
+    const checkJobs = await holdJobs('job', 6);
+    const observer = await session(
+      'CREATE TABLE gap (id INT PRIMARY KEY)',
+      'CREATE TABLE race (id INT PRIMARY KEY)',
+      'INSERT INTO race VALUES (1), (2), (3)',
+    );
+    // If the second transaction were replayed first, its gap lock would block the first one's insert.
+    const gaps = [
+      await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
+      await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
+    ];
+    // The first transaction skips a row that the second transaction locks only later.
+    const take = ['BEGIN', 'SELECT id FROM race ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED'];
+    await run(observer, ...take);
+    const racers = [await run(await bed.connectTo(0), ...take)];
+    await observer.query('ROLLBACK');
+    racers.push(await run(await bed.connectTo(1), ...take));
+    await run(observer, ...take);
+    const overtaken = await session(...take);
+    await observer.query('ROLLBACK');
+    const nested = await session(
+      'CREATE TABLE nested (id INT PRIMARY KEY AUTO_INCREMENT)',
+      'BEGIN',
+      'INSERT INTO nested VALUES (40 + 2)',
+      'SAVEPOINT a',
+      'ROLLBACK TO a',
+    );
 
-  await bed.fail('SIGKILL');
+    await bed.fail('SIGKILL');
 
-  await t.test('a rollback to a savepoint is replayed after a computed ID', async () => {
-    assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
-  });
-  await t.test('each SKIP LOCKED worker keeps its job', checkJobs);
-  await t.test('an insert is replayed before a later gap lock that would block it', async () => {
-    assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
-  });
-  await t.test(
-    'a SKIP LOCKED replay is retried if it runs before the skipped row is locked again',
-    async () => {
-      assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
-    },
-  );
-  await t.test('a transaction that no replay order can reproduce gets error 1213', async () => {
-    assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
-  });
-});
+    await t.test('a rollback to a savepoint is replayed after a computed ID', async () => {
+      assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
+    });
+    await t.test(
+      'each SKIP LOCKED worker still holds the lock on its job row after a failover',
+      checkJobs,
+    );
+    await t.test('an insert is replayed before a later gap lock that would block it', async () => {
+      assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
+    });
+    await t.test(
+      'a SKIP LOCKED replay is retried if it runs before the skipped row is locked again',
+      async () => {
+        assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
+      },
+    );
+    await t.test('a transaction that no replay order can reproduce gets error 1213', async () => {
+      assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
+    });
+  },
+);
 
 test(
-  'a reused GTID tag has the right commit count, even after unreported commits',
+  'a session that reuses the GTID tag of an ended session counts its commits correctly, even if that session had unreported commits',
   OPTIONS,
   async () => {
     await bed.primary();
@@ -113,18 +120,22 @@ test(
   },
 );
 
-test('KILL retries a failed session lookup', OPTIONS, async () => {
-  const killer = await session();
-  const victim = await session();
-  await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${FIND_SESSION} FROM holdfast_service`);
-  const kill = outcomeOf(killer.query(`KILL ${victim.threadId}`));
-  await sleep(1500);
-  await bed.asRoot(`GRANT EXECUTE ON PROCEDURE ${FIND_SESSION} TO holdfast_service`);
-  assert.equal(await kill, 'ok');
-});
+test(
+  "KILL succeeds even if the gateway's lookup of the target session fails at first",
+  OPTIONS,
+  async () => {
+    const killer = await session();
+    const victim = await session();
+    await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${FIND_SESSION} FROM holdfast_service`);
+    const kill = outcomeOf(killer.query(`KILL ${victim.threadId}`));
+    await sleep(1500);
+    await bed.asRoot(`GRANT EXECUTE ON PROCEDURE ${FIND_SESSION} TO holdfast_service`);
+    assert.equal(await kill, 'ok');
+  },
+);
 
 test(
-  'idle sessions reconnect after the sessions that have a waiting statement',
+  'after a failover, sessions with a waiting statement reconnect before idle sessions',
   OPTIONS,
   async (t) => {
     const primary = await bed.primary();
@@ -198,12 +209,16 @@ test(
 );
 
 for (const count of [6, 60])
-  slowTest(`${count} SKIP LOCKED workers keep their jobs in ten faults`, OPTIONS, async () => {
-    const checkJobs = await holdJobs(`queue${count}`, count);
-    for (let fault = 0; fault < 10; fault += 1) {
-      await (fault % 3 === 1
-        ? bed.switchover()
-        : bed.fail(fault % 3 === 0 ? 'SIGKILL' : 'SIGSTOP'));
-      await checkJobs();
-    }
-  });
+  slowTest(
+    `${count} SKIP LOCKED workers keep their row locks through ten failovers and switchovers`,
+    OPTIONS,
+    async () => {
+      const checkJobs = await holdJobs(`queue${count}`, count);
+      for (let fault = 0; fault < 10; fault += 1) {
+        await (fault % 3 === 1
+          ? bed.switchover()
+          : bed.fail(fault % 3 === 0 ? 'SIGKILL' : 'SIGSTOP'));
+        await checkJobs();
+      }
+    },
+  );

@@ -117,7 +117,7 @@ test('COM_RESET_CONNECTION and COM_CHANGE_USER clear the session', async () => {
   await assert.rejects(connection.changeUser({ user: 'shop', password: 'wrong' }), { errno: 1045 });
 });
 
-test('KILL accepts the connection ID from the greeting, and the session is not recovered', async () => {
+test("KILL accepts the connection ID from the gateway's handshake, and the killed session is not reconnected", async () => {
   const victim = await bed.connect();
   const killer = await bed.connect();
   const sleeping = value(victim, 'SELECT SLEEP(100)');
@@ -144,7 +144,7 @@ test('logins are refused for wrong passwords, internal accounts and host restric
     ["'holdfast_operator'", TEST_PASSWORDS.operator],
   ] as const)
     await assert.rejects(logIn(user, password), { errno: 1045 }, user);
-  // MySQL gives each unknown user a random authentication plugin.
+  // Try many names, because MySQL gives each unknown user a random authentication plugin.
   for (let number = 0; number < 20; number += 1)
     await assert.rejects(logIn(`unknown${number}`, 'p'), { errno: 1045, sqlState: '28000' });
   await assert.rejects(bed.connect({ database: 'mysql' }), { errno: 1044 });
@@ -169,7 +169,7 @@ test('the read port uses a replica, leaves a lagging replica, and refuses writes
     return Number(port) !== 0;
   });
   await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
-  // mysqldump sends this.
+  // The read port must accept UNLOCK TABLES, because mysqldump sends it.
   await reader.query('UNLOCK TABLES');
   const root = await (
     bed.cluster.members.find((one) => one.port === Number(port)) ?? assert.fail()
@@ -277,30 +277,33 @@ test('after kill -9 of the primary, each session either continues unchanged or f
 
   await bed.fail('SIGKILL');
 
-  await t.test('variables and LAST_INSERT_ID() are restored', async () => {
+  await t.test('session variables and LAST_INSERT_ID() are restored after a failover', async () => {
     const sql = `SELECT @@collation_connection, @@time_zone, @@sql_mode, @@transaction_isolation,
       @name, LAST_INSERT_ID(), DATABASE()`;
     assert.deepEqual(await rows(settings, sql), [
       ['latin1_german1_ci', '+03:00', 'ANSI_QUOTES', 'READ-COMMITTED', 'it', 101, 'shop'],
     ]);
   });
-  await t.test('prepared statements are restored', async () => {
+  await t.test('prepared statements are restored after a failover', async () => {
     assert.deepEqual((await prepared.execute('SELECT ? + 2 AS n', [5]))[0], [{ n: 7 }]);
   });
-  await t.test('a transaction keeps its IDs and its isolation level', async () => {
-    await open.query('SELECT * FROM line');
-    const [level] = (await bed.asRoot(`SELECT COUNT(*) AS n FROM information_schema.innodb_trx
+  await t.test(
+    'an open transaction keeps its AUTO_INCREMENT IDs and its isolation level across a failover',
+    async () => {
+      await open.query('SELECT * FROM line');
+      const [level] = (await bed.asRoot(`SELECT COUNT(*) AS n FROM information_schema.innodb_trx
       WHERE trx_isolation_level = 'SERIALIZABLE'`)) as unknown[];
-    assert.deepEqual(level, { n: 1 });
-    await run(open, "INSERT INTO line (name) VALUES ('last')", 'COMMIT');
-    assert.deepEqual(await rows(open, 'SELECT * FROM line ORDER BY id'), [
-      [3, 'first'],
-      [70, 'explicit'],
-      [71, 'last'],
-    ]);
-    await run(implicit, 'RELEASE SAVEPOINT early', 'COMMIT');
-    assert.equal(await value(open, 'SELECT name FROM note'), 'changed');
-  });
+      assert.deepEqual(level, { n: 1 });
+      await run(open, "INSERT INTO line (name) VALUES ('last')", 'COMMIT');
+      assert.deepEqual(await rows(open, 'SELECT * FROM line ORDER BY id'), [
+        [3, 'first'],
+        [70, 'explicit'],
+        [71, 'last'],
+      ]);
+      await run(implicit, 'RELEASE SAVEPOINT early', 'COMMIT');
+      assert.equal(await value(open, 'SELECT name FROM note'), 'changed');
+    },
+  );
   await t.test(
     'a transaction that cannot be replayed gets error 1213, and its connection stays open',
     async () => {
@@ -311,14 +314,17 @@ test('after kill -9 of the primary, each session either continues unchanged or f
       assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
     },
   );
-  await t.test('FOUND_ROWS() is calculated again', async () => {
+  await t.test('FOUND_ROWS() is recalculated after a failover', async () => {
     assert.equal(await value(counted, 'SELECT FOUND_ROWS()'), 3);
   });
-  await t.test('FOUND_ROWS() is not taken from an earlier query', async () => {
-    await stale.query('DO 1');
-    await assert.rejects(stale.query('SELECT FOUND_ROWS()'), isClosed);
-  });
-  await t.test('collations are restored', async () => {
+  await t.test(
+    'if a failover has lost FOUND_ROWS(), reading it closes the connection instead of returning an older value',
+    async () => {
+      await stale.query('DO 1');
+      await assert.rejects(stale.query('SELECT FOUND_ROWS()'), isClosed);
+    },
+  );
+  await t.test('connection collations are restored after a failover', async () => {
     assert.deepEqual(
       await Promise.all(collations.map((one) => value(one, 'SELECT @@collation_connection'))),
       ['utf8mb4_0900_ai_ci', 'latin1_swedish_ci', 'ascii_general_ci', 'latin1_bin'],
@@ -337,27 +343,36 @@ test('after kill -9 of the primary, each session either continues unchanged or f
     },
   );
   await t.test(
-    'state that a function, trigger or view may have left ends the connection',
+    'a failover closes a connection in which a function, trigger or view may have left unrestorable state',
     async () => {
       for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
     },
   );
   await t.test(
-    'a function reads the correct LAST_INSERT_ID(), or the connection is closed',
+    'after a failover, a stored function reads the correct LAST_INSERT_ID(), or the connection is closed',
     async () => {
       assert.equal(await value(knownId, 'SELECT last_id()'), 7);
       await assert.rejects(lostId.query('SELECT last_id()'), isClosed);
     },
   );
-  await t.test('a program does not affect sessions that have not named it', async () => {
-    assert.equal(await value(bystander, 'SELECT DATABASE()'), 'locking');
-  });
-  await t.test('a dropped program does not affect later sessions', async () => {
-    assert.equal(await value(afterDrop, 'SELECT DATABASE()'), 'dropped');
-  });
-  await t.test('state that cannot be restored ends the connection', async () => {
-    for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
-  });
+  await t.test(
+    "a session survives a failover if it never used its schema's lock-taking function",
+    async () => {
+      assert.equal(await value(bystander, 'SELECT DATABASE()'), 'locking');
+    },
+  );
+  await t.test(
+    'a session survives a failover if a state-changing stored program was dropped before it connected',
+    async () => {
+      assert.equal(await value(afterDrop, 'SELECT DATABASE()'), 'dropped');
+    },
+  );
+  await t.test(
+    'a failover closes a connection whose session state cannot be restored',
+    async () => {
+      for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
+    },
+  );
 });
 
 test('a switchover holds new transactions, and waits for an open, unreplayable transaction', async () => {

@@ -15,7 +15,10 @@ import { Shard, type ShardOptions } from './shard.ts';
 /** The connection limit of each port, including clients that have not logged in. */
 const MAX_CONNECTIONS = 10_000;
 const POLL_MS = 50;
-/** For this long after the grace period, only connections without a recent command are closed. */
+/**
+ * During shutdown, for this long after `gateway.graceSeconds` has passed, only connections without
+ * a recent command are closed.
+ */
 const IDLE_FIRST_MS = 3000;
 const RECENT_MS = 1000;
 

@@ -46,8 +46,8 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
 }
 
 /**
- * Inserts the ticket key into a routine's definition. A concurrent installer may have created the
- * key, so it is read from the primary.
+ * Inserts the secret key that authorizes GTID tags into a routine's definition. A concurrent
+ * installer may have created the key, so it is read from the primary.
  */
 async function withKey(create: string, writes: Primary['writes']): Promise<string> {
   if (!create.includes(KEY_PLACEHOLDER)) return create;

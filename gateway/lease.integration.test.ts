@@ -26,7 +26,7 @@ before(async () => {
   );
 });
 
-test('a frozen gateway loses its locks, and serves new sessions when it resumes', async () => {
+test('the sessions of a frozen gateway lose their locks, and the gateway serves new sessions when it resumes', async () => {
   const holder = await throughLost('BEGIN', 'UPDATE cell SET n = n + 1');
   await bed.asRoot(
     `SET ROLE ALL; CREATE USER dba IDENTIFIED BY 'dba'; GRANT SYSTEM_USER ON *.* TO dba`,
@@ -37,7 +37,8 @@ test('a frozen gateway loses its locks, and serves new sessions when it resumes'
   await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
   await run(reader, 'BEGIN', 'TABLE cell');
   const replica = await bed.connect({ port: Number(await value(reader, 'SELECT @@port')) });
-  // The other gateway has never had a client.
+  // Connect directly, to show that the other gateway frees the locks even if it has never had a
+  // client.
   const direct = await bed.connect({ port: (await bed.primary()).port });
   const admin = await (await bed.primary()).connect('operator');
   const alive =
@@ -59,17 +60,21 @@ test('a frozen gateway loses its locks, and serves new sessions when it resumes'
   assert.match(String(await value(next, 'SELECT @@gtid_next')), /:g0_/);
 });
 
-slowTest('a frozen gateway loses the global read lock', {}, async () => {
-  await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
-  const other = await bed.connect();
-  await other.query('DO 1');
-  await throughLost('FLUSH TABLES WITH READ LOCK');
-  gateway().kill('SIGSTOP');
-  assert.equal(await outcomeOf(other.query('UPDATE cell SET n = 0')), 'ok');
-  gateway().kill('SIGCONT');
-});
+slowTest(
+  'a global read lock is released when the gateway of the session that holds it freezes',
+  {},
+  async () => {
+    await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
+    const other = await bed.connect();
+    await other.query('DO 1');
+    await throughLost('FLUSH TABLES WITH READ LOCK');
+    gateway().kill('SIGSTOP');
+    assert.equal(await outcomeOf(other.query('UPDATE cell SET n = 0')), 'ok');
+    gateway().kill('SIGCONT');
+  },
+);
 
-test("a gateway that resumes does not mistake its replacement's commit for its own", async (t) => {
+test('a frozen gateway that resumes does not mistake a commit made through its replacement for its own', async (t) => {
   const lost = gateway();
   t.after(() => lost.kill('SIGKILL'));
   const holder = await throughLost();

@@ -67,7 +67,8 @@ export class Lease {
   }
 
   /**
-   * @returns false while a global read lock blocks writing the lease
+   * Registers this gateway process in the lease table on the primary.
+   * @returns false while a global read lock blocks the write
    * @throws as {@link runOn}
    */
   async acquire(primary: Primary): Promise<boolean> {
@@ -107,7 +108,10 @@ export class Lease {
     return sets.flat().every(({ process }) => process === this.process);
   }
 
-  /** Asks all gateways to move their idle sessions now. Repeat it until they have. */
+  /**
+   * Signals all gateways to reconnect their idle sessions now. The signal lasts one heartbeat, so
+   * callers must repeat it.
+   */
   hurry(): void {
     this.#isHurrying = true;
   }
@@ -141,7 +145,10 @@ export class Lease {
     });
   }
 
-  /** @returns the leases whose processes lack their lock */
+  /**
+   * Renews this gateway's named locks, and returns the leases of the gateways that do not hold
+   * their liveness lock.
+   */
   async #heartbeat(session: Session): Promise<readonly Row[]> {
     const locks = [
       hold(ALIVE_LOCK + this.process),

@@ -44,7 +44,7 @@ async function unnoticed(table: string, change: () => Promise<unknown>): Promise
   const changed = new AbortController();
   const reads = (await connectToBoth({ port })).map(async (reader) => {
     while (!changed.signal.aborted) {
-      // UUID() makes this transaction impossible to replay.
+      // UUID() makes this transaction impossible to replay, so any interruption fails the test.
       await run(reader, 'BEGIN', 'SELECT UUID()');
       await sleep(20);
       await run(reader, 'SELECT 1', 'COMMIT');
@@ -150,19 +150,22 @@ slowTest('a reload that restarts every member closes no connection', SLOW, async
   await stack.assertEverywhere('SELECT @@max_connections', ['500']);
 });
 
-slowTest('the running gateways get a new shard, and then its new password', SLOW, () =>
-  unnoticed('grown', async () => {
-    await holdfast('scale', 'shards=2');
-    await holdfast('database', 'create', 'blog', '--shard', '1');
-    const blogs = await connectToBoth(await stack.loginOf('blog'));
-    await holdfast('passwords', 'change');
-    await holdfast('--shard', '1', 'switchover');
-    for (const blog of blogs) await blog.query('SHOW TABLES');
-  }),
+slowTest(
+  'running gateways serve a newly added shard, and keep serving it after a password rotation',
+  SLOW,
+  () =>
+    unnoticed('grown', async () => {
+      await holdfast('scale', 'shards=2');
+      await holdfast('database', 'create', 'blog', '--shard', '1');
+      const blogs = await connectToBoth(await stack.loginOf('blog'));
+      await holdfast('passwords', 'change');
+      await holdfast('--shard', '1', 'switchover');
+      for (const blog of blogs) await blog.query('SHOW TABLES');
+    }),
 );
 
 slowTest(
-  'after the grace period, idle connections close first and transactions last',
+  "when a stopping gateway's grace period ends, idle connections close first and open transactions last",
   SLOW,
   async () => {
     await holdfast('reload', ...set('gateway.graceSeconds=1'));
@@ -190,7 +193,7 @@ slowTest(
   },
 );
 
-test('holdfast stop skips the grace period, even if it has already begun', async () => {
+test("holdfast stop does not wait for a gateway's shutdown grace period, even if it has already begun", async () => {
   await connectToBoth();
   await terminate();
   await holdfast('stop');

@@ -50,7 +50,10 @@ export function whilePrimary(
   return { signal: controller.signal, abort, [Symbol.dispose]: topology.onChange(check) };
 }
 
-/** @throws as `MemberPool.run`; ConnectionLost as soon as there is a newer primary */
+/**
+ * Runs SQL on the primary, on one of the gateway's own connections.
+ * @throws as `MemberPool.run`; ConnectionLost as soon as there is a newer primary
+ */
 export async function runOn(
   topology: Topology,
   primary: Primary,
@@ -62,7 +65,8 @@ export async function runOn(
 }
 
 async function readIsClosing(topology: Topology, primary: Primary): Promise<boolean> {
-  // `offline_mode` also closes the pooled connections, and then refuses a new one.
+  // `offline_mode` also closes the pooled connections, so retry until a new connection reports the
+  // cause.
   for (let attempt = 0; attempt <= POOL_SIZE; attempt += 1) {
     try {
       const { sets } = await runOn(topology, primary, 'SELECT @@offline_mode AS yes');

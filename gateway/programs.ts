@@ -33,7 +33,10 @@ export class StoredPrograms {
   catalog = new Catalog([]);
   listedAt = -Infinity;
   readonly #options: Options;
-  /** All hazards seen, including dropped programs, because session state outlasts the program. */
+  /**
+   * All programs seen that can leave untracked session state. Dropped programs stay here, because
+   * the state outlasts the program.
+   */
   readonly #seen = new Map<string, { readonly hazard: Hazard; goneAt: number }>();
   #latest: { readonly epoch: number; readonly done: Promise<void> } | undefined;
   /** The epoch in which the last list was requested. */
@@ -68,7 +71,10 @@ export class StoredPrograms {
     this.#isWatching = false;
   }
 
-  /** @param time `performance.now()` before a session's first statement */
+  /**
+   * Returns the programs that may have left untracked state in a session.
+   * @param time `performance.now()` before the session's first statement
+   */
   hazardsSince(time: number): readonly Hazard[] {
     return [...this.#seen.values()]
       .filter(({ goneAt }) => goneAt > time)

@@ -20,7 +20,10 @@ const gateway = (index: number) => bed.gateways[index] ?? assert.fail();
 const times = <T>(length: number, make: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, index) => make(index)));
 
-/** Calls the login procedure as a writer, without a valid ticket. */
+/**
+ * Calls the gateway's login procedure as a writer, without the signed ticket that authorizes a GTID
+ * tag.
+ */
 async function enter(connection: Connection, { tag = '', addsTls = false, epochsAgo = 0 }) {
   using root = await (await bed.primary()).connectAsRoot();
   const epoch = Number(await value(root, `SELECT epoch FROM ${EPOCH_TABLE}`)) - epochsAgo;
@@ -63,7 +66,7 @@ test('accounts reuse the same GTID tags, and cannot assign themselves a tag', as
   assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
 });
 
-test('a login takes four statements, and leaves no warnings or row counts', async () => {
+test('the gateway runs four setup statements at a login, and leaves no warnings or row counts', async () => {
   for (const port of [bed.port, bed.readPort]) {
     // The count includes this statement.
     assert.deepEqual(await rows(await bed.connect({ port }), "SHOW STATUS LIKE 'Questions'"), [
@@ -76,7 +79,7 @@ test('a login takes four statements, and leaves no warnings or row counts', asyn
   }
 });
 
-test("a login is refused in another epoch, or if only the gateway's side has the required TLS", async () => {
+test('the login procedure refuses a stale epoch, and a REQUIRE SSL account whose client reaches the gateway without TLS', async () => {
   const { port } = await bed.primary();
   const connection = await bed.connect({ user: 'first', password: 'p', port });
   await assert.rejects(enter(connection, { epochsAgo: 1 }), { message: 'member' });
@@ -86,7 +89,7 @@ test("a login is refused in another epoch, or if only the gateway's side has the
   await assert.rejects(enter(connection, { addsTls: true }), { message: 'tls' });
 });
 
-test('a restarted gateway kills its old sessions, and skips a tag that is still marked', async () => {
+test('a restarted gateway kills its old sessions, and does not reuse a GTID tag that a surviving session still has', async () => {
   // This imitates a killed session, which keeps its marker variable while its commit waits.
   const holder = await run(
     await direct(),
@@ -178,16 +181,22 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
   let sent: Promise<unknown> | undefined;
   await bed.killDuringCommit(() => void (sent = outcomeOf(batch.query(increment))));
 
-  await t.test('a write that follows two commits in one query is applied once', async () => {
-    assert.equal(await sent, 'ok');
-    assert.equal(await value(other, 'SELECT n FROM tally'), 3);
-  });
-  await t.test('a global autocommit = OFF applies to a session on both members', async () => {
-    await run(manual, ...undo);
-    assert.deepEqual(await rows(other, 'TABLE undone'), []);
-  });
   await t.test(
-    "a replay does not force the row's ID on the insert of a BEFORE trigger",
+    'a write in flight during a failover is applied once, even if the previous query committed twice',
+    async () => {
+      assert.equal(await sent, 'ok');
+      assert.equal(await value(other, 'SELECT n FROM tally'), 3);
+    },
+  );
+  await t.test(
+    'a global autocommit = OFF applies to a session both before and after a failover',
+    async () => {
+      await run(manual, ...undo);
+      assert.deepEqual(await rows(other, 'TABLE undone'), []);
+    },
+  );
+  await t.test(
+    'a replayed insert does not pass its AUTO_INCREMENT ID to a row that its BEFORE trigger inserts',
     async () => {
       await selling.query('COMMIT');
       assert.deepEqual(await rows(other, 'SELECT n FROM total ORDER BY k'), [[100], [201]]);
@@ -202,7 +211,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'a ping reports an open transaction until the client has received error 1213',
+    'after a failover aborts a transaction, a ping reports it as open until the client has received error 1213',
     async () => {
       pinging.send([Buffer.of(COM.ping)]);
       assert.equal((await pinging.succeeded()).status, STATUS.autocommit | STATUS.inTransaction);
@@ -210,40 +219,49 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'a lost temporary table does not expose the permanent table with the same name',
+    'a session that lost a temporary table in a failover is closed, so it cannot change a permanent table with the same name',
     async () => {
       assert.equal(await outcomeOf(shadowing.query('DELETE FROM event')), 'closed');
       assert.equal(await value(other, 'SELECT COUNT(*) FROM event'), 3);
     },
   );
   await t.test(
-    'a transaction WITH CONSISTENT SNAPSHOT gets error 1213 instead of a replay',
+    'after a failover, a transaction WITH CONSISTENT SNAPSHOT gets error 1213 instead of a replay',
     async () => {
       assert.equal(await outcomeOf(snapshot.query('SELECT COUNT(*) FROM snap')), 1213);
     },
   );
-  await t.test('a write with a LIMIT is not replayed under READ COMMITTED', async () => {
-    assert.equal(await outcomeOf(popping.query('COMMIT')), 1213);
-  });
-  await t.test('table locks and savepoints are not lost silently', async () => {
-    assert.equal(await outcomeOf(locking.query('DO 1')), 'closed');
-    assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
-  });
-  await t.test('a NULL variable keeps its type', async () => {
+  await t.test(
+    'under READ COMMITTED, a failover aborts a transaction that has a write with a LIMIT',
+    async () => {
+      assert.equal(await outcomeOf(popping.query('COMMIT')), 1213);
+    },
+  );
+  await t.test(
+    'a client gets an error if a failover has lost its table locks or savepoints',
+    async () => {
+      assert.equal(await outcomeOf(locking.query('DO 1')), 'closed');
+      assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
+    },
+  );
+  await t.test('a user variable that is NULL keeps its type across a failover', async () => {
     assert.equal((await nulled.query('SELECT @a'))[1][0]?.columnType, 8);
   });
   await t.test(
-    'KILL with a connection ID from the previous member does not kill another session',
+    'after a failover, KILL with a connection ID from the old primary does not kill another session',
     async () => {
       const isUnchanged = (await value(nulled, 'SELECT CONNECTION_ID()')) === thread;
       assert.equal(await outcomeOf(other.query('KILL ?', [thread])), isUnchanged ? 'ok' : 1235);
     },
   );
-  await t.test('a connection that was reset does not get its login collation back', async () => {
-    assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
-  });
   await t.test(
-    'a session that has stored CONNECTION_ID() is closed when it reads the ID again',
+    'a failover does not restore the login collation of a connection that was reset',
+    async () => {
+      assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
+    },
+  );
+  await t.test(
+    'a session that stored CONNECTION_ID() before a failover is closed when it reads the ID again',
     async () => {
       assert.equal(
         await outcomeOf(claiming.query('DELETE FROM job WHERE owner = CONNECTION_ID()')),
@@ -251,10 +269,13 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
       );
     },
   );
-  await t.test('restoring FOUND_ROWS() does not rerun a function that writes', async () => {
-    assert.equal(await outcomeOf(counting.query('SELECT FOUND_ROWS()')), 'closed');
-    assert.equal(await value(other, 'SELECT COUNT(*) FROM job WHERE owner = 0'), 1);
-  });
+  await t.test(
+    'restoring FOUND_ROWS() after a failover does not rerun a function that writes',
+    async () => {
+      assert.equal(await outcomeOf(counting.query('SELECT FOUND_ROWS()')), 'closed');
+      assert.equal(await value(other, 'SELECT COUNT(*) FROM job WHERE owner = 0'), 1);
+    },
+  );
 });
 
 test('a replay does not overwrite a row that a direct client has inserted with the same ID', async () => {
@@ -280,7 +301,7 @@ test('a replay does not overwrite a row that a direct client has inserted with t
 
 const lock = (id: number) => `SELECT id FROM mutex WHERE id = ${id} FOR UPDATE`;
 
-test('a switchover keeps row locks and IDs across gateways, and no session waits for a slow read', async (t) => {
+test('a switchover preserves the row locks and AUTO_INCREMENT IDs of open transactions on both gateways, and a slow replayed read blocks no other session', async (t) => {
   const observer = await session(
     table('mutex', 'n INT'),
     `INSERT INTO mutex VALUES ${'(),'.repeat(7)} ()`,
@@ -308,25 +329,32 @@ test('a switchover keeps row locks and IDs across gateways, and no session waits
 
   await bed.switchover();
 
-  await t.test('the holders still have their locks and IDs', async () => {
-    await Promise.all(pairs.map(({ holder }) => holder.query('DO 1')));
-    assert.equal(await value(observer, 'SELECT COUNT(*) FROM shared'), 0);
-    for (const [index, { holder, insertId, entered }] of pairs.entries()) {
-      await holder.query('COMMIT');
-      assert.equal(await entered, 'ok');
-      assert.equal(await value(observer, `SELECT id FROM shared WHERE n = ${index}`), insertId);
-    }
-  });
-  await t.test('other sessions work during the slow replay', { timeout: 60_000 }, async () => {
-    await untilRunning(bystander, slow);
-    await run(bystander, ...Array<string>(100).fill('DO 1'));
-    await untilRunning(bystander, slow);
-  });
+  await t.test(
+    'open transactions still have their row locks and AUTO_INCREMENT IDs after a switchover',
+    async () => {
+      await Promise.all(pairs.map(({ holder }) => holder.query('DO 1')));
+      assert.equal(await value(observer, 'SELECT COUNT(*) FROM shared'), 0);
+      for (const [index, { holder, insertId, entered }] of pairs.entries()) {
+        await holder.query('COMMIT');
+        assert.equal(await entered, 'ok');
+        assert.equal(await value(observer, `SELECT id FROM shared WHERE n = ${index}`), insertId);
+      }
+    },
+  );
+  await t.test(
+    'other sessions can run statements while a slow read is replayed after a switchover',
+    { timeout: 60_000 },
+    async () => {
+      await untilRunning(bystander, slow);
+      await run(bystander, ...Array<string>(100).fill('DO 1'));
+      await untilRunning(bystander, slow);
+    },
+  );
   await observer.query(`KILL ${reader.threadId}`);
   for (const { holder } of pairs) holder.destroy();
 });
 
-test('a replay gets 1213 if another gateway has admitted statements before it', async () => {
+test('after a failover, a transaction with row locks gets error 1213 if another gateway admits new statements before it is replayed', async () => {
   const holder = await run(await bed.connectTo(0), 'BEGIN', lock(1));
   const reader = await run(await bed.connectTo(0), 'BEGIN', 'SELECT * FROM mutex');
   const other = await bed.connectTo(1);

@@ -5,7 +5,8 @@ import { whilePrimary } from './primary.ts';
 import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
 
 /**
- * After this long, the remaining replays run concurrently, to finish before the barrier's deadline.
+ * After this long, the remaining replays run concurrently, so that they finish before the gateways
+ * admit new statements (see `barrier.ts`).
  */
 const ORDERED_MS = 5000;
 /** Ordering also ends when one statement or gateway keeps the others waiting for this long. */
@@ -48,7 +49,7 @@ interface Pending {
 interface Round {
   readonly epoch: number;
   readonly isStrict: boolean;
-  /** The lowest position in the other gateways. */
+  /** The lowest position in the replay order that any other gateway has yet to run. */
   others: number;
   isOver: boolean;
 }

@@ -24,7 +24,10 @@ const GRACE_MS = 3000;
 
 /** The named lock that `servers/mysql/close-clients.sh` takes before a planned restart. */
 const LEAVING_LOCK = 'holdfast.leaving';
-/** The longest time from the release of that lock until the replica has closed its connections. */
+/**
+ * The longest time from the release of {@link LEAVING_LOCK} until the restarting replica has closed
+ * its connections.
+ */
 const LEAVING_MS = 3000;
 
 /** A GTID set that a replica is known to have, and the time at which it was read on the primary. */

@@ -5,7 +5,7 @@ import { LIST_ACCOUNTS } from './procedures/lists.ts';
 import type { Shard } from './shard.ts';
 
 const POLL_MS = 1000;
-/** The poll interval of a waiting login, which also limits how often it has the accounts listed. */
+/** How often a login with an unknown user name reloads the shards' account lists while it waits. */
 const WAIT_MS = 50;
 const QUERY = { deadlineMs: 2000 };
 
@@ -21,12 +21,12 @@ class Accounts {
     this.shard = shard;
   }
 
-  /** Never rejects. */
+  /** Reloads the shard's user names. Never rejects. */
   async refresh(): Promise<void> {
     const { topology } = this.shard.context;
     const primary = topology.primary();
-    // A replica's list lets a new gateway route readers. That list may be stale, so it does not
-    // prove that an account is absent.
+    // Without a primary, ask a replica, so that a newly started gateway can route readers. Its list
+    // may be stale, so it does not prove that an account is absent.
     const pool = primary?.pool ?? (this.names.size === 0 ? topology.lastResort()[0] : undefined);
     if (pool === undefined || this.#isListing) return;
     this.#isListing = true;
@@ -36,7 +36,8 @@ class Accounts {
       this.names = new Set(sets[0]?.map((row) => row['name']));
       this.listedAt = at;
     } catch {
-      // The primary has failed, or the procedures are still being installed.
+      // Keep the previous list: the primary has failed, or the procedures are still being
+      // installed.
     }
     this.#isListing = false;
   }

@@ -42,7 +42,7 @@ async function described(connection: Connection, sql: string) {
   return [result, fields.map((one) => [one.columnType, one.flags, one.characterSet, one.decimals])];
 }
 
-test('the time advances from statement to statement, and within a procedure', async () => {
+test('inside a transaction, NOW() advances from statement to statement, and within a procedure', async () => {
   const connection = await session('BEGIN');
   const insert = 'INSERT INTO stamp VALUES ()';
   await run(connection, insert, insert, `${insert}; ${insert}`, insert, 'CALL ticks()');
@@ -57,7 +57,7 @@ test('the time advances from statement to statement, and within a procedure', as
   assert.equal(await value(connection, 'SELECT UNIX_TIMESTAMP()'), 1000);
 });
 
-test("the gateway's statements leave the previous results intact", async () => {
+test("statements that the gateway adds do not change the client's FOUND_ROWS(), ROW_COUNT() or warnings", async () => {
   const connection = await session('SELECT SQL_CALC_FOUND_ROWS @n := n FROM three LIMIT 1');
   const previous = 'SELECT FOUND_ROWS(), ROW_COUNT()';
   assert.deepEqual(await rows(connection, previous), [[3, -1]]);
@@ -173,14 +173,17 @@ test('a failover closes a session only if it still holds state that cannot be re
   });
 
   for (const { setup, sql, expected, connection } of continued)
-    await t.test(`continues after ${setup.join('; ')}`, async () => {
+    await t.test(`a session survives a failover after ${setup.join('; ')}`, async () => {
       assert.deepEqual(await described(connection, sql), expected);
       await connection.end();
     });
   for (const [index, connection] of closed.entries())
-    await t.test(`is closed after ${CLOSED[index]?.join('; ')}`, async () => {
-      assert.equal(await outcomeOf(connection.query('DO 1')), 'closed');
-    });
+    await t.test(
+      `a failover closes a session that has run ${CLOSED[index]?.join('; ')}`,
+      async () => {
+        assert.equal(await outcomeOf(connection.query('DO 1')), 'closed');
+      },
+    );
   await t.test(
     'a replayed transaction commits the timestamps that it saw before the failover',
     async () => {
@@ -189,33 +192,36 @@ test('a failover closes a session only if it still holds state that cannot be re
       assert.equal(await value(timed, 'SELECT NOW(6) > MAX(at) FROM stamp'), 1);
     },
   );
-  await t.test('error 1213 does not undo a SET', async () => {
-    assert.equal(await outcomeOf(aborted.query('COMMIT')), 1213);
-    assert.deepEqual(await rows(aborted, 'SELECT @a, @@time_zone'), [[7, '+05:00']]);
-  });
   await t.test(
-    'a read-only transaction whose replay differs can commit, but cannot read again',
+    'variables set in a transaction keep their values when a failover aborts it',
+    async () => {
+      assert.equal(await outcomeOf(aborted.query('COMMIT')), 1213);
+      assert.deepEqual(await rows(aborted, 'SELECT @a, @@time_zone'), [[7, '+05:00']]);
+    },
+  );
+  await t.test(
+    'a read-only transaction whose results differ on the new primary can commit, but its next read gets error 1213',
     async () => {
       const next = readers.map((one, index) => one.query(index === 0 ? 'COMMIT' : 'TABLE three'));
       assert.deepEqual(await Promise.all(next.map(outcomeOf)), ['ok', 1213]);
     },
   );
-  await t.test('procedures set and read FOUND_ROWS()', async () => {
+  await t.test('stored procedures can set and read FOUND_ROWS() after a failover', async () => {
     assert.equal(await value(await run(paging, 'CALL page()'), 'SELECT FOUND_ROWS()'), 3);
     await counting.query("CALL runs('SET @found = FOUND_ROWS()')");
     assert.equal(await value(counting, 'SELECT @found'), 3);
   });
   await t.test(
-    "a transaction is not replayed if a procedure's savepoint would be lost",
+    'a failover aborts a transaction if a savepoint set by a procedure would be lost',
     async () => {
       assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
     },
   );
-  await t.test('a transaction that used a named lock is not replayed', async () => {
+  await t.test('a failover aborts a transaction that used a named lock', async () => {
     assert.equal(await outcomeOf(guarded.query('COMMIT')), 1213);
   });
   await t.test(
-    'ROLLBACK gets error 1213 if its warnings about temporary tables are lost',
+    "after a failover, ROLLBACK gets error 1213 if MySQL would have warned about the transaction's temporary tables",
     async () => {
       assert.equal(await outcomeOf(warned.query('ROLLBACK')), 1213);
     },
@@ -227,10 +233,13 @@ test('a failover closes a session only if it still holds state that cannot be re
       assert.equal(await value(prepared, 'SELECT @who'), 'b');
     },
   );
-  await t.test('a write in flight changes its user variable exactly once', async () => {
-    await sent;
-    for (const one of [committing, waiting]) assert.equal(await value(one, 'SELECT @count'), 1);
-  });
+  await t.test(
+    'a write in flight during a failover increments its user variable exactly once',
+    async () => {
+      await sent;
+      for (const one of [committing, waiting]) assert.equal(await value(one, 'SELECT @count'), 1);
+    },
+  );
 });
 
 test('a switchover waits for the release of a named lock', async () => {

@@ -11,7 +11,10 @@ import type { Variables } from '../config/environment.ts';
 import type { Log } from '../mysql-client/log.ts';
 
 const POLL_MS = 500;
-/** The files of one change appear one by one, so they must be unchanged for this long. */
+/**
+ * The settings files are updated one by one, so a change is applied only after they have been
+ * stable for this long.
+ */
 const SETTLE_MS = 100;
 
 /** Counts the shards that have a password, which the platform provides once a shard is ready. */

@@ -141,7 +141,8 @@ async function refusesMove(it: Installation): Promise<void> {
 
 async function survivesFailover(it: Installation): Promise<void> {
   const { second, connect, holdfast } = it;
-  // A failover of its own shard would close this session, and a drain would wait for it.
+  // This session on shard 0 holds a named lock and a transaction, so it would notice if a
+  // switchover or failover of shard 1 affected it.
   const bystander = await connect(it.blog);
   await bystander.query("DO GET_LOCK('own', 0)");
   await bystander.query('BEGIN');
@@ -174,7 +175,7 @@ async function servesWithoutShard0(it: Installation): Promise<void> {
   try {
     assert.equal(await shardOf(it, before), 1);
     assert.equal(await shardOf(it, await connect(it.shop)), 1);
-    // The restarted gateways will never have reached shard 0.
+    // Restart the gateways, to test that they can start without ever reaching the frozen shard 0.
     for (const pid of gateways) process.kill(pid, 'SIGKILL');
     await waitFor(
       'a new gateway',
@@ -207,23 +208,34 @@ slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => 
   const it = await startInstallation(t);
   await t.test('routes each session to the shard of its account', () => routesByAccount(it));
   await t.test('refuses an account that exists on both shards', () => refusesTwoAccounts(it));
-  await t.test('imports into the shard that has the database', () => imports(it));
-  await t.test('puts an account on the shard of its databases', () => placesAccounts(it));
-  await t.test('keeps a database in place when its declaration changes', () => refusesMove(it));
+  await t.test('holdfast import loads a dump into the shard that has the database', () =>
+    imports(it),
+  );
+  await t.test('a new account is created on the shard that has its databases', () =>
+    placesAccounts(it),
+  );
+  await t.test('a database stays on its shard when the configuration assigns it to another', () =>
+    refusesMove(it),
+  );
   await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
   await t.test('starts and serves shard 1 while shard 0 is frozen', () => servesWithoutShard0(it));
-  await t.test('gets the new passwords of shard 1', () => followsPasswords(it));
+  await t.test('the gateway still serves shard 1 after its internal passwords are rotated', () =>
+    followsPasswords(it),
+  );
 });
 
 slowTest('two shards without a gateway', { timeout: 600_000 }, async (t) => {
   const it = await startStack(t, 'mysql.shards=2', 'gateway.replicas=0', DECLARED);
-  await t.test("a URL leads to the primary of the database's shard", async () => {
-    const connection = await it.connect(await it.loginOf('shop'));
-    assert.deepEqual(
-      [await shardOf(it, connection), await value(connection, 'SELECT @@read_only')],
-      [1, 0],
-    );
-  });
+  await t.test(
+    "without a gateway, a database's connection URL points to the primary of its shard",
+    async () => {
+      const connection = await it.connect(await it.loginOf('shop'));
+      assert.deepEqual(
+        [await shardOf(it, connection), await value(connection, 'SELECT @@read_only')],
+        [1, 0],
+      );
+    },
+  );
   await t.test('concurrent commands create a database on only one shard', async () => {
     const adapters = localHomes(it.first.dataDir);
     const wanted = { database: 'race', user: 'race', isDeclared: false };

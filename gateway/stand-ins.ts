@@ -22,7 +22,10 @@ FROM ${EPOCH_TABLE} e WHERE e.server_uuid <> @@server_uuid`;
 const refuse = (): Promise<never> => Promise.reject(new ConnectionLost('There is no primary'));
 const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
 
-/** Whether a `Primary` is a stand-in: it describes the last primary, but has a replica's pool. */
+/**
+ * Whether this `Primary` is really a replica that serves readers during an outage. It has the last
+ * primary's epoch and UUID, but the replica's pool.
+ */
 export const isStandIn = ({ writes }: Primary): boolean => writes === NO_WRITES;
 
 /**
@@ -103,7 +106,8 @@ export class StandIns {
   async #check(pool: MemberPool, seenCurrentAt: number): Promise<void> {
     const queriedAt = performance.now();
     const row = (await pool.run(READ_AGE, [], QUERY)).sets[0]?.[0];
-    // The epoch row names this member as the primary, so it may accept writes at any moment.
+    // No row means that the epoch table names this member as the primary. It may accept writes at
+    // any moment, so stop using it as a replica.
     if (row === undefined) {
       this.#known.delete(pool.member.name);
       return;

@@ -8,10 +8,14 @@ import { isReplaced } from './primary.ts';
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
 /**
- * Ends a hold if the operator or the primary is frozen. It is longer than the operator's own wait.
+ * The longest time that new transactions are held for a switchover, in case the operator or the
+ * primary is frozen. It exceeds the operator's own wait for the gateways.
  */
 const MAX_HOLD_MS = 5000;
-/** A primary closes this many sessions quickly, so they need not be released in advance. */
+/**
+ * Idle sessions are disconnected ahead of a switchover only above this count, because the primary
+ * closes a few sessions quickly by itself.
+ */
 const FEW_SESSIONS = 50;
 const RELEASED_PER_POLL = 8;
 
@@ -71,7 +75,8 @@ export class SwitchoverDrain {
     const stopWatching = this.#topology.onChange(() => {
       if (this.#topology.primary() !== primary) replaced.abort();
     });
-    // After a failure the pool closes the connection, which frees the lock.
+    // Errors need no cleanup: the pool closes the connection, which frees this gateway's named
+    // lock.
     await primary.writes
       .use(replaced.signal, (session) => this.#poll(session, primary))
       .catch(() => undefined);

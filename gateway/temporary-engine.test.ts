@@ -11,7 +11,7 @@ const sent = (sql: string): string =>
     1,
   );
 
-test('replaces the engine of temporary MEMORY tables', () => {
+test('rewrites the engine of temporary MEMORY tables to InnoDB', () => {
   for (const form of [
     'CREATE TEMPORARY TABLE t (a INT) ENGINE=%',
     'create temporary table if not exists s.t (memory INT, KEY (memory)) engine % charset utf8mb4',
@@ -23,7 +23,7 @@ test('replaces the engine of temporary MEMORY tables', () => {
       assert.equal(sent(form.replaceAll('%', engine)), form.replaceAll('%', 'INNOBASE'));
 });
 
-test('changes neither permanent tables, expressions nor data', () => {
+test('does not rewrite ENGINE=MEMORY in permanent tables, expressions or strings', () => {
   for (const sql of [
     'CREATE TABLE temporary (a INT) ENGINE=MEMORY',
     'CREATE TEMPORARY TABLE t (a INT); CREATE TABLE u (a INT) ENGINE=MEMORY',

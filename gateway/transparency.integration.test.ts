@@ -22,11 +22,12 @@ async function onReplica() {
 before(async () => {
   await bed.startGateway(0, { NODE_OPTIONS: '--max-old-space-size=96' });
   await session('CREATE TABLE a (id INT PRIMARY KEY)', 'CREATE TABLE b (id INT PRIMARY KEY)');
-  // The gateway stops polling the replicas after ten idle seconds.
+  // Leave a reader idle for a later test, for longer than the ten seconds after which the gateway
+  // stops polling the replicas.
   idle = { reader: await run(await onReplica(), 'SELECT 7 INTO @kept'), done: sleep(14_000) };
 });
 
-test("every way of reading the previous statement's results matches a direct connection", async () => {
+test("the previous statement's row count and warnings read the same through the gateway as on a direct connection", async () => {
   const writes = [
     'INSERT INTO r (n) VALUES (1), (2)',
     'INSERT IGNORE INTO r (n) VALUES (1000), (2000), (3)',
@@ -103,7 +104,7 @@ test("every way of reading the previous statement's results matches a direct con
   assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
 });
 
-test('a SELECT is retried after a metadata lock deadlock with RENAME', async () => {
+test('MySQL still retries a SELECT after a metadata lock deadlock with RENAME when it runs through the gateway', async () => {
   const holder = await session('BEGIN', 'TABLE a');
   const renamer = await session();
   const reader = await session();
@@ -199,12 +200,12 @@ test('an expired password can be changed, unless the account is restricted by ho
   await bed.connect({ ...login, password: 'new' });
 });
 
-test('an idle reader keeps its user variable', async () => {
+test('a read-port session keeps its user variable after being idle for 14 seconds', async () => {
   await idle.done;
   assert.equal(await value(idle.reader, 'SELECT @kept'), 7);
 });
 
-test('a reader that holds a named lock waits for its lagging replica', async () => {
+test('a read-port session that holds a named lock waits for its lagging replica instead of moving', async () => {
   const reader = await run(
     await onReplica(),
     'SELECT @@port INTO @port',
@@ -246,7 +247,7 @@ test(
   },
 );
 
-test('KILL QUERY reaches a reader on another member', async () => {
+test('KILL QUERY on the write port interrupts a read-port session on a replica', async () => {
   const reader = await onReplica();
   const observer = await bed.connect({ port: Number(await value(reader, 'SELECT @@port')) });
   const sent = value(reader, 'SELECT SLEEP(30)');
@@ -255,23 +256,30 @@ test('KILL QUERY reaches a reader on another member', async () => {
   assert.equal(await sent, 1);
 });
 
-test('timeouts apply on both ports', { timeout: 30_000 }, async () => {
-  for (const connection of [await onReplica(), await session()]) {
-    await connection.query('SET max_execution_time = 10');
-    assert.equal(await outcomeOf(connection.query('SELECT SLEEP(9) UNION SELECT SLEEP(9)')), 3024);
-    await connection.query('SET wait_timeout = 1');
-    const [error] = await once(connection, 'error');
-    assert.match(error.message, /disconnected by the server because of inactivity/);
-  }
-});
+test(
+  'max_execution_time and wait_timeout apply on the read port and the write port',
+  { timeout: 30_000 },
+  async () => {
+    for (const connection of [await onReplica(), await session()]) {
+      await connection.query('SET max_execution_time = 10');
+      assert.equal(
+        await outcomeOf(connection.query('SELECT SLEEP(9) UNION SELECT SLEEP(9)')),
+        3024,
+      );
+      await connection.query('SET wait_timeout = 1');
+      const [error] = await once(connection, 'error');
+      assert.match(error.message, /disconnected by the server because of inactivity/);
+    }
+  },
+);
 
-test('a statement with millions of tokens fits a small heap', async () => {
+test('the gateway handles a statement with millions of tokens within a 96 MB heap', async () => {
   const connection = await session();
   assert.equal(await value(connection, `SELECT 1${'/**/ '.repeat(6_000_000)}+ 1 AS n`), 2);
 });
 
 // This test must be the last, because it adds a second gateway.
-test("admits a gateway's first session while another holds the global read lock", async () => {
+test('a new gateway admits its first session while another session holds the global read lock', async () => {
   await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
   const holder = await session('FLUSH TABLES WITH READ LOCK');
   await bed.startGateway(1);
@@ -286,7 +294,8 @@ test("admits a gateway's first session while another holds the global read lock"
   await holder.query('UNLOCK TABLES');
   const enrolled = `${BARRIER_TABLE} WHERE gateway = 1 AND epoch > 0`;
   await waitFor("the gateway's row", async () => (await count(enrolled)) === 1);
-  // A delayed withdrawal can also run after the gateway has enrolled, and must keep its row.
+  // A delayed call to delete the gateway's barrier row for an earlier epoch must not delete the row
+  // that it has written since.
   await bed.asRoot(`CALL ${WITHDRAW}(1, (SELECT MAX(epoch) - 1 FROM ${EPOCH_TABLE}))`);
   assert.equal(await count(enrolled), 1);
 });

@@ -9,7 +9,9 @@ const setting = (
   meaning: string,
 ): Setting<number> => ({ variable, fallback, meaning, parse: integer({ min, max }) });
 
-/** The tuning variables of 0.1.0. They are deprecated, but still take effect. */
+/**
+ * Environment variables for tuning from holdfast 0.1.0. They are deprecated, but still take effect.
+ */
 export const TUNING_SETTINGS = {
   poolSize: setting('MYSQL_POOL_SIZE', 40, [2, 1000], 'size of each MySQL connection pool'),
   writeDeadlineMs: setting(

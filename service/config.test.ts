@@ -11,7 +11,7 @@ const SETTINGS = {
 };
 const SENTINELS = { REDIS_SENTINELS: '127.0.0.1:18030' };
 
-test('validates the tuning variables of 0.1.0, and lists them in one deprecation hint', () => {
+test('validates the deprecated tuning variables of holdfast 0.1.0, and lists those that are set in one warning', () => {
   const env = { ...SETTINGS, ...SENTINELS, MYSQL_POOL_SIZE: '5', CACHE_TTL_S: '60' };
   const { poolSize, cacheTtlS, writeDeadlineMs } = readServiceConfig(env);
   assert.deepEqual([poolSize, cacheTtlS, writeDeadlineMs], [5, 60, 10_000]);

@@ -4,7 +4,7 @@ import { Registry } from 'prom-client';
 import { waitFor } from '../proof/harness/wait.ts';
 import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
-test('exports the event loop utilization under the names of 0.2.0', async () => {
+test('exports the event loop utilization under the same metric names as holdfast 0.2.0', async () => {
   const registry = new Registry();
   collectEventLoopUtilization(registry);
   await waitFor('a sample', async () =>

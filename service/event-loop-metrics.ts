@@ -2,7 +2,10 @@ import { Histogram, Summary, type Registry } from 'prom-client';
 
 const SAMPLE_MS = 100;
 
-/** Exports the event loop utilization, as 0.2.0 did. The defaults of prom-client lack it. */
+/**
+ * Exports the event loop utilization, which prom-client's default metrics lack. The metric names
+ * are those of holdfast 0.2.0.
+ */
 export function collectEventLoopUtilization(registry: Registry): void {
   const shared = { help: 'Fraction of time that the event loop is busy', registers: [registry] };
   const metrics = [

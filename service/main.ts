@@ -92,7 +92,10 @@ watchCoverage(
   })),
 );
 
-/** With one shard nothing else reads the routing row, so no write may start before this check. */
+/**
+ * Exits if this process is configured for one shard but the data has several. Nothing else detects
+ * that mismatch, so writes wait for this check.
+ */
 async function requireOneShard(): Promise<void> {
   const announced = await announcedShards(db);
   if (announced === 1) return;
@@ -147,7 +150,8 @@ try {
 }
 log.info({ port: config.port, metricsPort: config.metricsPort }, 'The service is listening');
 
-// Until the schema is up to date, writes wait and responses may be stale.
+// Start each shard's change feed once it is migrated. Until then, writes wait and responses may be
+// stale.
 for (const shard of shards) void followWhenMigrated(shard);
 
 async function followWhenMigrated(shard: Shard): Promise<never> {

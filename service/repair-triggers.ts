@@ -27,7 +27,8 @@ export async function triggerRepairs(
       name: `${name}-triggers-${new Date().toISOString()}`,
       statements: [
         TRIGGERS_PROCEDURE,
-        // RENAME TABLE leaves the triggers on the old table, which the migration does not lock.
+        // Drop the triggers first: RENAME TABLE may have left them on the old table, which the
+        // migration does not lock.
         ...triggerNames(name).map((trigger) => `DROP TRIGGER IF EXISTS ${trigger}`),
         ...migration.statements,
       ],

@@ -117,59 +117,71 @@ const NINE_NULLS = Array.from({ length: 9 }, () => null);
 const send = (method: string, path: string, key: string, address: string): ReturnType<typeof ask> =>
   ask(web.url, path, { method, body: { address }, headers: { 'idempotency-key': key } });
 
-test('replays a POST and a PUT that 0.1.0 hashed with their null fields', LIMIT, async () => {
-  const [[created]] = await old.query<RowDataPacket[][]>('CALL create_property_v1(?)', [
-    [
-      sha256(['client', 'POST', PATH, '42']),
-      hash('sha256', `[[["address","1 Main Street"],${NULLS}],null]`, 'buffer'),
-      '1 Main Street',
-      ...NINE_NULLS,
-    ],
-  ]);
-  const path = `${PATH}/${String(created?.[0]?.['id'])}`;
-  const replayed = await send('POST', PATH, '42', '1 Main Street');
-  assert.deepEqual([replayed.status, replayed.headers['location']], [201, path]);
-  assert.equal(await count('1 Main Street'), 1);
-  assert.equal((await send('POST', PATH, '42', '2 Main Street')).status, 422);
-  assert.equal(await count('2 Main Street'), 0);
+test(
+  'recognizes the retry of a POST or PUT whose request hash holdfast 0.1.0 stored with null fields',
+  LIMIT,
+  async () => {
+    const [[created]] = await old.query<RowDataPacket[][]>('CALL create_property_v1(?)', [
+      [
+        sha256(['client', 'POST', PATH, '42']),
+        hash('sha256', `[[["address","1 Main Street"],${NULLS}],null]`, 'buffer'),
+        '1 Main Street',
+        ...NINE_NULLS,
+      ],
+    ]);
+    const path = `${PATH}/${String(created?.[0]?.['id'])}`;
+    const replayed = await send('POST', PATH, '42', '1 Main Street');
+    assert.deepEqual([replayed.status, replayed.headers['location']], [201, path]);
+    assert.equal(await count('1 Main Street'), 1);
+    assert.equal((await send('POST', PATH, '42', '2 Main Street')).status, 422);
+    assert.equal(await count('2 Main Street'), 0);
 
-  await old.query('CALL replace_property_v1(?)', [
-    [
-      sha256(['client', 'PUT', path, '43']),
-      hash('sha256', `[[["address","3 Main Street"],${NULLS}],{}]`, 'buffer'),
-      created?.[0]?.['id'],
-      '*',
-      '',
-      '3 Main Street',
-      ...NINE_NULLS,
-    ],
-  ]);
-  assert.equal((await send('PUT', path, '44', '4 Main Street')).status, 200);
-  assert.equal((await send('PUT', path, '43', '3 Main Street')).status, 200);
-  assert.deepEqual([await count('3 Main Street'), await count('4 Main Street')], [0, 1]);
-});
+    await old.query('CALL replace_property_v1(?)', [
+      [
+        sha256(['client', 'PUT', path, '43']),
+        hash('sha256', `[[["address","3 Main Street"],${NULLS}],{}]`, 'buffer'),
+        created?.[0]?.['id'],
+        '*',
+        '',
+        '3 Main Street',
+        ...NINE_NULLS,
+      ],
+    ]);
+    assert.equal((await send('PUT', path, '44', '4 Main Street')).status, 200);
+    assert.equal((await send('PUT', path, '43', '3 Main Street')).status, 200);
+    assert.deepEqual([await count('3 Main Street'), await count('4 Main Street')], [0, 1]);
+  },
+);
 
-test('stores and replays the hash of 0.2.0, without null fields', LIMIT, async () => {
-  const first = await send('POST', PATH, '45', '5 Main Street');
-  const sql = 'SELECT body_hash FROM idempotency_key WHERE key_hash = ?';
-  assert.deepEqual(
-    await value(old, sql, [sha256(['client', 'POST', PATH, '45'])]),
-    hash('sha256', '[[["address","5 Main Street"]],null]', 'buffer'),
-  );
-  assert.deepEqual(
-    sameResponse(await send('POST', PATH, '45', '5 Main Street')),
-    sameResponse(first),
-  );
-});
+test(
+  'hashes a request without its null fields, as holdfast 0.2.0 does, and recognizes its retry',
+  LIMIT,
+  async () => {
+    const first = await send('POST', PATH, '45', '5 Main Street');
+    const sql = 'SELECT body_hash FROM idempotency_key WHERE key_hash = ?';
+    assert.deepEqual(
+      await value(old, sql, [sha256(['client', 'POST', PATH, '45'])]),
+      hash('sha256', '[[["address","5 Main Street"]],null]', 'buffer'),
+    );
+    assert.deepEqual(
+      sameResponse(await send('POST', PATH, '45', '5 Main Street')),
+      sameResponse(first),
+    );
+  },
+);
 
-test('replays keys that were stored with their quotes, in both directions', LIMIT, async () => {
-  // Earlier releases treated 47 and "47" as different keys, so each has its own result.
-  for (const key of ['"46"', '47', '"47"']) {
-    const { id } = await oldPost(key);
-    assert.equal((await post(key)).headers['location'], `${PATH}/${id}`, key);
-    assert.equal(await count(key), 1);
-  }
-  const created = await post('"48"');
-  assert.equal(`${PATH}/${(await oldPost('"48"')).id}`, created.headers['location']);
-  assert.equal(await count('"48"'), 1);
-});
+test(
+  'holdfast 0.1.0 and this release each recognize a quoted idempotency key that the other has stored',
+  LIMIT,
+  async () => {
+    // Earlier releases treated 47 and "47" as different keys, so each has its own result.
+    for (const key of ['"46"', '47', '"47"']) {
+      const { id } = await oldPost(key);
+      assert.equal((await post(key)).headers['location'], `${PATH}/${id}`, key);
+      assert.equal(await count(key), 1);
+    }
+    const created = await post('"48"');
+    assert.equal(`${PATH}/${(await oldPost('"48"')).id}`, created.headers['location']);
+    assert.equal(await count('"48"'), 1);
+  },
+);

@@ -14,7 +14,10 @@ const RESULTS = `ALTER TABLE idempotency_key
     DEFAULT (JSON_OBJECT('status', status, 'id', property_id, 'etag', HEX(etag))),
   ALTER COLUMN status SET DEFAULT 0`;
 
-/** The replay procedure of 0.1.0, changed to read the `result` column. */
+/**
+ * The procedure with which holdfast 0.1.0 returns a retried write's stored outcome, changed to read
+ * the new `result` column.
+ */
 const REPLAY = `CREATE PROCEDURE replay_write_v1(IN the_key BINARY(32), IN the_body BINARY(32))
 BEGIN
   DECLARE first_body BINARY(32);
@@ -99,8 +102,8 @@ export const UPGRADE: readonly Migration[] = [
       'DROP PROCEDURE IF EXISTS finish_write_v1',
       FINISH,
       'DROP TABLE IF EXISTS cache_generation',
-      // This batch procedure reads only the old key columns. Without it, 0.1.0 writes rows one by
-      // one.
+      // Drop the batch procedure of 0.1.0, which cannot read the new `result` column. Processes of
+      // 0.1.0 then write rows one by one.
       'DROP PROCEDURE IF EXISTS create_properties_v1',
     ],
   },

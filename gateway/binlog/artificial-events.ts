@@ -15,7 +15,10 @@ function build(type: number, serverId: number, body: Buffer | string): Buffer {
 export const heartbeat = (serverId: number, { file, offset }: BinlogPosition): Buffer =>
   seal(build(EVENT.heartbeat, serverId, file), offset);
 
-/** @param timestamp 0 for the event that begins a file, and seconds for one that ends a file */
+/**
+ * Builds a Rotate event.
+ * @param timestamp 0 for the event that begins a file, and Unix seconds for one that ends a file
+ */
 export function rotation(
   serverId: number,
   { file, offset }: BinlogPosition,

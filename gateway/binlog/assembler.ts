@@ -6,7 +6,7 @@ import { ProtocolError } from '../../common/errors/protocol-error.ts';
 
 /** A transaction up to this size is held back until it is complete. */
 const PART_BYTES = 1024 * 1024;
-/** The checksum algorithm in a Format_description event. */
+/** The code for CRC32 in the checksum algorithm field of a Format_description event. */
 const CRC32 = 1;
 
 /** These events describe the files of a single member, so they are not forwarded. */

@@ -55,30 +55,34 @@ const dumpsOf = async (root: Connection, user: string): Promise<unknown[]> =>
     )
   ).flat();
 
-test('mysqlbinlog reads every kind of transaction, decompressed', OPTIONS, async () => {
-  const start = await executed();
-  await run(shop, insert('a'), 'BEGIN', insert('b'), 'SAVEPOINT s', insert('c'), 'COMMIT');
-  await bed.asRoot(`SET ROLE ALL; USE shop; FLUSH BINARY LOGS;
+test(
+  'mysqlbinlog can stream every kind of transaction through the gateway, which decompresses them',
+  OPTIONS,
+  async () => {
+    const start = await executed();
+    await run(shop, insert('a'), 'BEGIN', insert('b'), 'SAVEPOINT s', insert('c'), 'COMMIT');
+    await bed.asRoot(`SET ROLE ALL; USE shop; FLUSH BINARY LOGS;
     CREATE TABLE copy (token CHAR(9) PRIMARY KEY) SELECT '<<d>>' AS token; DROP TABLE copy;
     XA START 'x'; ${insert('e')}; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'; ${insert('f')}`);
-  const { mysqlbinlog } = await testPrograms();
-  const argv = argvOf(mysqlbinlog, [
-    '--no-defaults',
-    '--read-from-remote-source=BINLOG-DUMP-GTIDS',
-    `--exclude-gtids=${start}`,
-    '--verify-binlog-checksum',
-    '--verbose',
-    '--to-last-log',
-    '--get-server-public-key',
-    '--host=127.0.0.1',
-    `--port=${bed.port}`,
-    `--user=${CDC.user}`,
-  ]);
-  const env = { ...mysqlbinlog.env, MYSQL_PWD: CDC.password };
-  const { stdout } = await runProgram([...argv, ''], { env });
-  assert.deepEqual(stdout.match(/(?<=@1='<<)\w+/g), ['a', 'b', 'c', 'd', 'e', 'f']);
-  assert.doesNotMatch(stdout, /Transaction_Payload/i);
-});
+    const { mysqlbinlog } = await testPrograms();
+    const argv = argvOf(mysqlbinlog, [
+      '--no-defaults',
+      '--read-from-remote-source=BINLOG-DUMP-GTIDS',
+      `--exclude-gtids=${start}`,
+      '--verify-binlog-checksum',
+      '--verbose',
+      '--to-last-log',
+      '--get-server-public-key',
+      '--host=127.0.0.1',
+      `--port=${bed.port}`,
+      `--user=${CDC.user}`,
+    ]);
+    const env = { ...mysqlbinlog.env, MYSQL_PWD: CDC.password };
+    const { stdout } = await runProgram([...argv, ''], { env });
+    assert.deepEqual(stdout.match(/(?<=@1='<<)\w+/g), ['a', 'b', 'c', 'd', 'e', 'f']);
+    assert.doesNotMatch(stdout, /Transaction_Payload/i);
+  },
+);
 
 test(
   'a file position is accepted only if the gateway knows which member wrote the file',
@@ -101,19 +105,23 @@ test(
   },
 );
 
-test('a stream needs the privilege and a valid request, and KILL ends it', OPTIONS, async (t) => {
-  await assert.rejects((await connect(t, bed.port, SHOP)).after('').until(), { errno: 1227 });
-  const malformed = await connect(t);
-  malformed.send([Buffer.of(REPLICATION.dumpGtid, 0)]);
-  await assert.rejects(malformed.until(), { errno: 1236, message: /truncated/ });
-  const killed = (await connect(t)).after(await executed());
-  await killed.until(() => killed.types.length > 0);
-  await (await connect(t)).query(`KILL ${killed.connectionId}`);
-  await assert.rejects(killed.until(), { errno: 1317 });
-});
+test(
+  'a binary log stream requires the REPLICATION SLAVE privilege and a valid request, and KILL ends it',
+  OPTIONS,
+  async (t) => {
+    await assert.rejects((await connect(t, bed.port, SHOP)).after('').until(), { errno: 1227 });
+    const malformed = await connect(t);
+    malformed.send([Buffer.of(REPLICATION.dumpGtid, 0)]);
+    await assert.rejects(malformed.until(), { errno: 1236, message: /truncated/ });
+    const killed = (await connect(t)).after(await executed());
+    await killed.until(() => killed.types.length > 0);
+    await (await connect(t)).query(`KILL ${killed.connectionId}`);
+    await assert.rejects(killed.until(), { errno: 1317 });
+  },
+);
 
 test(
-  "a client that uses a replica's server ID and UUID does not count as a replica",
+  "a binary log client that uses a replica's server ID and UUID neither displaces that replica nor acknowledges commits",
   OPTIONS,
   async (t) => {
     const root = await rootOn(t, await bed.primary());
@@ -162,7 +170,8 @@ test(
   'a switchover during the streaming of a large transaction neither repeats nor skips rows',
   OPTIONS,
   async (t) => {
-    // Each FLUSH changes the table's ID on this member alone.
+    // Each FLUSH changes the table's ID on this member alone, so the next primary logs the same
+    // rows with a different table ID.
     const flush = 'FLUSH LOCAL TABLES entry; SELECT 1 FROM entry;';
     const client = await inLargeTransaction(t, flush.repeat(50));
     await bed.switchover();
@@ -191,7 +200,8 @@ async function undoCommit(
   await waitFor('no replica', async () => (await dumpsOf(root, USERS.replication)).length === 0);
   await writer.query('USE shop; SET binlog_transaction_compression = OFF');
   void outcomeOf(writer.query(insert('undone')));
-  // A client that is connected directly to the primary receives the commit immediately.
+  // Wait until the unacknowledged commit is in the binary log, where a direct client sees it at
+  // once.
   await direct.untilCommitOf('undone');
   await meanwhile?.(root);
   await primary.freeze();
@@ -226,7 +236,7 @@ slowTest(
   'an unacknowledged commit that completes when the primary is demoted is not streamed',
   OPTIONS,
   async (t) => {
-    // `offline_mode` does not disconnect an account with CONNECTION_ADMIN.
+    // Use an account with CONNECTION_ADMIN, so that `offline_mode` does not disconnect the stream.
     await bed.asRoot(`SET ROLE ALL; CREATE USER privileged IDENTIFIED BY '${CDC.password}';
     GRANT REPLICATION SLAVE, CONNECTION_ADMIN ON *.* TO privileged`);
     const client = await connect(t, bed.port, { ...CDC, user: 'privileged' });
@@ -242,7 +252,7 @@ slowTest(
 );
 
 slowTest(
-  'a stream fails if the next member logged an interrupted large transaction differently',
+  'a binary log stream fails if a switchover interrupts a large transaction that the new primary has logged differently',
   OPTIONS,
   async (t) => {
     const client = await inLargeTransaction(t, 'SET binlog_rows_query_log_events = ON');
@@ -251,18 +261,22 @@ slowTest(
   },
 );
 
-slowTest('a position of the previous primary remains valid', OPTIONS, async (t) => {
-  const first = await connect(t);
-  first.from(await first.status());
-  await run(shop, insert('s1'), insert('s2'));
-  await first.untilCommitOf('s1');
-  await bed.switchover();
-  await shop.query(insert('s3'));
-  await bed.primary();
-  assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['s2', 's3']);
-});
+slowTest(
+  'after a switchover, a client can resume from a binary log position of the previous primary',
+  OPTIONS,
+  async (t) => {
+    const first = await connect(t);
+    first.from(await first.status());
+    await run(shop, insert('s1'), insert('s2'));
+    await first.untilCommitOf('s1');
+    await bed.switchover();
+    await shop.query(insert('s3'));
+    await bed.primary();
+    assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['s2', 's3']);
+  },
+);
 
-slowTest('a compressed transaction may span several packets', OPTIONS, async (t) => {
+slowTest('streams a compressed transaction that spans several packets', OPTIONS, async (t) => {
   const start = await executed();
   await bed.asRoot(`SET cte_max_recursion_depth = 20000; INSERT INTO shop.entry
     WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 18000)
@@ -298,7 +312,7 @@ slowTest('a replica supplies the binary logs that the primary has purged', OPTIO
   assert.deepEqual(await (await connect(t)).after(withoutTags, 0).until(), ['untagged2']);
 });
 
-test('a gateway that stops ends its streams with an error', OPTIONS, async (t) => {
+test('a gateway that stops ends its binary log streams with error 1053', OPTIONS, async (t) => {
   const client = (await connect(t)).after(await executed());
   await client.until(() => client.types.length > 0);
   bed.gateways[0]?.kill('SIGTERM');

@@ -18,7 +18,10 @@ import type { Request } from './request.ts';
 const PLAIN = Buffer.of(0);
 /** The header that a semisynchronous replica expects. Its last byte requests no acknowledgment. */
 const SEMISYNCHRONOUS = Buffer.of(0, 0xef, 0);
-/** The offset of the creation time in a Format_description event. It signals a server's restart. */
+/**
+ * The offset of the creation time in a Format_description event. The gateway zeroes it, because
+ * clients take any other value for a server restart.
+ */
 const CREATED_AT = HEADER + 52;
 
 /** Events of one transaction. */
@@ -58,8 +61,8 @@ export class Consumer {
   async begin(file: LogFile): Promise<void> {
     if (this.#file !== undefined) return;
     const { heartbeatMs, checksum } = this.#preferences;
-    // The requested position may be in another member's file. Storing a copy forces a Rotate event
-    // before the first transaction.
+    // The requested position may be in another member's file. Files are compared by identity, so
+    // storing a copy forces a Rotate event before the first transaction.
     this.#file = this.#request.file === '' ? file : { ...file };
     if (this.#request.file === '') this.#position = { file: this.#nameOf(file), offset: MAGIC };
     let first = rotation(serverIdOf(file), this.#position, 0);
@@ -97,7 +100,8 @@ export class Consumer {
     this.#file = file;
     const start = { file: name, offset: startOf(first) };
     return [
-      // Some clients discard their table IDs only at a Rotate event that has a timestamp.
+      // Send an extra Rotate event with a timestamp: some clients discard their table IDs only
+      // then.
       rotation(serverIdOf(file), start, first.readUInt32LE(AT.timestamp)),
       rotation(serverIdOf(file), start, 0),
       formatOf(file),

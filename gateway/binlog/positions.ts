@@ -40,12 +40,15 @@ export const qualify = (serverUuid: string, name: string): string => `${serverUu
  */
 export const originOf = (file: string): readonly string[] => QUALIFIED.exec(file)?.slice(1) ?? [];
 
-/** The position that a session has last read from its member. */
+/**
+ * The binary log position that a session last read with `SHOW BINARY LOG STATUS`, and the member
+ * that reported it.
+ */
 export interface Reported extends BinlogPosition {
   readonly serverUuid: string;
 }
 
-/** Whether a COM_QUERY reads the current position. */
+/** Whether a COM_QUERY is `SHOW BINARY LOG STATUS`. */
 export const asksForPosition = (packet: Buffer): boolean =>
   packet.length <= SHOW_STATUS_BYTES && SHOW_STATUS.test(packet.toString('latin1', 1));
 
@@ -56,7 +59,8 @@ export function reportedIn(packets: readonly Buffer[], serverUuid: string): Repo
 }
 
 /**
- * @returns the request, with a file name that is either qualified or empty
+ * Determines which member's binary log file a dump request refers to.
+ * @returns the request, with a file name that is empty or prefixed with that member's UUID
  * @throws ServerError
  */
 export function withOrigin(request: Request, reported: Reported | undefined): Request {

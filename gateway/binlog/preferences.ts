@@ -20,7 +20,10 @@ export interface Preferences {
 const either = (name: string, legacy: string): string =>
   `CAST(COALESCE(@${name}, @${legacy}, '') AS BINARY)`;
 
-/** Reads those user variables. This query must run in the client's own session. */
+/**
+ * Reads the user variables in which a replication client sets its stream options. This query must
+ * run in the client's own session.
+ */
 export const READ_PREFERENCES = `SELECT ${either('source_binlog_checksum', 'master_binlog_checksum')},
   ${either('source_heartbeat_period', 'master_heartbeat_period')},
   ${either('rpl_semi_sync_replica', 'rpl_semi_sync_slave')} LIMIT 1`;

@@ -47,7 +47,8 @@ class Unfinished {
   /** Set while a new dump repeats the events that the client has already received. */
   #repeated: Prefix | undefined;
   /**
-   * Maps the new dump's table IDs to the IDs that the client knows, for the interrupted statement.
+   * For the statement that a failover interrupted, maps the new member's table IDs to those that
+   * the client has already received.
    */
   #tableIds: Map<number, number | undefined> | undefined;
   #end = 0;

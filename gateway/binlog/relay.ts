@@ -93,14 +93,16 @@ export class Relay {
     this.#progress ??= new Progress(gtids);
     const source = await upstream.find(({ purged }) => contains(gtids, purged));
     if (source === undefined) return missing(PURGED);
-    // A replica supplies only the backlog that the primary has purged.
+    // A dump from a replica does not wait for new events, because it only supplies the backlog that
+    // the primary has purged.
     const isBlocking = this.#request.isBlocking && source.isPrimary;
     dumpAfter(source, gtids, isBlocking);
     const failure = await this.#forward(upstream, source, this.#progress).catch(
       (error: unknown) => error,
     );
     this.#servedAt = performance.now();
-    // A member that is closing can end a dump in any way, even as if it were complete.
+    // Check that the primary is still writable, because a member that is going offline can end a
+    // dump in any way, even as if it were complete.
     await upstream.confirm([]);
     if (failure !== undefined && !isTransient(failure)) throw failure;
     if (!source.isPrimary) throw new ConnectionLost();

@@ -68,7 +68,8 @@ export class Replication {
 
   async #stream(packet: Buffer): Promise<void> {
     const request = withOrigin(parseRequest(packet), this.#reported);
-    // An open transaction would hold up every switchover.
+    // Roll back first: a transaction that stayed open during the stream would delay every
+    // switchover.
     await this.#query(queryPacket('ROLLBACK'));
     const response = await this.#query(queryPacket(READ_PREFERENCES));
     const preferences = preferencesIn(response.payloads());

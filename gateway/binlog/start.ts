@@ -23,8 +23,8 @@ export async function precedingGtids(
   }
   const { executed, purged } = await upstream.history();
   if (gtids === undefined) return purged;
-  // Tagged GTIDs stay in `gtid_purged` forever, and some clients cannot send them. A client that
-  // has any unpurged transaction is already past the purged ones.
+  // Some clients cannot send tagged GTIDs, and would always seem to lack the purged ones. A client
+  // that has any unpurged transaction is already past those, so add them to its set.
   const isPastPurged = count(intersection(gtids, subtract(executed, purged))) > 0;
   return isPastPurged && taggedIn(gtids).size === 0 ? union(gtids, taggedIn(purged)) : gtids;
 }

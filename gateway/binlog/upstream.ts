@@ -18,11 +18,15 @@ import { NON_BLOCKING, REPLICATION } from './request.ts';
 /** The login timeout. A frozen member accepts connections but never responds. */
 const LOGIN_MS = 10_000;
 /**
- * A member compares server IDs only among dumps without a UUID, so all streams can share this ID.
+ * The server ID in the gateway's dump requests. All streams can share it, because each has its own
+ * `@replica_uuid`, and MySQL compares server IDs only among dumps without one.
  */
 const SERVER_ID = 4001;
 
-/** Heartbeats make an idle member notice a closed connection. */
+/**
+ * Session settings for a binary log dump. The heartbeats let an idle member notice a closed
+ * connection.
+ */
 const SETUP = `SET @replica_uuid = UUID(), @source_binlog_checksum = 'CRC32',
   @source_heartbeat_period = 1000000000, net_write_timeout = 3600, wait_timeout = 2147483,
   max_execution_time = 0`;
@@ -72,7 +76,8 @@ export class Upstream {
     const { context, identity } = this.#connector;
     for (const pool of [this.#primary.pool, ...context.topology.replicas()]) {
       const backend = await this.#connect(pool.member);
-      // A KILL with the connection ID of the greeting finds the stream by this variable.
+      // Mark the connection, so that a KILL with the ID from the gateway's handshake can find the
+      // stream.
       await backend.query(`SET @${SESSION_MARK}${identity.id} = 1`);
       const [serverUuid = '', purged = ''] = firstRow(
         await backend.query('SELECT @@server_uuid, @@global.gtid_purged'),
@@ -113,8 +118,8 @@ export class Upstream {
       const [isLate, isClosed] = responses.flatMap(firstRow);
       if (isClosed !== '0') throw new ConnectionLost();
       if (isLate === '0') return;
-      // The primary never gets an errant transaction. The repair of its replica closes the
-      // connection, which ends this wait.
+      // If a replica supplied an errant transaction, the primary will never have it. Stop waiting
+      // when the operator's repair of that replica closes the connection.
       if (source?.backend.isClosed === true) throw new ConnectionLost();
     }
   }

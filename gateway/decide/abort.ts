@@ -24,7 +24,9 @@ export interface Abort {
 export type AbortStep = 'run' | 'try' | 'refuse' | 'report' | 'fail' | 'end' | 'close';
 
 interface Circumstances {
-  /** The reach of the stored programs that the statement may run. */
+  /**
+   * What the stored programs that the statement may run can do to a transaction, such as lock rows.
+   */
   readonly programs: Reach;
   readonly isAutocommit: boolean;
 }
@@ -49,8 +51,9 @@ export function stepAfterAbort(
   const reach = widest(isUnchanged ? 'nothing' : statement.reach, programs);
   if (reach === 'rows') return 'fail';
   if (reach === 'commit') return hasStandIn ? 'report' : 'fail';
-  // An OK would confirm a commit. A pool that only resets the connection would ignore an error,
-  // and its next user's writes would never commit.
+  // The statement enables autocommit, so an OK would falsely confirm a commit. A pool that is only
+  // resetting the connection would ignore an error, and its next user's writes would never commit.
+  // So close the connection if the client has already had error 1213.
   if (reach === 'autocommit') return isReported ? 'close' : 'report';
   if (reach === 'tables') return hasStandIn ? 'report' : 'run';
   if (isReported) return 'run';

@@ -28,7 +28,8 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
   const isInherited = (use: Use): boolean =>
     LASTING.has(use) ? !isFresh(use) : before.isDiagnostic === true && use !== 'rowCount';
   const isBatch = isReplayable(before) && isReplayable(next);
-  // A tracker does not report that it was turned off.
+  // MySQL does not report that session tracking was turned off, so a query that sets a
+  // `session_track_*` variable pins the session: it cannot move to another member.
   const ofTracking = (before.setsTracking ?? next.setsTracking) && OWN_TRACKING;
   return {
     kind: isBatch ? 'batch' : 'other',
@@ -56,7 +57,7 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
   };
 }
 
-/** Merges the descriptions of all statements in a multi-statement query into one. */
+/** Merges the analyses of all statements in a multi-statement query into one `Statement`. */
 export class Combination {
   hasDefinition = false;
   readonly #names = new Set<string>();
@@ -79,7 +80,8 @@ export class Combination {
   whole(sql: Buffer): Statement {
     let { pin } = this.#all;
     if (this.#isFull()) pin = 'a query with too many names';
-    // The rest of the query may be tokenized differently under the new `sql_mode`.
+    // A new `sql_mode` may change what a backslash means in the rest of the query, so the
+    // classification is unreliable, and the session must stay on its member.
     if (this.#setsMode && sql.includes('\\')) pin ??= 'a query that changes its own sql_mode';
     return {
       ...this.#all,
@@ -101,7 +103,8 @@ export class Combination {
     if (this.#isFull()) return;
     for (const name of names) this.#names.add(name);
     for (const name of variables ?? []) this.#variables.add(name);
-    // A DEALLOCATE in the body of a procedure does not run.
+    // Ignore a DEALLOCATE after a stored program's definition: it may be in the body, which does
+    // not run.
     for (const [name, isOpen] of preparations ?? [])
       if (isOpen || !this.hasDefinition) this.#preparations.set(name, isOpen);
   }

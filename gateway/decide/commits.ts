@@ -11,7 +11,10 @@ export interface Interval {
   readonly last: number;
 }
 
-/** @returns undefined unless the GTID set is exactly one interval of the source */
+/**
+ * Parses a GTID set. Returns undefined unless it is exactly one interval with the given server UUID
+ * and tag.
+ */
 export function intervalOf(gtids: string, { serverUuid, tag }: Source): Interval | undefined {
   const prefix = `${serverUuid}:${tag}:`;
   if (!gtids.startsWith(prefix)) return undefined;

@@ -67,7 +67,7 @@ for (const [sql, kind, pin] of [
     );
   });
 
-test('a collation that session tracking omits is read from the text', () => {
+test("the collation of a SET is parsed from its SQL if MySQL's session tracking would not report it", () => {
   assert.deepEqual(
     [
       "SET NAMES 'latin1' COLLATE `latin1_bin`, time_zone = 'UTC'",
@@ -89,7 +89,7 @@ test('a backslash does not escape a quote under NO_BACKSLASH_ESCAPES', () => {
   assert.deepEqual([described(sql).kind, described(sql, false).kind], ['write', 'other']);
 });
 
-test('ROW_COUNT() depends on an earlier query only in the first statement', () => {
+test('in a multi-statement query, only a ROW_COUNT() in the first statement depends on the previous query', () => {
   assert.deepEqual(described('SELECT ROW_COUNT()').uses, ['rowCount']);
   assert.deepEqual(described('DELETE FROM t; SELECT ROW_COUNT()').uses, []);
 });
@@ -105,7 +105,7 @@ test('column and table names such as row_count are not mistaken for diagnostics'
     assert.deepEqual(described(sql).uses, ['warningCount']);
 });
 
-test('a stored program with semicolons is described both as one statement and as several', () => {
+test('a CREATE PROCEDURE with semicolons in its body is classified both as one statement and as several', () => {
   const { kind, leavesState, ifSingle } = described(
     'CREATE PROCEDURE p() BEGIN DO 1; CALL q(); END',
   );
@@ -115,7 +115,7 @@ test('a stored program with semicolons is described both as one statement and as
   );
 });
 
-test('a long statement is scanned completely, in slices', () => {
+test('a long statement is classified completely, with a yield after every 32 KiB', () => {
   const sql = `INSERT INTO t VALUES ${"(1, 'a'),".repeat(120_000)} (@n := 1, '')`;
   assert.equal([...slicesOf(sql)].length, 32);
   assert.equal(described(sql).leavesState, true);

@@ -27,7 +27,9 @@ const READS = new Map<string, Use>([
 const WITH_HIDDEN_SQL = setOf('call prepare execute');
 const CONDITIONS = setOf('where on having');
 const CHOICES = setOf('limit select table');
-/** In these statements, as in DDL, `@` is part of an account name. */
+/**
+ * Statements in which `@` is part of an account name, as in DDL, and does not mark a user variable.
+ */
 const WITH_ACCOUNTS = setOf('grant revoke');
 
 function timeOf(outline: Outline, { kind }: Form, callsRoutine: boolean): Statement['time'] {
@@ -76,8 +78,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
 }
 
 /**
- * Adds the effects of a stored program that the query defines. The session could run the program
- * and drop it before any gateway has listed it.
+ * Adds the side effects of a stored program that the query defines. The session could run and drop
+ * the program before any gateway has seen it in its periodic listing.
  */
 function withDefinition(statement: Statement, sql: Buffer): Statement {
   if (sql.length > MAX_DEFINITION_BYTES)

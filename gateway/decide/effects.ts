@@ -80,7 +80,8 @@ function effectAt(tokens: readonly string[], index: number, isView: boolean): Ef
       return tokens[index - 1] === '@@' || tokens[index - 3] === '@@' ? 'lastInsertId' : undefined;
     case 'last_insert_id':
       if (!isCall || tokens[index + 2] === ')') return 'lastInsertId';
-      // MySQL restores the value after a function or a trigger.
+      // LAST_INSERT_ID(expr) changes the session only from a view, because MySQL restores the value
+      // after a function or a trigger.
       return isView ? 'leavesState' : undefined;
     default:
       return TIME_FUNCTIONS.has(tokens[index] ?? '') ? 'time' : undefined;

@@ -18,7 +18,7 @@ test('delayed commits share the write limit equally', () => {
   assert.deepEqual(delays([3000, 1000]), [400, 200]);
 });
 
-test('a huge commit waits five seconds, and does not hold up others', () => {
+test('flow control delays a huge commit by five seconds at most, without holding up other commits', () => {
   assert.deepEqual(delays([1e9, 100]), [5000, 20]);
 });
 
@@ -31,7 +31,7 @@ test('small commits go first, but cannot starve a large one or exceed the limit'
   assert.equal(admitted, 7450);
 });
 
-test('a light writer is admitted at any limit', () => {
+test('a session that writes very little is not delayed, however low the write limit is', () => {
   const share = new FairShare();
   assert.equal(share.admits({ cost: 11, sinceMs: 110 }, 1), true);
   assert.equal(share.admits({ cost: 11, sinceMs: 1 }, 1), false);

@@ -2,9 +2,12 @@
 export const TICK_MS = 10;
 /** The maximum delay of a commit. */
 const MAX_DELAY_MS = 5000;
-/** A session that stays below this cost per second is never delayed. */
+/** A session that writes fewer cost units (roughly, rows) per second than this is never delayed. */
 const LIGHT_RATE = 100;
-/** The token bucket's size, as time at the limit. Small commits may overdraw it by as much. */
+/**
+ * The token bucket holds this many milliseconds of writes at the current rate limit. Small commits
+ * may overdraw it by the same amount.
+ */
 const BURST_MS = 250;
 
 export interface Charge {

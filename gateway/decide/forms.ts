@@ -28,7 +28,7 @@ const PROGRAMS = ['function', 'procedure', 'trigger', 'event', 'view'] as const;
 const OBJECTS = setOf(`table tables index database schema user role ${PROGRAMS.join(' ')}`);
 const MODIFIERS = setOf(`or replace algorithm = undefined merge temptable sql security definer
   invoker unique fulltext spatial ( )`);
-/** The condition items that neither `SHOW WARNINGS` nor an error packet has. */
+/** The `GET DIAGNOSTICS` items that neither `SHOW WARNINGS` nor an error packet contains. */
 const DETAILS = setOf(`class_origin subclass_origin constraint_catalog
   constraint_schema constraint_name catalog_name schema_name table_name column_name cursor_name`);
 
@@ -180,7 +180,10 @@ const BY_VERB = new Map(
   RULES.flatMap(([verbs, rule]) => verbs.split(' ').map((verb) => [verb, rule] as const)),
 );
 
-/** @param sql the buffer to which the outline's offsets refer */
+/**
+ * Classifies a statement by its syntax, starting from its first keyword.
+ * @param sql the query text, to which the offsets in `outline` refer
+ */
 export function formOf(outline: Outline, sql: Buffer): Form {
   if (outline.length === 0) return READ;
   const rule = BY_VERB.get(outline.verb) ?? MISSPELLED;

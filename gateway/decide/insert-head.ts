@@ -25,7 +25,8 @@ export class InsertHead {
         if (token === 'set') this.firstColumn = '';
         if (token === '(') return 'list';
         if (token === 'values') return 'row';
-        // VALUE is not a reserved word, so it may be the table name.
+        // Stop parsing at VALUE too: it is not a reserved word, so it could be either the keyword
+        // or the table name.
         return ROW_SOURCES.has(token) || token === 'value' ? undefined : 'table';
       case 'list':
         if (ROW_SOURCES.has(token) || token === '(' || token === ')') return undefined;

@@ -45,7 +45,7 @@ const hasNoBreakSpace = (word: string): boolean =>
 
 /** The syntactic facts about one statement, collected in one pass over its tokens. */
 export class Outline {
-  /** The first tokens: see {@link textOf}. */
+  /** The statement's first tokens, encoded by {@link textOf}. */
   readonly head: string[] = [];
   /** The total number of tokens. */
   length = 0;
@@ -70,7 +70,7 @@ export class Outline {
   setsLastInsertId = false;
   /** Whether an optimizer hint may set the `timestamp` variable. */
   hintsTime = false;
-  /** Defined only for INSERT and REPLACE. */
+  /** The first column and first value of an INSERT or REPLACE. Undefined for other statements. */
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;

@@ -18,7 +18,7 @@ for (const [body, expected] of [
   ['INSERT INTO audit SET who = @who', false],
   ["SELECT a INTO v FROM t; CALL p(@@port, 'a@example.com')", false],
 ] as const)
-  test(`${body} ${expected ? 'leaves' : 'does not leave'} hidden state`, () => {
+  test(`a stored program with ${body} ${expected ? 'leaves' : 'does not leave'} state that session tracking misses`, () => {
     assert.equal(effectsOf(body).effects.has('leavesState'), expected);
   });
 
@@ -29,7 +29,7 @@ const program = (kind: Program['kind'], qualified: string, body: string): Progra
 const hazardsOf = (programs: Program[]) => new Catalog(programs).hazards;
 const LOCKING = program('procedure', 'a.take', "DO GET_LOCK('x', 0)");
 
-test('a procedure that takes a named lock is not a hazard if no other program calls it', () => {
+test('a procedure that takes a named lock is not flagged as leaving hidden session state if no other program calls it', () => {
   const others = [
     program('function', 'a.f', 'RETURN mistake()'),
     program('function', 'b.f', 'CALL take()'),
@@ -37,7 +37,7 @@ test('a procedure that takes a named lock is not a hazard if no other program ca
   assert.deepEqual(hazardsOf([LOCKING, ...others]), []);
 });
 
-test('a procedure is a hazard only if it keeps a prepared statement', () => {
+test('a procedure with PREPARE is flagged as leaving hidden session state only if it omits the DEALLOCATE', () => {
   const prepare = 'PREPARE s FROM @sql; EXECUTE s;';
   const hazards = hazardsOf([
     program('procedure', 'a.keeps', `${prepare} DEALLOCATE PREPARE other`),
@@ -49,7 +49,7 @@ test('a procedure is a hazard only if it keeps a prepared statement', () => {
   );
 });
 
-test('a hazard is followed through calls, triggers and views, across schemas', () => {
+test('functions, triggers and views that take a named lock indirectly are flagged, even across schemas', () => {
   const hazards = hazardsOf([
     program('view', 'c.v', 'select `b`.`f`() AS `f`'),
     program('function', 'b.f', 'BEGIN DELETE FROM a.item; RETURN 1; END'),
@@ -62,7 +62,7 @@ test('a hazard is followed through calls, triggers and views, across schemas', (
   );
 });
 
-test('reading LAST_INSERT_ID() is an effect, and setting it is one only in a view', () => {
+test('any stored program that reads LAST_INSERT_ID() is flagged, but only a view is flagged for setting it', () => {
   assert.deepEqual([...effectsOf('SELECT LAST_INSERT_ID( )').effects], ['lastInsertId']);
   assert.deepEqual([...effectsOf('RETURN LAST_INSERT_ID(5)').effects], []);
   assert.deepEqual([...effectsOf('select last_insert_id(5)', true).effects], ['leavesState']);

@@ -39,7 +39,10 @@ export const isPlain = (name: string): boolean => /^[a-z_]\w*$/i.test(name);
 /** The lookup key of a name. All names that are not plain share the key `?`. */
 export const keyOf = (name: string): string => (isPlain(name) ? name.toLowerCase() : '?');
 
-/** @param keys the lookup keys of the names in some statements, and of their default schemas */
+/**
+ * Whether some statements name both a stored program and its schema.
+ * @param keys the lookup keys of the names in those statements, and of their default schemas
+ */
 export const isNamedBy = (
   keys: ReadonlySet<string>,
   { schema, handle }: Pick<Program, 'schema' | 'handle'>,
@@ -71,14 +74,14 @@ const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
  */
 export class Catalog {
   readonly hazards: readonly Hazard[];
-  /** The results of earlier statements that any program reads. */
+  /** The session values, such as `ROW_COUNT()`, that at least one stored program reads. */
   readonly results: readonly (typeof RESULTS)[number][];
   /** The combined effects of all programs. */
   readonly #effects: ReadonlySet<Effect>;
   readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
   /**
-   * Cached lookups. Executions of a prepared statement, and queries with the same shape, share one
-   * set of names.
+   * Cached lookups, keyed by a statement's set of names. Executions of a prepared statement share
+   * that set, and so do queries that differ only in their literals.
    */
   readonly #lookups = new WeakMap<ReadonlySet<string>, Lookup>();
 
@@ -172,7 +175,8 @@ export class Catalog {
 }
 
 function hazardOf({ kind, schema, handle, effects }: AnalyzedProgram): readonly Hazard[] {
-  // An inspection follows each CALL, but does not see prepared statements.
+  // The gateway reads the session's state after each CALL, but cannot see prepared statements that
+  // way. They are therefore the only state that a procedure can hide.
   const source = effects.get(kind === 'procedure' ? 'prepares' : 'leavesState');
   if (source === undefined) return [];
   return [{ kind, schema, handle, source: `${source.kind} ${source.schema}.${source.name}` }];

@@ -18,7 +18,10 @@ function namesTable({ head, length, words }: Outline): boolean {
   return length > head.length || head.some((one, at) => one === 'from' && head[at + 1] !== 'dual');
 }
 
-/** `SHARE` is not reserved, so it can name a column. */
+/**
+ * Whether a query has a locking clause. `SHARE` counts only with FOR or LOCK, since it can also
+ * name a column.
+ */
 const locksRows = ({ words }: Outline): boolean =>
   words.has('update') || (words.has('share') && (words.has('for') || words.has('lock')));
 
@@ -43,7 +46,10 @@ function reachOfSet(outline: Outline): Reach {
     : 'nothing';
 }
 
-/** The reach of DDL and `other` statements. When in doubt, assumes an implicit commit. */
+/**
+ * How far DDL or an `other` statement can affect the open transaction. When in doubt, assumes an
+ * implicit commit.
+ */
 function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form): Reach {
   if (head[1] === 'temporary' && (verb === 'create' || verb === 'drop'))
     return words.has('from') || words.has('like') || hasSecondTable ? 'tables' : 'session';
@@ -55,14 +61,16 @@ function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form
 }
 
 /**
- * The reach according to the statement's text. Stored programs and earlier results can widen it.
+ * How far a statement can affect the open transaction, judging by its text alone. It may reach
+ * further through stored programs or the results of earlier statements.
  */
 export function reachOf(outline: Outline, form: Form): Reach {
   const { verb, words } = outline;
   if (outline.isUnreadable) return 'commit';
   if (form.isSavepoint === true || verb === 'show') return 'nothing';
   if (verb === 'xa' && outline.head[1] === 'recover') return 'tables';
-  // Clients ignore a failed rollback, and would assume that the chained transaction is open.
+  // An error for ROLLBACK AND CHAIN must not count as ending the transaction: clients ignore a
+  // failed rollback, and would assume that the chained transaction is open.
   if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
   if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';
   if (form.kind === 'read') return namesTable(outline) ? 'tables' : 'nothing';
@@ -73,8 +81,9 @@ export const widest = (...reaches: readonly Reach[]): Reach =>
   REACHES.findLast((reach) => reaches.includes(reach)) ?? 'nothing';
 
 /**
- * The reach of two statements in one query. A savepoint widens it, because the error for a lost
- * savepoint cannot be replaced once other results precede it.
+ * How far two statements in one query can affect the open transaction. A savepoint counts as at
+ * least `session`, because the error for a savepoint lost in a failover cannot be replaced with
+ * error 1213 once other results precede it.
  */
 export const reachOfBoth = (first: Statement, second: Statement): Reach =>
   widest(

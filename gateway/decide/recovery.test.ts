@@ -27,14 +27,14 @@ for (const [inFlight, transaction, extraCommits, pin, expected] of [
   ['streaming', 'none', 0, undefined, 'close'],
   ['streaming', 'replayable', 0, undefined, 'close'],
 ] as const)
-  test(`${inFlight} in flight, transaction ${transaction}, ${extraCommits} extra commits, pin ${pin}: ${expected}`, () => {
+  test(`the recovery decision is ${expected} with ${inFlight} in flight, transaction: ${transaction}, unconfirmed commits: ${extraCommits}, unrestorable state: ${pin}`, () => {
     assert.equal(
       decideRecovery({ inFlight, transaction, extraCommits, pin, isCountExact: true }).kind,
       expected,
     );
   });
 
-test('an inexact commit count can rule out the commit in flight, but cannot confirm it', () => {
+test("after a failover, an inexact count of a session's commits can prove that the commit in flight was lost, but not that it succeeded", () => {
   const decide = (inFlight: 'nothing' | 'commit', extraCommits: number) =>
     decideRecovery({
       inFlight,

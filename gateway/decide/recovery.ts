@@ -1,4 +1,4 @@
-/** A session whose member is gone, as seen from a primary of a later epoch. */
+/** The facts that decide whether a session can continue on the new primary after a failover. */
 export interface Situation {
   /** Session state that cannot be restored. */
   readonly pin: string | undefined;

@@ -26,7 +26,8 @@ function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Out
       if (info === '') return affectedRows === 1n;
       return !insertion.hasQuery && info.startsWith(`Records: ${affectedRows}  Duplicates: 0 `);
     case 'replace':
-      // Replacing an identical row counts like an insert.
+      // Replacing an identical row reports the same row count as an insert, which hides the
+      // collision.
       break;
   }
   return false;
@@ -37,7 +38,7 @@ function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Out
  * insert_id` applies to whichever table is first.
  */
 function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram[]): boolean {
-  // UPDATE and DELETE triggers run only if a row collides.
+  // Ignore UPDATE and DELETE triggers, which an insert runs only on a duplicate key.
   const programs = named.filter(({ timing }) => timing?.endsWith('INSERT') ?? true);
   const earlier = programs.filter(({ timing }) => timing !== 'AFTER INSERT');
   const isGenerated = (autoColumn: string): boolean => {
@@ -64,7 +65,7 @@ export const mayForceId = (
   named: readonly AnalyzedProgram[],
 ): boolean =>
   outcome.insertId > 0n &&
-  // A negative value is reported as unsigned.
+  // Exclude negative IDs, which MySQL reports as huge unsigned values.
   outcome.insertId < 2n ** 63n &&
   showsCollision(statement, outcome) &&
   isFirstToGenerate(statement, named);

@@ -7,7 +7,7 @@ import { Shapes } from './shapes.ts';
 const through = (shapes: Shapes, sql: string, hasEscapes = true) =>
   shapes.describe(Buffer.from(sql), { ...DEFAULT_DIALECT, hasEscapes });
 
-test('queries that differ in their values and comments share a description', () => {
+test('queries that differ only in their literals and comments share one cached classification', () => {
   const shapes = new Shapes();
   assert.equal(
     through(shapes, "INSERT INTO t VALUES (1, 'a');"),
@@ -15,7 +15,7 @@ test('queries that differ in their values and comments share a description', () 
   );
 });
 
-test('queries with different meanings never share a cached description', () => {
+test('queries with different meanings never share a cached classification', () => {
   const shapes = new Shapes();
   const queries = [
     ['KILL 1', 'KILL 2'],
@@ -35,7 +35,7 @@ test('queries with different meanings never share a cached description', () => {
       assert.deepEqual(through(shapes, sql, hasEscapes), described(sql, hasEscapes), sql);
 });
 
-test('the cache evicts descriptions when it is full', () => {
+test('the cache of query classifications evicts entries when it is full', () => {
   const shapes = new Shapes();
   const first = through(shapes, 'SELECT a');
   for (let index = 0; index < 2000; index += 1)

@@ -2,20 +2,27 @@ import { Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
 import { describe } from './describe.ts';
 import type { Statement, StatementKind } from './statement.ts';
 
-/** The maximum length of a query whose description is cached. */
+/** The maximum length of a query whose classification is cached. */
 export const SHORT_BYTES = 8192;
-/** The size limit for all cached shapes. Their descriptions take about ten times as much memory. */
+/**
+ * The limit on the total size of the cache keys. The cached classifications take about ten times as
+ * much memory.
+ */
 const CAPACITY_BYTES = 512 * 1024;
 const ENTRY_BYTES = 100;
 
-/** A shape encodes a literal as one of these bytes, and any other token as its length and bytes. */
+/**
+ * In a cache key, a literal is encoded as one of these bytes, and any other token as its length and
+ * bytes.
+ */
 const MARK = { string: 255, number: 254 };
 const MAX_TOKEN_BYTES = 250;
 const SEMICOLON = 0x3b;
 const scratch = Buffer.alloc(2 * SHORT_BYTES);
 
 /**
- * Statement kinds whose description does not depend on literal values, as is also true of SELECT.
+ * Besides SELECT, only these statement kinds are cached, because their classification does not
+ * depend on literal values.
  */
 const WITHOUT_VALUES = new Set<StatementKind>(['write', 'begin', 'commit', 'rollback']);
 
@@ -29,7 +36,7 @@ function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
       scratch[length++] = kind === 'string' ? MARK.string : MARK.number;
       continue;
     }
-    // A string can name a system variable.
+    // Do not cache a query with a system variable: its name can be a string, which the key omits.
     if (kind === 'systemVariable' || kind === 'invalid') return undefined;
     if (end - start > MAX_TOKEN_BYTES || (sql[start] === SEMICOLON && end < sql.length))
       return undefined;
@@ -39,7 +46,9 @@ function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
   return tokens.dependsOnVersion ? undefined : scratch.toString('latin1', 0, length);
 }
 
-/** Caches statement descriptions, because most queries differ only in their literal values. */
+/**
+ * Caches the classification of queries, because most queries differ only in their literal values.
+ */
 export class Shapes {
   readonly #statements = new Map<string, Statement>();
   #bytes = 0;

@@ -53,7 +53,7 @@ export interface Insertion {
   readonly hasQuery: boolean;
 }
 
-/** `SHOW WARNINGS` or `SHOW ERRORS`. */
+/** The parsed options of a `SHOW WARNINGS` or `SHOW ERRORS` statement. */
 export interface Listing {
   readonly hasOnlyErrors: boolean;
   readonly offset: number;
@@ -105,7 +105,7 @@ export interface Form {
    * table locks after any DDL.
    */
   readonly locksTables?: boolean | undefined;
-  /** `COMMIT RELEASE` or `ROLLBACK RELEASE`. */
+  /** The statement is `COMMIT RELEASE` or `ROLLBACK RELEASE`, which also closes the connection. */
   readonly releases?: boolean;
   /**
    * The tables, as spelled in the SQL, to which the statement may add an AUTO_INCREMENT column
@@ -145,7 +145,7 @@ export interface Statement extends Form {
    */
   readonly callsRoutine?: boolean;
   readonly reach: Reach;
-  /** `FOR UPDATE` or `FOR SHARE`. */
+  /** The statement may have a `FOR UPDATE` or `FOR SHARE` clause. */
   readonly hasLockingClause?: boolean;
   /**
    * The statement may use `ROW_COUNT()` or `FOUND_ROWS()` in a condition, where MySQL evaluates
@@ -162,7 +162,10 @@ export interface Statement extends Form {
   readonly setsLastInsertId?: boolean;
   /** The statement has a versioned comment that another MySQL version may read differently. */
   readonly dependsOnVersion?: boolean;
-  /** The statement defines a stored program that the gateway must list before its first use. */
+  /**
+   * The statement defines a stored program with side effects, so the gateway must reload its list
+   * of stored programs before that program is used.
+   */
   readonly changesCatalog?: boolean;
   /**
    * The byte offset at which to split a multi-statement query, so that the gateway can serve one of
@@ -170,13 +173,13 @@ export interface Statement extends Form {
    */
   readonly splitAt?: number;
   /**
-   * The description to use if the query returns a single result, which shows that its semicolons
-   * were inside a stored program's body.
+   * The classification to use instead if the query returns a single result, which shows that its
+   * semicolons were inside a stored program's body.
    */
   readonly ifSingle?: Statement;
 }
 
-/** A minimal description, for the gateway's own statements and for commands without SQL. */
+/** Builds a minimal `Statement`, for the gateway's own statements and for commands without SQL. */
 export const plainStatement = (kind: StatementKind): Statement => ({
   kind,
   uses: [],
@@ -184,7 +187,10 @@ export const plainStatement = (kind: StatementKind): Statement => ({
   reach: 'nothing',
 });
 
-/** The description that applies once the response has shown how many statements the query had. */
+/**
+ * Returns a query's final classification, once its response has shown whether it was one statement
+ * or several.
+ */
 export const executedForm = (
   statement: Statement,
   { results, error }: { readonly results: number; readonly error?: unknown },
@@ -195,10 +201,16 @@ export const executedForm = (
 export const runsHiddenSql = ({ kind, names }: Statement): boolean =>
   kind === 'other' && (names.has('call') || names.has('execute'));
 
-/** The pin reason for a statement that is not on the list of known forms. */
+/**
+ * The reason given when a session cannot move to another member because it ran an unrecognized
+ * statement.
+ */
 export const UNKNOWN_STATEMENT = 'a statement that the gateway does not know';
 
-/** The pin reason for a session whose member has the client's values of `session_track_*`. */
+/**
+ * The reason given when a session cannot move to another member because the client's
+ * `session_track_*` values have replaced the gateway's.
+ */
 export const OWN_TRACKING = 'its own session tracking';
 
 /** The assignment that `SET CHARACTER SET` makes without reporting it in session tracking. */

@@ -36,7 +36,7 @@ function simulate({ demands, speed = () => 50_000, isKnown = () => true }: Scena
 const between = (from: number, to: number, scenario: Scenario) =>
   simulate(scenario).filter(({ second }) => second >= from && second < to);
 
-test('sets no limit while a replica keeps up', () => {
+test('sets no write limit while a replica keeps up with the primary', () => {
   assert.ok(simulate({ demands: [49_000] }).every(({ isLimited }) => !isLimited));
 });
 
@@ -46,16 +46,16 @@ for (const demands of [
   [100_000, 100_000, 20_000],
   Array<number>(8).fill(20_000),
 ])
-  test(`keeps the replica busy and within the target for demands of ${demands.join(', ')}`, () => {
+  test(`keeps the replica busy and its lag within the target when gateways try to write ${demands.join(', ')} rows per second`, () => {
     for (const { backlog } of between(30, 120, { demands }))
       assert.ok(backlog > 25_000 && backlog < 75_000, String(backlog));
   });
 
-test('does not slow a gateway with only light writers', () => {
+test('does not throttle a gateway with few writes while another gateway overloads the replicas', () => {
   assert.ok(between(1, 120, { demands: [500_000, 400] }).every(({ rates }) => rates[1] === 400));
 });
 
-test('sets no limit during long DDL, and lets writes continue while its backlog is applied', () => {
+test('sets no write limit while a replica applies long DDL, and lets writes continue while it catches up', () => {
   const scenario = {
     demands: [40_000],
     speed: (second: number) => (second > 10 && second < 40 ? 0 : 50_000),
@@ -70,7 +70,7 @@ for (const [what, change] of Object.entries<Partial<Scenario>>({
   'the lag is unknown': { isKnown: (second) => second < 30 },
   'the replica gets faster': { speed: (second) => (second < 30 ? 50_000 : 200_000) },
 }))
-  test(`lifts the limit when ${what}`, () => {
+  test(`stops throttling writes when ${what}`, () => {
     const scenario = { demands: [100_000], ...change };
     assert.ok(between(10, 30, scenario).every(({ isLimited }) => isLimited));
     assert.ok(between(36, 120, scenario).every(({ isLimited }) => !isLimited));

@@ -1,4 +1,7 @@
-/** The limit never falls below this cost per second, whatever causes the lag. */
+/**
+ * The write limit never falls below this many cost units (roughly, rows) per second, whatever
+ * causes the lag.
+ */
 const MIN_LIMIT = 500;
 /**
  * If the replicas finish no transaction for this long, the write rate is not the cause of their
@@ -69,7 +72,8 @@ export class WriteLimit {
     if (speed === undefined || (this.value === undefined && at - oldest.at < targetMs / 2)) return;
     const excess = cost - oldest.cost - speed * (targetMs / 2);
     const wanted = speed - excess / Math.max(targetMs, WINDOW_MS);
-    // The constant term also moves the gateways toward equal shares.
+    // Every gateway adds the same MIN_LIMIT, which also moves them toward equal shares of the
+    // throughput.
     this.value = MIN_LIMIT + 1000 * Math.max(wanted, speed / 2);
   }
 

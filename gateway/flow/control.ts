@@ -51,7 +51,10 @@ export class FlowControl {
     if (!this.#isPolling && this.#options.targetMs() > 0) void this.#pollWhileUsed();
   }
 
-  /** @returns undefined if the session need not wait */
+  /**
+   * Delays the response to a commit while writes are throttled. Returns undefined if no delay is
+   * needed.
+   */
   delay(charge: Charge, isInterrupted: () => boolean): Promise<void> | undefined {
     const limit = this.#limit.value;
     if (limit === undefined || isInterrupted() || this.#share.admits(charge, limit))

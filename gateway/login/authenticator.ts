@@ -92,11 +92,15 @@ export class Authenticator {
     return { request: parseLogin(packet), nonce, isEncrypted };
   }
 
-  /** @throws ServerError for an internal account; ProtocolError; ConnectionLost */
+  /**
+   * Obtains the client's password, without verifying it.
+   * @throws ServerError for an internal account; ProtocolError; ConnectionLost
+   */
   async claim(client: Wire, handshake: Handshake): Promise<Claim> {
     const { request, nonce, isEncrypted } = handshake;
     const { user, collation, attributes } = request;
-    // MySQL also strips quotes from the name, and truncates it to 32 characters.
+    // MySQL strips quotes from a user name and truncates it to 32 characters, so also reject quoted
+    // or padded names, which could match an internal account.
     const name = user.toString('latin1');
     if (name === '' || /^'|\s$/.test(name) || INTERNAL_USERS.includes(name))
       throw accessDenied(user);

@@ -28,7 +28,7 @@ interface Passwords {
 }
 
 /**
- * Never rejects.
+ * Reads an account's password settings from a member. Never rejects.
  * @returns undefined if the query fails or the member lacks the account
  */
 async function readPasswords(

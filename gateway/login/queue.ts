@@ -11,7 +11,10 @@ const TURN_MS = 1000;
 /** Returns a login's priority, which can change while it waits. The lowest value goes first. */
 export type Priority = () => number;
 
-/** An open transaction precedes all of these: its priority is its position in the replay order. */
+/**
+ * Login priorities, lowest first. A session with an open transaction precedes all of these, because
+ * its priority is its position in the replay order.
+ */
 export const PRIORITY = { session: 2 ** 60, login: 2 ** 61, idle: 2 ** 62 } as const;
 
 interface Waiter {

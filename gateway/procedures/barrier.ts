@@ -14,7 +14,10 @@ export const CREATE_BARRIER_TABLE = `CREATE TABLE IF NOT EXISTS ${BARRIER_TABLE}
   gateway SMALLINT NOT NULL PRIMARY KEY,
   epoch BIGINT UNSIGNED NOT NULL)`;
 
-/** A call that arrives in a later epoch changes nothing. */
+/**
+ * Writes the current epoch to a row of the barrier table. A call that arrives after another
+ * failover changes nothing.
+ */
 const CREATE_RECORD_EPOCH = `CREATE PROCEDURE ${RECORD_EPOCH}(id SMALLINT, reached BIGINT UNSIGNED)
 BEGIN
   START TRANSACTION READ WRITE;

@@ -58,7 +58,10 @@ BEGIN
   END IF;
 END`;
 
-/** Checks an account whose password has expired, and which therefore cannot call a procedure. */
+/**
+ * Checks the host and TLS restrictions of an account whose password has expired. Its own session
+ * cannot call a procedure, so the gateway calls this one.
+ */
 const CREATE_CHECK_ACCOUNT = `CREATE PROCEDURE ${CHECK_ACCOUNT}(${ACCOUNT})
   SELECT ${HAS_HOSTS} AS hasHosts, ${NEEDS_TLS} AS needsTls,
     @@max_allowed_packet AS maxPacketBytes

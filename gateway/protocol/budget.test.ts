@@ -29,7 +29,9 @@ test('grants each reservation as soon as it fits in the budget', async () => {
   assert.deepEqual(admitted, [8, 1, 5, 4]);
 });
 
-test('a wait times out only when the queue does not advance', async ({ mock }) => {
+test('a wait for memory times out only if no earlier waiter is admitted within the timeout', async ({
+  mock,
+}) => {
   mock.timers.enable({ apis: ['setTimeout'] });
   const budget = new Budget(1, 1000);
   const first = Promise.all([A, B, C].map((owner) => budget.acquire(owner, 1)));
@@ -43,7 +45,7 @@ test('a wait times out only when the queue does not advance', async ({ mock }) =
   await assert.rejects(last, SessionEnded);
 });
 
-test('an owner that is released while it waits reserves no bytes', async () => {
+test('a memory reservation that is canceled while it waits takes no bytes from the budget', async () => {
   const budget = new Budget(1, 1000);
   await budget.acquire(A, 1);
   const waiting = budget.acquire(B, 1);

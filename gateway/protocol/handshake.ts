@@ -8,7 +8,7 @@ export const AUTH_PLUGIN = 'caching_sha2_password';
 /** The single-byte messages of `caching_sha2_password`. */
 export const AUTH = { requestPublicKey: 2, fastSuccess: 3, fullAuthentication: 4 } as const;
 
-/** utf8mb4_0900_ai_ci. */
+/** The ID of the collation utf8mb4_0900_ai_ci. */
 export const DEFAULT_COLLATION = 255;
 
 const PROTOCOL_VERSION = 10;
@@ -44,7 +44,7 @@ export function scramble(password: Buffer, nonce: Buffer): Buffer {
 export interface Greeting {
   readonly version: string;
   readonly connectionId: number;
-  /** 20 bytes, none of them NUL. */
+  /** The authentication challenge: 20 bytes, none of them NUL. */
   readonly nonce: Buffer;
   readonly hasTls: boolean;
 }

@@ -26,7 +26,7 @@ test('bytes returned by take() are not overwritten until they are given back', (
     }),
   ));
 
-test('a stream reuses one buffer if each chunk is given back', () => {
+test('a stream reuses one buffer if each chunk is released with giveBack()', () => {
   const inbox = new Inbox();
   const buffers = new Set<Buffer>();
   inbox.append(Buffer.alloc(1), 1);

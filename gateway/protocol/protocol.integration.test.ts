@@ -205,7 +205,7 @@ test('session tracking can be set after XA END', async () => {
   await connection.end();
 });
 
-test("KILL accepts the greeting's connection ID in a multi-statement query", async () => {
+test("KILL accepts the connection ID from the gateway's handshake in a multi-statement query", async () => {
   const killer = await bed.connect({ multipleStatements: true });
   const victim = await session();
   const sleeping = value(victim, 'SELECT SLEEP(60)');
@@ -314,20 +314,23 @@ test('cursors, session tracking and connection attributes across a failover', as
   await bed.killDuringCommit(() => void (written = writer.run(WRITE)));
 
   for (const { name, rest, expected, client } of continued)
-    await t.test(`keeps ${name}`, async () =>
+    await t.test(`a failover preserves ${name}`, async () =>
       assert.deepEqual(await client.run(...rest), expected),
     );
-  await t.test('closes a session when it fetches from a lost cursor', async () => {
+  await t.test('closes a session that fetches from a cursor lost in a failover', async () => {
     for (const client of lost) assert.deepEqual(await client.run(fetchRows(1)), ['closed']);
   });
-  await t.test('keeps connection attributes', async () =>
+  await t.test('a failover preserves connection attributes', async () =>
     assert.deepEqual(await attributes(), ['first', 'second']),
   );
-  await t.test('reports the GTID of the commit in flight', async () => {
-    const gtids = [earlier, gtidIn(await written), gtidIn(await writer.run(WRITE))];
-    assert.equal(new Set(gtids).size, 3);
-    assert.equal(await value(named, `SELECT GTID_SUBSET('${gtids.join()}', @@gtid_executed)`), 1);
-  });
+  await t.test(
+    'session tracking reports the GTID of a commit that was in flight during a failover',
+    async () => {
+      const gtids = [earlier, gtidIn(await written), gtidIn(await writer.run(WRITE))];
+      assert.equal(new Set(gtids).size, 3);
+      assert.equal(await value(named, `SELECT GTID_SUBSET('${gtids.join()}', @@gtid_executed)`), 1);
+    },
+  );
 });
 
 test("a reader's cursor survives replication lag, but not the loss of its replica", async () => {

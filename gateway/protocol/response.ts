@@ -52,7 +52,10 @@ async function serveFileRequest(wire: Wire, scanner: Scanner, reading: Reading):
   await sendFile(await wire.read());
 }
 
-/** Restores the advisory status flags in the packets for the client. Compute the checksum first. */
+/**
+ * Restores informational status flags, such as "no index used", in the packets for the client. They
+ * can differ in a replay, so compute the response's checksum first.
+ */
 export function withAdvisoryFlags({ packets, advisory }: Response): Packets {
   for (const { offset, flags } of advisory)
     packets.bytes.writeUInt16LE(packets.bytes.readUInt16LE(offset) | flags, offset);

@@ -25,7 +25,7 @@ export interface Request {
 
 /** The response to one command. The status and the counts are those of its last result. */
 export interface Response {
-  /** The packets for the client, except those already passed to the sink. */
+  /** The packets for the client, except those of a large result that were already streamed. */
   packets: Packets;
   error?: ServerError;
   status: number;
@@ -296,10 +296,12 @@ export class Scanner {
 
   #endRows(length: number, status: number): void {
     const { response } = this;
-    // A cursor inside a stored program sets the flag too, on ordinary results.
+    // Trust the flag only for cursor commands, because a cursor inside a stored program also sets
+    // it on ordinary results.
     const flags = status & (STATUS.cursorExists | STATUS.moreResults);
     response.hasCursor = this.#usesCursor && flags === STATUS.cursorExists;
-    // A single EOF packet follows the columns of a cursor.
+    // Clients expect a single EOF packet after the columns of a cursor, so replace the one already
+    // inserted.
     const surplus = response.hasCursor && this.#isBeforeRows ? 4 + EOF_BYTES : 0;
     this.#scanned -= surplus;
     this.#keepAdvisory(this.#scanned + EOF_STATUS_OFFSET, status);

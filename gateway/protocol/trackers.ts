@@ -46,7 +46,10 @@ export const TRACKER = {
   transaction: 5,
 } as const;
 
-/** Every response reports this variable, and it cannot be set. */
+/**
+ * The length-prefixed name of `statement_id`. Every response reports this read-only variable, so it
+ * is not treated as session state.
+ */
 const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
 
 /** Parses the ID without allocating a string, because this runs for every response. */

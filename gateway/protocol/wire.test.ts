@@ -101,7 +101,7 @@ for (const isEncrypted of [false, true])
       await assert.rejects(receiver.readCommand(MAX_PAYLOAD + 1), ProtocolError);
     });
 
-    test('frees only the commands that no session keeps, and never sends a freed command', async (t) => {
+    test("frees a large command's memory only if no session can still need it, and never sends a freed command", async (t) => {
       const { sender, receiver } = await connected(t, isEncrypted);
       const types = [COM.query, COM.execute, COM.prepare, COM.sendLongData];
       const sent = [
@@ -119,7 +119,7 @@ for (const isEncrypted of [false, true])
       assert.throws(() => receiver.send(read.slice(0, 1)), /freed/);
     });
 
-    test('inserts into a large command in place', async (t) => {
+    test('insertInto() adds bytes to a large command without copying it', async (t) => {
       const { sender, receiver } = await connected(t, isEncrypted);
       const sent = commandOf(LARGE_BYTES + 1);
       sender.send([sent]);

@@ -107,7 +107,10 @@ export class Wire {
     }
   }
 
-  /** Resolves when {@link take} is worth another try. @throws ConnectionLost, ProtocolError */
+  /**
+   * Resolves when more data may have arrived, so that the caller can retry {@link take}.
+   * @throws ConnectionLost, ProtocolError
+   */
   arrival(): Promise<void> {
     if (this.#compression !== undefined)
       return this.#compression.read().then((bytes) => this.inbox.adopt(bytes));
@@ -298,7 +301,8 @@ export class Wire {
       for (const piece of outbox.values().flatMap(piecesOf)) {
         if (this.isClosed) break;
         await new Promise((resolve) => this.#socket.write(piece, resolve));
-        // Writes to a fast peer complete at once, and would keep the other sessions waiting.
+        // Yield to the event loop: writes to a fast peer complete at once, and would starve other
+        // sessions.
         await nextTurn();
       }
     } catch {
@@ -352,16 +356,20 @@ export class Wire {
   }
 
   #received(): void {
-    // `arrival` resumes the socket for as long as a packet is incomplete.
+    // Pausing cannot stall a larger packet, because `arrival` resumes the socket until it is
+    // complete.
     if (this.inbox.length > HIGH_WATER_BYTES) this.#pause();
     this.#notify();
   }
 
-  /** A paused socket does not report a reset, but a write to it fails, even an empty one. */
+  /**
+   * Pauses the socket, and probes it with empty writes, because a paused socket reports a reset
+   * only when a write fails.
+   */
   #pause(): void {
     this.#isPaused = true;
     this.#socket.pause();
-    // TLS discards the error of an empty write.
+    // Do not probe a TLS socket, because TLS discards the error of an empty write.
     if ('encrypted' in this.#socket) return;
     this.#probe ??= setInterval(() => {
       const socket = this.#socket;

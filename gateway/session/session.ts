@@ -47,7 +47,7 @@ export class GatewaySession {
     [this.#gatewayContext, this.#arrival, this.#client] = [gatewayContext, arrival, arrival.client];
   }
 
-  /** Never rejects. */
+  /** Logs the client in, and serves its commands until the connection ends. Never rejects. */
   async run(): Promise<void> {
     const client = this.#client;
     const { version, id } = this.#arrival;

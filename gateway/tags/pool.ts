@@ -1,8 +1,8 @@
 import { commitsIn, type Survey } from './survey.ts';
 
 /**
- * A new survey runs once this many tags have an unknown commit count, or this fraction of all tags
- * if that is more.
+ * Commit counts are read from the primary again once this many GTID tags have an unknown count, or
+ * this fraction of all tags if that is more.
  */
 const BATCH = { tags: 16, part: 1 / 16 };
 
@@ -20,15 +20,20 @@ export const NO_TAG: Tag = { name: '', commits: 0 };
  * even for other accounts.
  */
 export class TagPool {
-  /** The survey that was taken before any session had a tag from this pool. */
+  /**
+   * The state of all GTID tags on the primary, read before any session had a tag from this pool.
+   */
   readonly survey: Survey;
-  /** The first survey of a later epoch. It has the final counts, and precedes any reuse of the tags. */
+  /**
+   * The state of the GTID tags as first read on a later primary, before any tag was reused. It has
+   * the final commit counts of this pool's tags.
+   */
   successor: Survey | undefined;
   readonly #takeSurvey: () => Promise<Survey>;
   readonly #free: Tag[] = [];
   /** Tags whose last session may have unreported commits, or may still commit. */
   readonly #uncounted = new Set<string>();
-  /** The number of uncounted tags that were released since the last survey. */
+  /** The number of tags released with an unknown commit count since the counts were last read. */
   #unsurveyed = 0;
   #recount: Promise<void> | undefined;
   #size = 0;
@@ -38,7 +43,10 @@ export class TagPool {
     this.#takeSurvey = takeSurvey;
   }
 
-  /** Never rejects. @returns {@link NO_TAG} without a lease */
+  /**
+   * Takes a free GTID tag for a session. Never rejects.
+   * @returns {@link NO_TAG} if this gateway has no lease on the primary
+   */
   async take(): Promise<Tag> {
     const { lease } = this.survey;
     if (lease === undefined) return NO_TAG;

@@ -39,7 +39,10 @@ export async function takeSurvey(
   };
 }
 
-/** How many transactions of a source the primary has. @returns undefined if their numbers have a gap */
+/**
+ * Counts the primary's transactions with a given server UUID and GTID tag.
+ * @returns undefined if their numbers have a gap
+ */
 export function commitsIn({ executed }: Survey, { serverUuid, tag }: Source): number | undefined {
   const [interval, next] = executed.get(`${serverUuid}:${tag}`) ?? [];
   if (interval === undefined) return 0;

@@ -8,7 +8,8 @@ import { takeSurvey, type Survey } from './survey.ts';
 
 const RETRY_MS = 100;
 /**
- * Logins wait at most this long for a lease, so clients can read from a primary whose commits hang.
+ * Logins wait at most this long for the gateway's lease row to be written, so that clients can
+ * still read from a primary whose commits hang.
  */
 const ACQUIRE_MS = 5000;
 
@@ -16,7 +17,10 @@ const ACQUIRE_MS = 5000;
 export class Tags {
   readonly #topology: Topology;
   readonly #lease: Lease;
-  /** The pools without a successor, and their epochs. */
+  /**
+   * The tag pools whose final commit counts have not yet been read on a later primary, with their
+   * epochs.
+   */
   readonly #open = new Map<TagPool, number>();
   #epoch = 0;
   #opening: Promise<TagPool> | undefined;

@@ -22,7 +22,7 @@ export const CDC = { user: 'capture', password: 'capture-password' };
 
 /** A binary log client that reads only on demand, and cannot read compressed transactions. */
 export class BinlogClient extends Backend {
-  /** Each `<<token>>` in the inserted rows. */
+  /** The values that tests wrote as `<<token>>`, in the order of the insert events received. */
   readonly tokens: string[] = [];
   readonly types: number[] = [];
   position: BinlogPosition = { file: '', offset: 0 };

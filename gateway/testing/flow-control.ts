@@ -32,7 +32,10 @@ async function slowDown({ port }: TestMember, seconds: number, t: TestContext): 
   read().catch(() => undefined);
 }
 
-/** Requires that only gateway 0 is running. Leaves flow control turned off. */
+/**
+ * Tests that flow control delays heavy writers while the replicas lag. Requires that only gateway 0
+ * is running, and leaves flow control turned off.
+ */
 export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   const primary = await bed.primary();
   const light = await session(
@@ -60,8 +63,8 @@ export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   await first.query(updateOf(ROWS));
   assert.deepEqual(await throttling(), [{ shard: 0, sessions: 0 }]);
   const commit = outcomeOf(first.query('COMMIT'));
-  // These writes need the first writer's row locks. They would finish after it if their delays were
-  // not interrupted.
+  // These two writes need the first writer's row locks, which must be free during its delay. Their
+  // own delays would outlast it, but a KILL and a disconnect cut them short.
   const write = outcomeOf(killed.query(updateOf(ROWS / 4)));
   void outcomeOf(leaving.query(updateOf(ROWS / 4)));
   await untilDelayed(3);

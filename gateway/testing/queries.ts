@@ -18,7 +18,9 @@ export async function run(
 export const isClosed = (error: { fatal?: boolean; message: string }): boolean =>
   error.fatal === true || /closed state/.test(error.message);
 
-/** `ok`, `closed`, or the error number. */
+/**
+ * Reduces a query's outcome to `ok`, `closed` (the connection ended), or the MySQL error number.
+ */
 export const outcomeOf = (sent: Promise<unknown>): Promise<string | number | undefined> =>
   sent.then(
     () => 'ok',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-test("the mutation that the release check uses still matches the gateway's source", async () => {
+test("the bug that the release check injects into commit recovery still applies to the gateway's source", async () => {
   await import('./without-resolution.ts');
   await assert.doesNotReject(import('../session/recovery/transfer.ts'));
 });

@@ -44,7 +44,7 @@ test('the token file accepts comments, quotes, several separators and a client w
   assert.equal(clients.get(B), 'shop');
 });
 
-test('invalid lines and shared tokens grant no access, and warnings do not quote them', () => {
+test('invalid token file lines and tokens shared by two clients grant no access, and warnings do not quote them', () => {
   const { clients, problems } = parseTokenFile(
     [A, 'x: short', `holdfast: ${A}`, `y: ${A}`, `z: ${A} ${B}`].join('\n'),
   );
@@ -76,7 +76,7 @@ test('anonymous clients keep the idempotency key format of earlier releases', as
   assert.equal((await send('POST')).body, '["client","POST","/api/property","42"]');
 });
 
-test('on loopback, a browser can write only through a local name or from a listed origin', async (t) => {
+test('if the API listens on loopback, a browser can write only through localhost or an IP address, or from an allowed CORS origin', async (t) => {
   const send = await serve(t, { corsOrigins: ['http://app.test'] });
   const from = async (host: string) =>
     (await send('DELETE', { host, origin: `http://${host}` })).status;

@@ -3,7 +3,10 @@ import type { AuthMode } from '../../config/sections/api.ts';
 import { Problem } from '../http/errors.ts';
 import type { Tokens } from './tokens.ts';
 
-/** nginx's rate limit reads the header in the same way (servers/nginx/access.ts). */
+/**
+ * Matches an Authorization header. Keep it in sync with servers/nginx/access.ts, where the rate
+ * limit parses the same header.
+ */
 const BEARER = /^bearer +(\S+)$/i;
 
 /**
@@ -14,7 +17,9 @@ const PROBES = new Set(['/healthz', '/readyz', '/startupz']);
 export const isWrite = ({ method }: Context): boolean =>
   !['GET', 'HEAD', 'OPTIONS'].includes(method);
 
-/** A CORS preflight never has credentials. */
+/**
+ * Whether a request needs a token. OPTIONS never does, because a CORS preflight has no credentials.
+ */
 const isProtected = (ctx: Context, mode: AuthMode): boolean =>
   isWrite(ctx) || (mode === 'all' && ctx.method !== 'OPTIONS' && !PROBES.has(ctx.path));
 
@@ -31,7 +36,10 @@ const unauthorized = (code: 'TOKEN_REQUIRED' | 'INVALID_TOKEN'): Problem =>
     },
   });
 
-/** Responds with 401, or sets `ctx.state.client`. It must precede every cache. */
+/**
+ * Middleware that verifies the bearer token and sets `ctx.state.client`, or responds with 401. It
+ * must run before every cache, so that cached responses are protected too.
+ */
 export const authenticate =
   (mode: Exclude<AuthMode, 'none'>, tokens: Tokens): Middleware =>
   (ctx, next) => {

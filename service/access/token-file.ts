@@ -12,7 +12,7 @@ export interface TokenFile {
 
 const LINE = /^([\w.@-]{1,64})(?:\s*:|\s*=(?=.)|\s)(.*)$/;
 
-/** The syntax of RFC 6750. */
+/** A bearer token in the syntax of RFC 6750, 16 to 512 characters long. */
 const TOKEN = /^(?=.{16,512}$)[\w.~+/-]+=*$/;
 
 /** @returns the client and its tokens, or why the line is invalid */

@@ -23,7 +23,7 @@ function history(
 const chance = double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 const chances = array(chance, { minLength: 40, maxLength: 90 });
 
-test('if affects() is false for a change, the response stays the same', () => {
+test('a cached response is still correct after any row change for which affects() is false', () => {
   const seen = { affected: 0, spared: 0, needless: 0 };
   check(
     property(chances, constantFrom(...KEYS), (drawn, key) => {
@@ -43,7 +43,7 @@ test('if affects() is false for a change, the response stays the same', () => {
   assert.ok(seen.affected > 5000 && seen.spared > 20_000, JSON.stringify(seen));
 });
 
-test('changes that individually do not affect a response do not affect it in combination', () => {
+test('row changes that each leave a cached response valid also leave it valid in combination', () => {
   check(
     property(chances, constantFrom(...KEYS), nat(29), (drawn, key, from) => {
       const steps = history(drawn).slice(from);

@@ -25,7 +25,7 @@ test('a cached response is fresh until a later change affects it', () => {
   assert.equal(changes.isUpToDate(pageOf(2, at(11))), true, 'another table');
 });
 
-test('a cached response is stale if it predates the known changes or is from another epoch', () => {
+test('a cached response is stale if it predates the retained row changes or was read under another primary', () => {
   assert.equal(changes.isUpToDate(pageOf(1, at(9))), false);
   changes.restart(at(1, 2));
   assert.equal(changes.isUpToDate(pageOf(1, at(50))), false);
@@ -36,7 +36,7 @@ test('a cached response is stale if it predates the known changes or is from ano
   );
 });
 
-test('a repeatedly checked response stays fresh until a change affects it', () => {
+test('a repeatedly checked cached response stays fresh until a row change affects it', () => {
   const page = pageOf(1, at(11));
   for (let n = 12; n < 20; n += 1) {
     changes.learn([change(n)], at(n));
@@ -46,13 +46,13 @@ test('a repeatedly checked response stays fresh until a change affects it', () =
   assert.equal(changes.isUpToDate(page), false);
 });
 
-test('evicts the oldest changes, which makes the responses that predate them stale', () => {
+test('evicting the oldest row changes from memory makes the cached responses that predate them stale', () => {
   for (let n = 11; n <= 100_010; n += 1) changes.learn([change(n)], at(n));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(60_000))), true);
 });
 
-test('a frequently read response survives the eviction of changes, but not restart()', () => {
+test('a frequently read cached response stays fresh when old row changes are evicted, but not after restart()', () => {
   const often = pageOf(1, at(10));
   const once = pageOf(11, at(10));
   assert.equal(changes.isUpToDate(once), true);

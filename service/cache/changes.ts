@@ -85,7 +85,10 @@ interface Learned {
   readonly by: Position;
 }
 
-/** The number of changes to retain. A response that is not read for this many becomes stale. */
+/**
+ * The number of row changes to keep in memory. A cached response becomes stale if this many changes
+ * arrive without it being read.
+ */
 const MOST = 50_000;
 
 /** The recent changes from the change feed. They determine whether a cached response is stale. */

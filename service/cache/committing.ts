@@ -2,7 +2,10 @@ import { type Position, hasTagged, withTagged } from '../../mysql-client/index.t
 
 /** The primary's `gtid_owned` and `gtid_executed`, read in this order. */
 interface GtidState {
-  /** Such as `uuid:17#45:18#46` and `uuid:tag:3#47`: each number is followed by its thread. */
+  /**
+   * The GTIDs that are being committed, such as `uuid:17#45:18#46` or `uuid:tag:3#47`. Each
+   * transaction number is followed by `#` and its thread ID.
+   */
   readonly owned: string;
   readonly executed: string;
 }

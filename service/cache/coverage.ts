@@ -5,7 +5,10 @@ import type { Row } from '../../mysql-client/index.ts';
 export const triggerNames = (table: string): readonly string[] =>
   ['insert', 'first', 'update', 'delete'].map((suffix) => `${table}_${suffix}`);
 
-/** Listing triggers takes the TRIGGER privilege, which the service must not have. */
+/**
+ * Lists the triggers with the definer's privileges. Listing them directly needs the TRIGGER
+ * privilege, which the service must not have.
+ */
 export const TRIGGERS_PROCEDURE = `CREATE PROCEDURE IF NOT EXISTS list_triggers_v1()
   READS SQL DATA SQL SECURITY DEFINER
   BEGIN

@@ -6,7 +6,7 @@ import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { waitFor } from '../../proof/harness/wait.ts';
 import { addressOf, followAddresses } from './discovery.ts';
 
-test('picks up an address file that appears later, and keeps the addresses while the file is invalid', async (t) => {
+test('picks up a Redis address file that is created after startup, and keeps the last addresses while the file is invalid', async (t) => {
   const directory = temporaryDirectory('holdfast-discovery-');
   const file = join(directory, 'servers');
   const lists: string[] = [];

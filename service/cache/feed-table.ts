@@ -55,7 +55,8 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
     `CREATE TRIGGER ${table}_${name} ${when} ON ${quoted(table)} FOR EACH ROW BEGIN ${action} END`,
   ];
   return [
-    // In a BEFORE INSERT trigger, NEW.id is 0 if MySQL will generate the id.
+    // Record only inserts with an explicit id. Before the insert, NEW.id is 0 if MySQL will
+    // generate it.
     trigger('insert', 'BEFORE INSERT', `IF NEW.id <> 0 THEN ${created} END IF;`),
     trigger('first', 'AFTER INSERT', `IF NEW.id = 1 THEN ${created} END IF;`),
     // An update that changes the id counts as a delete and an insert.
@@ -68,7 +69,10 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   ].flat();
 }
 
-/** After a TRUNCATE, ids start at 1 again. The trigger `first` reports that row. */
+/**
+ * Whether a change inserts the row with id 1. That may follow a TRUNCATE, which restarts the ids
+ * but fires no trigger itself.
+ */
 export const isFirstRow = ({ id, from }: Change): boolean => id === 1 && from === undefined;
 
 /**

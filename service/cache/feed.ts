@@ -140,12 +140,13 @@ export class Feed {
   /** Whether the feed has every write that was acknowledged more than a second ago. */
   isFresh(): boolean {
     const { topology, clock } = this.#options;
-    // Polls of a deposed primary no longer count once its successor is found.
+    // Require the last poll to be from the current primary, because a deposed one lacks newer
+    // writes.
     const isSame = this.#primary !== undefined && this.#primary.epoch === topology.primary()?.epoch;
     return isSame && clock.now() - this.#askedAt <= FRESH_MS && topology.isCurrent();
   }
 
-  /** True when every change up to this write is known. */
+  /** Whether the feed has received every change up to the replication position of this write. */
   knows(write: Position | undefined): boolean {
     return write === undefined || comparePositions(this.#known, write) >= 0;
   }
@@ -260,7 +261,8 @@ export class Feed {
 
   #learn({ changes, triggers, before, after, latest }: FeedResult, isAnother: boolean): void {
     const now = this.#options.clock.now();
-    // A new primary may lack unacknowledged changes, and reuse their sequence numbers.
+    // Start over if the poll hit its row limit, or on a new primary, which may lack unacknowledged
+    // changes and reuse their sequence numbers.
     const isNew = isAnother || changes.some(({ length }) => length === MOST_CHANGES);
     const missed = this.#options.tables.filter(({ table }) =>
       this.#coverage.update(table, triggers, this.#tables.get(table)?.cascades ?? false),

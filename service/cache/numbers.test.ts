@@ -16,7 +16,7 @@ test('skipped sequence numbers form a gap, which closes as they arrive', () => {
   assert.deepEqual(gapsOf(numbers), ['7-7 at 20']);
 });
 
-test('giveUp() removes a gap, so that it is no longer polled', () => {
+test("giveUp() removes a gap in the change feed's sequence numbers, so that it is no longer polled", () => {
   const numbers = new Numbers();
   numbers.restart([], 0);
   numbers.arrived([2, 4], 10);
@@ -24,7 +24,7 @@ test('giveUp() removes a gap, so that it is no longer polled', () => {
   assert.deepEqual(gapsOf(numbers), ['3-3 at 10']);
 });
 
-test('restart() drops old gaps and tracks only gaps after its first number', () => {
+test('restart() drops old sequence gaps, and tracks only gaps after the first number passed to it', () => {
   const numbers = new Numbers();
   numbers.arrived([2, 4], 10);
   numbers.restart([100, 102], 20);

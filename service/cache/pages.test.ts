@@ -28,7 +28,7 @@ const pagesIn = (store: PageStore): Pages =>
     metrics: { hit: () => undefined, filled: () => undefined },
   });
 
-test('saves a response in the store, replacing a value that cannot be parsed', async () => {
+test('an unparsable value in the shared cache counts as a miss, and is overwritten with the new response', async () => {
   let stored: string | undefined = 'set manually';
   const pages = pagesIn({
     get: () => Promise.resolve(stored),
@@ -51,7 +51,7 @@ test('saves a response in the store, replacing a value that cannot be parsed', a
   assert.deepEqual(await read(), { ...made, source: 'cache' });
 });
 
-test('an update of an earlier row invalidates an offset page only if its SQL filters', async () => {
+test('updating a row before a cached offset page invalidates the page only if its query has a filter', async () => {
   const pages = pagesIn({ get: () => Promise.resolve(undefined), put: () => undefined });
   const list = fillList({ start: 20, limit: 10 }, new Cursors('a secret for tests only'));
   const filtered: Fill = (select) =>

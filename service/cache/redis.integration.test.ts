@@ -76,7 +76,7 @@ const keeps = (store: ReturnType<typeof createStore>, key: string): Promise<void
   });
 
 test(
-  'the store writes to the master over TLS, and the master replicates over TLS',
+  'the response cache writes to the Redis master over TLS, and the master replicates over TLS',
   LIMIT,
   async () => {
     await keeps(storeWith({ REDIS_SENTINELS: `localhost:${sentinel.port}` }), 'by-sentinel');
@@ -90,31 +90,38 @@ test(
 );
 
 for (const layer of ['double', 'sharded'])
-  test(`the store connects over TLS with CACHE=${layer}`, LIMIT, async () => {
+  test(`the response cache connects to Redis over TLS with CACHE=${layer}`, LIMIT, async () => {
     const REDIS_SERVERS = `localhost:${master.port}`;
     await keeps(storeWith({ CACHE: layer, REDIS_SERVERS }), layer);
   });
 
-test('the store works with 30 ms of latency, and gives up on a hung server', LIMIT, async () => {
-  let isHung = false;
-  const forward = (from: Socket, to: Socket): Socket =>
-    from
-      .on('data', (data: Buffer) => setTimeout(() => isHung || to.write(data), 15))
-      .on('error', () => to.destroy());
-  const proxy = createServer((near) => {
-    const far = createConnection({ host: 'localhost', port: master.port });
-    forward(near, far);
-    forward(far, near);
-  }).listen(0, 'localhost');
-  await once(proxy, 'listening');
-  const REDIS_SERVERS = `localhost:${(proxy.address() as AddressInfo).port}`;
-  const store = storeWith({ CACHE: 'sharded', REDIS_SERVERS });
-  await keeps(store, 'far away');
-  isHung = true;
-  // Timers fire in order, however busy the machine is.
-  assert.equal(await Promise.race([store.get('far away'), sleep(500, 'still waiting')]), undefined);
-  proxy.close();
-});
+test(
+  'the response cache works with 30 ms of Redis latency, and treats a hung server as a miss',
+  LIMIT,
+  async () => {
+    let isHung = false;
+    const forward = (from: Socket, to: Socket): Socket =>
+      from
+        .on('data', (data: Buffer) => setTimeout(() => isHung || to.write(data), 15))
+        .on('error', () => to.destroy());
+    const proxy = createServer((near) => {
+      const far = createConnection({ host: 'localhost', port: master.port });
+      forward(near, far);
+      forward(far, near);
+    }).listen(0, 'localhost');
+    await once(proxy, 'listening');
+    const REDIS_SERVERS = `localhost:${(proxy.address() as AddressInfo).port}`;
+    const store = storeWith({ CACHE: 'sharded', REDIS_SERVERS });
+    await keeps(store, 'far away');
+    isHung = true;
+    // This race is not flaky: the read's shorter timeout fires first, however busy the machine is.
+    assert.equal(
+      await Promise.race([store.get('far away'), sleep(500, 'still waiting')]),
+      undefined,
+    );
+    proxy.close();
+  },
+);
 
 test('Redis and Sentinel do not respond to plaintext commands', LIMIT, async () => {
   for (const server of [master, sentinel]) {
@@ -127,7 +134,7 @@ test('Redis and Sentinel do not respond to plaintext commands', LIMIT, async () 
   }
 });
 
-test('reloading the certificate keeps existing connections open', LIMIT, async () => {
+test('Redis keeps existing connections open when it reloads its certificate', LIMIT, async () => {
   const client = ask(master);
   assert.equal(await client.ping(), 'PONG');
   renew('elsewhere');

@@ -14,7 +14,7 @@ test('five shards get about a fifth of the keys each', () => {
   );
 });
 
-test('a new shard takes keys from the others, and no other key moves', () => {
+test('adding a cache shard moves keys only to the new shard', () => {
   const moved = KEYS.filter((key) => shardOf(key, 3) !== shardOf(key, 4));
   assert.deepEqual(new Set(moved.map((key) => shardOf(key, 4))), new Set([3]));
 });

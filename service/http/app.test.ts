@@ -89,14 +89,18 @@ test('a matching If-None-Match gets 304, with X-Accel-Expires for nginx', LIMIT,
   }
 });
 
-test('a possibly stale response is sent in full, without X-Accel-Expires', LIMIT, async (t) => {
-  const { get } = await serve(t, {
-    read: () => Promise.resolve(pageOf('[1]', { freshness: 'no-primary' })),
-  });
-  const { status, body, headers } = await get(KNOWN);
-  assert.deepEqual([status, body, headers['x-freshness']], [200, '[1]', 'no-primary']);
-  assert.equal(headers['x-accel-expires'], undefined);
-});
+test(
+  'a possibly stale response gets 200 instead of 304, and no X-Accel-Expires, so nginx does not cache it',
+  LIMIT,
+  async (t) => {
+    const { get } = await serve(t, {
+      read: () => Promise.resolve(pageOf('[1]', { freshness: 'no-primary' })),
+    });
+    const { status, body, headers } = await get(KNOWN);
+    assert.deepEqual([status, body, headers['x-freshness']], [200, '[1]', 'no-primary']);
+    assert.equal(headers['x-accel-expires'], undefined);
+  },
+);
 
 test('a possibly stale 404 has the X-Freshness header', LIMIT, async (t) => {
   for (const freshness of ['no-primary', undefined] as const) {
@@ -108,7 +112,7 @@ test('a possibly stale 404 has the X-Freshness header', LIMIT, async (t) => {
 });
 
 test(
-  "passes the client's last write and Cache-Control: no-cache to the cache",
+  'passes the position in the read-your-writes cookie and Cache-Control: no-cache to the response cache',
   LIMIT,
   async (t) => {
     const calls: unknown[] = [];
@@ -129,7 +133,7 @@ test(
 );
 
 test(
-  'hands a read back to nginx when no member is reachable, for up to six seconds',
+  'if no MySQL member is reachable, tells nginx to retry the read on another process, for up to six seconds',
   LIMIT,
   async (t) => {
     const responseTo = async (reason: Error, waited?: string): Promise<unknown> => {

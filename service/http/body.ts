@@ -7,17 +7,22 @@ import { decode, parseJson, refuseDuplicateFields } from './json.ts';
 /** U+FFFD, which the parser substitutes for invalid UTF-8. A client may also send it literally. */
 const REPLACEMENT = '\uFFFD';
 
-/** The typings lack `onProtoPoisoning`. The validator refuses `__proto__` as an unknown field. */
+/**
+ * The body parser's options. Its typings lack `onProtoPoisoning`, which is safe to ignore because
+ * the validator refuses `__proto__` as an unknown field.
+ */
 const OPTIONS: NonNullable<Parameters<typeof bodyParser>[0]> & { onProtoPoisoning: 'ignore' } = {
   enableTypes: ['json'],
-  // checkContentType() has already accepted the content type.
+  // Parse every body as JSON, because checkContentType() has already accepted the content type.
   detectJSON: () => true,
   jsonLimit: `${LIMITS.body}b`,
-  // `[]` and `7` are JSON: the validator responds with 422, not 400.
+  // Parse any JSON value, such as `7`, so that a non-object gets the validator's 422 instead of a
+  // 400.
   strict: false,
   onProtoPoisoning: 'ignore',
   onerror: (error) => {
-    // The body may be in another encoding: readJson() decodes it again.
+    // Ignore syntax errors here: the body may be in another encoding, so readJson() decodes it
+    // again.
     if (!(error instanceof SyntaxError)) throw toProblem(error);
   },
 };
@@ -42,9 +47,15 @@ export async function readJson(ctx: Context): Promise<unknown> {
   return value;
 }
 
-/** A patch document is JSON too, but reading it as a whole resource would erase fields. */
+/**
+ * The accepted JSON media types. Patch types are excluded, because reading a patch as a whole
+ * resource would erase fields.
+ */
 const JSON_TYPE = /^(?:(?:application|text)\/json|application\/(?!.*patch)[\w.-]+\+json)$/;
-/** What curl and fetch() send by default. Browsers send these without a CORS preflight. */
+/**
+ * The content types that curl and fetch() send by default. They are refused from other origins,
+ * because browsers send them without a CORS preflight.
+ */
 const DEFAULT_TYPES = new Set(['', 'text/plain', 'application/x-www-form-urlencoded']);
 const UNICODE = /^(?:utf-?8|utf-?16(?:[lb]e)?|(?:us-)?ascii)$/;
 const LATIN_1 = /^(?:iso-8859-1|latin-?1|windows-1252|cp1252)$/;
@@ -67,7 +78,10 @@ function checkContentType(ctx: Context): { readonly isLatin1: boolean } {
   return { isLatin1 };
 }
 
-/** Only browsers send these headers, and no script can change them. */
+/**
+ * Whether a browser sent the request from another origin, according to `Sec-Fetch-Site` or
+ * `Origin`, which scripts cannot forge.
+ */
 function isCrossOrigin(ctx: Context): boolean {
   const site = ctx.get('sec-fetch-site');
   if (site !== '') return site !== 'same-origin' && site !== 'none';
@@ -86,7 +100,7 @@ const crossOrigin = (): Problem =>
     headers: ACCEPT,
   });
 
-/** The rest of the body is not read, so the connection closes after the response. */
+/** The 413 response. It closes the connection, because the rest of the body is not read. */
 const tooLarge = (): Problem =>
   new Problem(413, {
     detail: `The request body exceeds the limit of ${LIMITS.body} bytes`,

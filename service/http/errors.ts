@@ -121,7 +121,10 @@ const INTERNAL: Mapped = [
   'Internal error. Search the log for the ID in the X-Request-Id header',
 ];
 
-/** Any error that is not listed here is a bug. */
+/**
+ * Maps a read timeout or a constraint violation to its HTTP response. Any other error is a bug, and
+ * gets 500.
+ */
 function toProblem(cause: unknown): Problem {
   if (cause instanceof Unavailable)
     return notNow('The database did not respond in time. Retry the request', cause, 'READ_TIMEOUT');

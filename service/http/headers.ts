@@ -46,7 +46,9 @@ export const requestIdOf = (headers: IncomingHttpHeaders): string =>
 
 const PRINTABLE = /^[\x20-\x7E]{1,255}$/;
 
-/** A string of RFC 8941, the form that the IETF draft of Idempotency-Key prescribes. */
+/**
+ * Matches a quoted string (RFC 8941), the form that the IETF draft prescribes for Idempotency-Key.
+ */
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/;
 
 /**
@@ -77,7 +79,8 @@ export function requestKeys({ method, path, headers, state }: Context): {
     const detail = 'Idempotency-Key must be 1 to 255 printable ASCII characters';
     throw new Problem(400, { code: 'INVALID_HEADER', detail });
   }
-  // If the unquoted key is itself quoted, it gets no alias, which would collide with another key.
+  // A quoted key is also claimed without its quotes, unless that form is itself quoted and would
+  // collide with another key.
   const hasAlias = key !== given && !QUOTED.test(key);
   return { once: name('client', given), ...(hasAlias && { alias: name('client', key) }) };
 }
@@ -93,12 +96,15 @@ export interface Preconditions {
  * @throws Problem 400 for a value that is neither `*` nor a list of ETags
  */
 export const readPreconditions = (headers: IncomingHttpHeaders): Preconditions => ({
-  // A weak ETag never matches here (RFC 9110, 13.1.1).
+  // Strip the weak prefix only for If-None-Match: a weak ETag never satisfies If-Match (RFC 9110,
+  // 13.1.1).
   ifMatch: readEtags('If-Match', headers['if-match']),
   ifNoneMatch: readEtags('If-None-Match', headers['if-none-match']?.replaceAll('W/"', '"')),
 });
 
-/** A comma within quotes is part of an ETag. */
+/**
+ * Matches one ETag in a list. Splitting at commas would not work, since an ETag may contain one.
+ */
 const ETAG = /(?:W\/)?"[^"]*"/g;
 const OURS = /^"([0-9a-f]{32})"$/;
 
@@ -122,7 +128,7 @@ function readEtags(name: string, header: string | undefined): '*' | readonly str
   return etags.flatMap((etag) => OURS.exec(etag)?.[1]?.toUpperCase() ?? []);
 }
 
-/** `AB…` → `"ab…"`. */
+/** Formats a hexadecimal hash as an ETag header value: lowercase, in double quotes. */
 export const quoteEtag = (hex: string): string => `"${hex.toLowerCase()}"`;
 
 /**

@@ -10,7 +10,7 @@ import { Problem, invalid, pointerTo } from './errors.ts';
 export function decode(bytes: Buffer, isLatin1: boolean): string {
   const encoding = utf16Of(bytes) ?? (isLatin1 && !isUtf8(bytes) ? 'windows-1252' : 'utf-8');
   try {
-    // Also removes a byte order mark.
+    // TextDecoder also removes a byte order mark, which JSON.parse would reject.
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
     const detail =
@@ -20,7 +20,10 @@ export function decode(bytes: Buffer, isLatin1: boolean): string {
   }
 }
 
-/** JSON begins with an ASCII character, so UTF-16 is recognizable without a byte order mark. */
+/**
+ * Detects UTF-16 by a byte order mark, or by the zero byte in JSON's first character, which is
+ * ASCII.
+ */
 function utf16Of([first, second]: Buffer): string | undefined {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
   return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : undefined;
@@ -78,7 +81,8 @@ function hasUnexpectedToken(prefix: string): boolean {
 const TOKENS = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g;
 
 /**
- * `JSON.parse` silently keeps the last of two top-level members with the same name.
+ * Rejects a body with a duplicate top-level field, of which `JSON.parse` would silently keep the
+ * last.
  * @param text valid JSON
  * @throws Problem 422 that names the field
  */

@@ -49,7 +49,7 @@ test('a 304 response always gives nginx a new expiry time', () => {
     assert.equal(ttl.until(requestFor('/a', UNTIL), 304, 0), UNTIL);
 });
 
-test('without a valid X-Edge-Until there is no X-Accel-Expires', () => {
+test('a response gets no X-Accel-Expires unless nginx sent a valid expiry time in X-Edge-Until', () => {
   for (const until of [undefined, '', '1765951200', '@', '@1e9', `${UNTIL}, ${UNTIL}`])
     assert.equal(new NginxTtl().until(requestFor('/a', until), 304, 0), undefined, until);
 });

@@ -28,7 +28,7 @@ const STOP = {
 /** The characters allowed unencoded in a URL. Node's parser throws on some of the others. */
 const URL_CHARACTERS = /^[!"$-~]+$/;
 
-/** The problem that nginx would respond with. */
+/** Builds the same error response that nginx sends for this status. */
 const standard = (status: keyof typeof HTTP_PROBLEMS): Problem =>
   new Problem(status, { detail: HTTP_PROBLEMS[status].detail });
 

@@ -57,7 +57,7 @@ const outcomeOf = ({ status, headers }: ApiResponse): unknown => [
 ];
 
 test(
-  'hands a waiting write back to nginx after one second, unless its deadline is near',
+  'a write that has waited one second for a primary is handed back to nginx for a retry, unless its deadline is near',
   LIMIT,
   async (t) => {
     const post = await serve(t, new AbortController().signal);
@@ -74,7 +74,7 @@ test(
 );
 
 test(
-  'at shutdown, hands waiting writes back to nginx immediately, but not those that arrive later',
+  'at shutdown, writes that are waiting for a primary go back to nginx for a retry at once, but later arrivals wait as usual',
   LIMIT,
   async (t) => {
     const stopping = new AbortController();

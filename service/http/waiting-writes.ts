@@ -12,7 +12,8 @@ import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
 
 /**
- * A waiting write is not handed back to nginx if less time than this remains until its deadline.
+ * A write that waits for a primary is not handed back to nginx for a retry if less time than this
+ * remains until its deadline.
  */
 const LAST_MS = 1500;
 
@@ -69,7 +70,7 @@ export const createWrite =
     } catch (cause) {
       if (cause instanceof KeyReused) throw keyReused(cause);
       if (!deadline.signal.aborted) throw cause;
-      // nginx sends the same request, with its body and id, to the next process.
+      // This header makes nginx resend the request, with the same body and ID, to the next process.
       if (goesBack || stop?.aborted) ctx.set(HTTP.accelRedirect, HTTP.againLocation);
       throw notNow(UNKNOWN, cause, 'WRITE_UNCONFIRMED');
     }

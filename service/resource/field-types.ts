@@ -23,9 +23,9 @@ export interface Field<
    * @returns undefined when the text cannot be parsed
    */
   readonly fromText?: (text: string) => T | Unreadable | undefined;
-  /** Valid value → stored value. */
+  /** Converts a valid input value to the value to store in MySQL. */
   toStored?(value: T): T;
-  /** Stored value → value in responses. */
+  /** Converts a stored value to its form in responses. */
   toAnswer?(stored: T): T;
 }
 
@@ -85,7 +85,7 @@ export const count = (description: string): Optional<number> => ({
   toStored: withoutSign,
 });
 
-/** 15 digits are the most that a JSON number keeps exactly. */
+/** The largest allowed amount. It has 15 digits, the most that a JSON number keeps exactly. */
 const MOST_AMOUNT = 9_999_999_999_999.99;
 
 /** An amount with up to two decimals. */
@@ -140,7 +140,10 @@ function isInCalendar(day: string): boolean {
   return !Number.isNaN(date.getTime()) && date.toISOString().startsWith(day);
 }
 
-/** RFC 3339: day, time, fraction, offset. */
+/**
+ * Patterns for an RFC 3339 timestamp: `MINUTE` matches HH:MM, and `ISO` captures the date, the time
+ * and the offset.
+ */
 const MINUTE = String.raw`(?:[01]\d|2[0-3]):[0-5]\d`;
 const ISO = new RegExp(
   String.raw`^(\d{4}-\d\d-\d\d)T(${MINUTE}:[0-5]\d)(?:\.\d{1,9})?(Z|[+-]${MINUTE})$`,
@@ -156,11 +159,11 @@ export function storedTime(text: string): string | undefined {
   const [, day = '', clock, offset] = ISO.exec(text) ?? [];
   if (offset === undefined || !isInCalendar(day)) return undefined;
   const utc = new Date(`${day}T${clock}${offset.toUpperCase()}`).toISOString();
-  // Years beyond 9999 and before 0 have a sign.
+  // Accept only the years 1000 to 9999. For any other, toISOString() begins with a zero or a sign.
   return /^[1-9]\d{3}-/.test(utc) ? utc.slice(0, 19).replace('T', ' ') : undefined;
 }
 
-/** `2016-05-07 00:00:00` → `2016-05-07T00:00:00+00:00`. */
+/** Formats a UTC DATETIME for a response: `2016-05-07 00:00:00` → `2016-05-07T00:00:00+00:00`. */
 export const answeredTime = (stored: string): string => `${stored.replace(' ', 'T')}+00:00`;
 
 export type Fields = Readonly<Record<string, Field>>;

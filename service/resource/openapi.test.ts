@@ -42,7 +42,7 @@ test('every operation lists its response statuses', () => {
   assert.deepEqual(Object.keys(headers), ['Allow']);
 });
 
-test('the fields of a resource are in its schemas', () => {
+test("the OpenAPI schemas list a resource's fields with their constraints", () => {
   const { NewProperty, Property } = components.schemas;
   assert.deepEqual(NewProperty?.required, ['address']);
   assert.equal(NewProperty?.additionalProperties, false);

@@ -6,7 +6,7 @@ import { type Resource, defineResource } from './resource.ts';
 const hotels = (name: string): Resource =>
   defineResource({ name, plural: 'hotels', sortedBy: 'stars', fields: { stars: count('Stars.') } });
 
-test('in a list sorted by a count, 0 sorts after NULL', () => {
+test('in a list sorted by an integer field, 0 sorts after NULL', () => {
   const { orderOf, followed } = hotels('hotel');
   assert.deepEqual([null, 0, 1, '5'].map(orderOf), [0, 1, 2, 6]);
   assert.equal(followed.order, 'COALESCE(ROW.`stars` + 1, 0)');

@@ -93,7 +93,7 @@ export function defineResource<const F extends Fields>(
   };
 }
 
-/** `property` → `Property`. */
+/** Capitalizes a resource name for the OpenAPI document: `property` → `Property`. */
 export const titleOf = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 
 function schemasOf({ name, fields }: Definition<Fields>): Readonly<Record<string, Json>> {
@@ -168,7 +168,10 @@ function etagOf(fields: Fields): string {
   return `UPPER(LEFT(SHA2(CAST(JSON_ARRAY(${parts.join(', ')}) AS CHAR), 256), 32))`;
 }
 
-/** Counts are shifted by 1, so that a count of 0 sorts after NULL. */
+/**
+ * The amount added to a sort value: 1 for integer fields, so that 0 sorts after NULL, which maps to
+ * 0.
+ */
 const orderShift = ({ fields, sortedBy }: Definition<Fields>): 0 | 1 =>
   fields[sortedBy]?.column.startsWith('INT') ? 1 : 0;
 

@@ -37,7 +37,8 @@ export function createShardedApp(
   const clients = shards.map(({ db }) => db);
   const guard = new PlacementGuard(dependencies, clients);
   const admit = resources.some(({ resource }) => isPlaced(resource)) && { admit: guard.middleware };
-  // With one shard, this is reached only while the shard of a placed resource is still being added.
+  // With one shard, this function is called only if a resource is assigned to a shard that is still
+  // being added. A single app suffices, and `admit` refuses that resource's requests.
   if (shards.length === 1) return createApp({ ...dependencies, ...admit });
   const common = { ...dependencies, memorySize: dependencies.memorySize / (shards.length + 1) };
   const apps = shards.map((shard, index) =>

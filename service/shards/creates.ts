@@ -8,8 +8,8 @@ import { guardFor, isStaleMap } from './routing-row.ts';
 
 const RETRY_MS = 20;
 /**
- * A generation older than any routing row. Its guard refuses every insert, so only the replay of a
- * stored key succeeds.
+ * A shard map generation that every shard treats as outdated. A write sent with it inserts nothing,
+ * and can only return the stored result of its idempotency key.
  */
 const REPLAY_ONLY = -1;
 
@@ -74,7 +74,10 @@ export class Creates {
     }
   }
 
-  /** @returns undefined if the shard refused the generation, or is unknown to this process */
+  /**
+   * Runs the insert on one shard.
+   * @returns undefined if that shard has a newer shard map, or is unknown to this process
+   */
   async #on<T>(
     { shard, generation }: { readonly shard: number; readonly generation: number },
     work: Work<T>,

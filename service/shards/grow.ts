@@ -3,8 +3,9 @@ import { generationOf, handoversFor } from './map.ts';
 import { advance, type RoutingRow } from './routing-row.ts';
 
 /**
- * Detects a shard that was replaced by an empty cluster. Its routing row lacks the announcement
- * that must precede a handover which another shard has recorded.
+ * Detects a shard that was replaced by an empty cluster. All shards record the new shard count
+ * before any idempotency keys are handed over, so a shard that lacks the count has lost data if
+ * another shard has recorded a handover.
  * @param witness the other shard's routing row, which must be read first
  */
 export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow): boolean => {
@@ -13,9 +14,9 @@ export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow):
 };
 
 /**
- * Announces all shards, and hands each its share of the idempotency keys. All shards must be
- * prepared, and all web processes must know them. It waits through failovers, and can be
- * interrupted and repeated at any time.
+ * Records the new shard count on all shards, and hands each new shard its share of the idempotency
+ * keys. All shards must be migrated, and all web processes must have their addresses. It waits
+ * through failovers, and can be interrupted and repeated at any time.
  */
 export async function grow(
   clients: readonly Client[],

@@ -26,12 +26,12 @@ export class ShardMap {
     return this.#known.generation;
   }
 
-  /** Whether shards may still store idempotency keys that they have handed over. */
+  /** Whether a shard may still store idempotency keys that now belong to a newly added shard. */
   get hasMovedKeys(): boolean {
     return performance.now() < this.#lookupsEndAt;
   }
 
-  /** False when a shard was announced for which this process has no addresses. */
+  /** False if the database records more shards than this process has addresses for. */
   get isComplete(): boolean {
     return this.#known.shards <= this.#shards.length;
   }
@@ -64,7 +64,8 @@ export class ShardMap {
   }
 
   /**
-   * Reads all routing rows, but waits only for the first, since every row announces every shard.
+   * Reads every shard's routing row, but waits only for the first, since each has the total shard
+   * count.
    * @throws Unavailable when no primary responds
    */
   async reload(): Promise<void> {
@@ -96,8 +97,8 @@ export class ShardMap {
   }
 
   /**
-   * Advances an outdated routing row to the highest known values. This also repeats a handover that
-   * a restore or `--accept-loss` undid.
+   * Advances a shard's outdated routing row to the highest known values. This also repeats a
+   * handover of idempotency keys that a restore or a failover with `--accept-loss` undid.
    */
   async #reconcile(shard: number, db: Client): Promise<void> {
     if (this.#reconciling.has(shard)) return;

@@ -51,6 +51,7 @@ export const fillMergedList =
     const after = await skip(selectOnAll, page.start);
     if (after === undefined) return fillList(page, cursors)(() => Promise.resolve([]));
     const made = await fillList({ limit, after }, cursors)(select);
-    // Inserting or deleting any earlier row shifts this page, so its extent begins at START.
+    // Inserting or deleting any earlier row shifts this page, so the cached response depends on all
+    // rows from the start of the list.
     return { ...made, extent: { ...made.extent, first: START } };
   };

@@ -3,7 +3,10 @@ import { type Client, type Row, endOfTurn } from '../../mysql-client/index.ts';
 
 const QUERY_MS = 500;
 
-/** One statement, so that the generation and the keys come from one snapshot. */
+/**
+ * Reads the shard map generation and the stored idempotency keys in one statement, so that both
+ * come from the same snapshot.
+ */
 const LOOKUP = `SELECT generation, LOWER(HEX(key_hash)) AS hex FROM shard_routing
   LEFT JOIN idempotency_key ON key_hash IN (?) WHERE id = 1`;
 

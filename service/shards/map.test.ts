@@ -6,14 +6,14 @@ import { generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.t
 
 const KEYS = Array.from({ length: 6000 }, (_, index) => `key ${index}`);
 
-test('the mapping from keys to shards is stable across releases', () => {
+test('the mapping from idempotency keys to shards is stable across releases', () => {
   assert.deepEqual(
     KEYS.slice(0, 12).map((key) => routeOf(key, generationOf(4)).owner),
     [3, 1, 1, 1, 1, 1, 0, 3, 3, 2, 2, 0],
   );
 });
 
-test('a handover moves keys only from its source shard to the new shard', () => {
+test('each step of adding a shard moves idempotency keys from one existing shard to the new shard, and no others', () => {
   for (const { generation, from, to } of handoversFor(6)) {
     const moved = KEYS.map((key) => [
       routeOf(key, generation - 1).owner,
@@ -25,7 +25,7 @@ test('a handover moves keys only from its source shard to the new shard', () => 
   }
 });
 
-test('three shards get equal shares of the keys', () => {
+test('three shards get equal shares of the idempotency keys', () => {
   const shares = Map.groupBy(KEYS, (key) => routeOf(key, generationOf(3)).owner);
   assert.deepEqual(
     [...shares.values()].map(({ length }) => Math.round(length / 200)),
@@ -33,13 +33,13 @@ test('three shards get equal shares of the keys', () => {
   );
 });
 
-test('id ranges belong to their shards, and are exact in JSON', () => {
+test('a row id maps to the shard that owns its range, and the highest id is a safe JSON integer', () => {
   assert.deepEqual(idRange(1), { first: 17_592_186_044_417, last: 35_184_372_088_831 });
   assert.deepEqual([1, 17_592_186_044_415, 17_592_186_044_417].map(shardOfId), [0, 0, 1]);
   assert.equal(idRange(MAX_ADDRESSABLE_SHARDS - 1).last, Number.MAX_SAFE_INTEGER);
 });
 
-test('a shard needs its own variables, and does not fall back to plaintext', () => {
+test('an additional shard needs its own member and password variables, but inherits the CA instead of using plaintext', () => {
   const env = {
     MYSQL_SHARDS: '2',
     MYSQL_MEMBERS: 'mysql-0=a:1/2',
@@ -57,7 +57,7 @@ test('a shard needs its own variables, and does not fall back to plaintext', () 
   );
 });
 
-test("detects a wiped shard by a routing row that predates another shard's handover", () => {
+test('detects a wiped shard: its routing row lacks a shard to which another has already handed over keys', () => {
   const row = (shard: number, shards: number, generation: number) => ({
     shard,
     shards,
@@ -65,7 +65,7 @@ test("detects a wiped shard by a routing row that predates another shard's hando
     lookupMs: 0,
   });
   for (const [witness, other, expected] of [
-    // Shard 2 is being added.
+    // Normal intermediate states while shard 2 is being added, in which no data was lost.
     [row(0, 2, 1), row(2, 1, 0), false],
     [row(0, 3, 1), row(2, 1, 0), false],
     [row(2, 3, 0), row(0, 2, 1), false],

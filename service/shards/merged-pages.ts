@@ -35,7 +35,10 @@ export interface MergedPagesOptions extends Pick<PagesOptions, 'store' | 'ttlS' 
 export class MergedPages implements PageCache {
   readonly #options: MergedPagesOptions;
   readonly #parts: readonly Pages[];
-  /** Keeps each response's per-shard `Basis` objects, because feeds memoize checks by identity. */
+  /**
+   * Each response's row range and replication position on every shard. The objects are kept because
+   * the change feeds memoize freshness checks by object identity.
+   */
   readonly #bases = new WeakMap<Basis, readonly (Basis | undefined)[]>();
 
   constructor(options: MergedPagesOptions) {

@@ -49,7 +49,10 @@ export class PlacementGuard {
     return this.#placed.flatMap((resource) => this.#refusal(resource) ?? []);
   }
 
-  /** Queries a shard's primary: a lagging replica could show an empty table. Never rejects. */
+  /**
+   * Checks which resources have rows on a shard. It queries the primary, because a lagging replica
+   * could show an empty table. Never rejects.
+   */
   async poll(shard: number): Promise<void> {
     const db = this.#shards[shard];
     if (db === undefined) return;
@@ -112,12 +115,13 @@ export class PlacementGuard {
   #doubt(resource: Resource): string | undefined {
     const { name } = resource;
     const home = homeOf(resource);
-    // A shard may have no backup until it is announced, so do not use it before that.
+    // Do not use a new shard until the routing rows count it, because it may have no backup before
+    // that.
     if (home >= Math.min(this.#announced, this.#shards.length))
       return `Resource ${name} is placed on shard ${home}, which is not in use yet. Retry the request`;
     const hasRows = this.#hasRows.get(resource) ?? [];
-    // Rows on the resource's own shard have passed this check before, so other shards need not
-    // respond.
+    // If the resource already has rows on its own shard, this check passed when they were written,
+    // so do not wait for the other shards.
     if (hasRows[home] === true) return undefined;
     const silent = this.#shards.findIndex((_, at) => at !== home && hasRows[at] === undefined);
     if (silent < 0) return undefined;

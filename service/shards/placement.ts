@@ -16,7 +16,7 @@ const WANTED = {
 
 export const isPlaced = ({ name }: Resource): boolean => name !== property.name;
 
-/** The shard of a placed resource. */
+/** The shard that stores all rows of a single-shard resource. */
 export const homeOf = ({ shard = 0 }: Resource): number => shard;
 
 /** The resources that have rows on a shard. */

@@ -38,7 +38,10 @@ export class AllCookies {
     this.#shards = shards;
   }
 
-  /** The result also has the positions of shards that this process does not know. */
+  /**
+   * Reads each shard's replication position from the cookies, including shards that this process
+   * does not know yet.
+   */
   read(header: string | undefined): Position | undefined {
     if (header === undefined) return undefined;
     const positions: (Position | undefined)[] = [];

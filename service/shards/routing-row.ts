@@ -5,13 +5,19 @@ import {
   systemClock,
 } from '../../mysql-client/index.ts';
 
-/* Each shard has one routing row, which records the progress of the handovers (see map.ts). */
+/*
+ * Each shard has one row in `shard_routing`. It records the number of shards, and how far
+ * idempotency keys have been handed over to new shards (see map.ts).
+ */
 
 /** The content of a routing row. Both numbers only grow. */
 export interface Routing {
   /** The number of shards announced so far. A shard gets no rows before it is announced. */
   readonly shards: number;
-  /** The number of completed handovers. See `map.ts`. */
+  /**
+   * The version of the shard map: the number of completed handovers of idempotency keys. See
+   * `map.ts`.
+   */
   readonly generation: number;
 }
 
@@ -20,7 +26,10 @@ const ER_NO_SUCH_TABLE = 1146;
 const QUERY_MS = 500;
 const RETRY_MS = 50;
 
-/** How long after a handover keys are looked up on their old shard: key retention plus an hour. */
+/**
+ * How long idempotency keys are still looked up on their old shard after moving to a new one: their
+ * 24-hour retention plus an hour.
+ */
 const LOOKUP_HOURS = 25;
 
 export const routingMigration = (shard: number): Migration => ({
@@ -52,7 +61,7 @@ export const routingMigration = (shard: number): Migration => ({
 export const guardFor = (shard: number, generation: number): string =>
   `CALL check_routing_v1(${shard}, ${generation})`;
 
-/** Whether {@link guardFor} has refused an insert. */
+/** Whether a shard has refused an insert because it was routed with an outdated shard map. */
 export const isStaleMap = (error: unknown): boolean =>
   error instanceof Error && error.message === STALE_MAP;
 

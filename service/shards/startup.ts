@@ -4,7 +4,10 @@ import { notNow } from '../http/errors.ts';
 import type { PlacementGuard } from './placement-guard.ts';
 import { resourcesOn } from './placement.ts';
 
-/** Timeout for finding a shard's primary, and again for the query. The pod's probe allows 3 s. */
+/**
+ * Timeout for finding a shard's primary, and again for querying it. Both must fit within the 3 s
+ * timeout of the pod's startup probe.
+ */
 const SHARD_MS = 1000;
 const ER_ACCESS_DENIED = 1045;
 /** ER_BAD_FIELD_ERROR and ER_NO_SUCH_TABLE. */

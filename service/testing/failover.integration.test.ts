@@ -88,7 +88,8 @@ async function commitHangs({ threadId }: Connection): Promise<void> {
 test('no request through nginx fails during nine seconds without a primary', LIMIT, async (t) => {
   const end = startLoad([await stack.startEdge(webs)], { writers: 8, readers: 8 });
   await sleep(500);
-  // Start the clock before the kill: writes wait at once, but mysqld may take a while to exit.
+  // Start the nine-second timer before the kill: writes stall at once, but mysqld may take a while
+  // to exit.
   const nineSeconds = sleep(9000);
   await Promise.all([members[0].kill('SIGKILL'), sleep(7000)]);
   await takeOver(nineSeconds);
@@ -175,8 +176,9 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
     );
   }
   await frozen.thaw();
-  // Statements buffered in the old primary's sockets now run, and wait forever for an ACK.
-  // Disabling semi-synchronous replication makes them visible.
+  // Statements buffered in the old primary's sockets now run, and wait forever for an ACK. Disable
+  // semisynchronous replication so that they become visible, and a read from this member would
+  // show.
   await sleep(500);
   const old = await operator(frozen);
   await old.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
@@ -194,7 +196,7 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
 });
 
 test(
-  "replay-acks: a key recovered by a restarted primary is not replayed without a replica's ACK",
+  'replay-acks: a retried write that a restarted primary recovered is not confirmed until a replica acknowledges it',
   LIMIT,
   async () => {
     await cutReplicas();
@@ -244,7 +246,8 @@ test(
     );
     await commitHangs(plain);
     const stopped = members[0].kill('SIGTERM');
-    // On SIGTERM, mysqld reports success to a plain client, although no replica has the row.
+    // On SIGTERM, mysqld reports success to a direct client although no replica has the row. The
+    // API's writes must get 503 instead.
     const first = await Promise.race([lie, hung]);
     assert.equal(first[0]?.constructor.name, 'ResultSetHeader', 'the writes must still wait then');
     assert.deepEqual(new Set(statusesOf(await hung)), new Set([503]));

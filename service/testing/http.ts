@@ -21,7 +21,7 @@ export interface ApiResponse {
   readonly json: () => unknown;
 }
 
-/** The parts of a response that a replay must reproduce. */
+/** The parts of a response that a retry with the same idempotency key must reproduce. */
 export const sameResponse = ({ status, body, headers }: ApiResponse): unknown => [
   status,
   body,
@@ -32,7 +32,7 @@ export const sameResponse = ({ status, body, headers }: ApiResponse): unknown =>
 export const statusesOf = (responses: readonly ApiResponse[]): readonly number[] =>
   responses.map(({ status }) => status);
 
-/** The cookie of a write, as its client sends it back. */
+/** The read-your-writes cookie from a write's response, as a client would send it back. */
 export const cookieOf = ({ headers }: ApiResponse): string =>
   String(headers['set-cookie']).replace(/;.*/, '');
 

@@ -75,5 +75,5 @@ export async function sqlOn(member: TestMember | undefined): Promise<SqlSession>
   return await member.connect('operator', { database: DATABASE });
 }
 
-/** The primary of each shard, after the failover in the first scenario. */
+/** The primary of each shard, after adding-shards.ts has failed over shard 0. */
 export const primaries = [stack.mysql.members[1], second, third];

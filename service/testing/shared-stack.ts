@@ -28,7 +28,7 @@ export const post = (
 export const create = async (address: string): Promise<number> =>
   ((await post(address)).json() as { readonly id: number }).id;
 
-/** The sum of the samples that begin with `name`; by default in the first process. */
+/** Sums the Prometheus samples that begin with `name`, by default only in the first web process. */
 export async function metric(name: string, processes = [webs[0]]): Promise<number> {
   const texts = await Promise.all(processes.map((web) => web.metrics()));
   const lines = texts.flatMap((text) => text.split('\n')).filter((line) => line.startsWith(name));

@@ -17,7 +17,9 @@ export interface Command {
    * thread.
    */
   readonly onlyOn?: Backend;
-  /** For COM_STMT_EXECUTE, COM_STMT_FETCH and COM_STMT_RESET. */
+  /**
+   * The prepared statement to which a COM_STMT_EXECUTE, COM_STMT_FETCH or COM_STMT_RESET refers.
+   */
   readonly prepared?: Prepared;
   /** The cursor that the command opens or fetches from. */
   readonly cursor?: Cursor | undefined;

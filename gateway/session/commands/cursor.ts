@@ -28,8 +28,8 @@ export class Cursor {
   #logIndex = -1;
 
   /**
-   * The statement description for a fetch, which belongs to a transaction only if the execution
-   * does.
+   * Returns the `Statement` with which to log a fetch for replay, or undefined if the cursor was
+   * not opened in the logged transaction.
    */
   statementIn({ entries }: TransactionLog): Statement | undefined {
     return entries[this.#logIndex]?.command.cursor === this ? FETCH : undefined;

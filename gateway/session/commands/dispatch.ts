@@ -30,7 +30,10 @@ import { signal, type Command } from './command.ts';
 import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
 
-/** Only queries below this size are split, because each part is classified again. */
+/**
+ * The gateway splits a multi-statement query around a statement that it serves itself, but only
+ * below this size, because each part is classified again.
+ */
 const SPLIT_BYTES = 4096;
 
 const USE = plainStatement('set');
@@ -68,7 +71,10 @@ async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement
 export class Commands {
   readonly coordinator: RecoveryCoordinator;
   readonly replication: Replication;
-  /** The client has sent `COMMIT RELEASE` or `ROLLBACK RELEASE`, or requested the binary log. */
+  /**
+   * Whether to close the connection after this response: the client has sent `COMMIT RELEASE` or
+   * `ROLLBACK RELEASE`, or requested the binary log.
+   */
   isReleased = false;
   readonly #client: Wire;
   readonly #prepared = new Map<number, Prepared>();
@@ -84,7 +90,11 @@ export class Commands {
     this.replication = new Replication(coordinator, client, (packet) => this.#query(packet));
   }
 
-  /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
+  /**
+   * Serves one client command.
+   * @returns the response packets that have not been streamed yet, if any
+   * @throws SessionEnded, ProtocolError
+   */
   serve(packet: Buffer): Reply {
     // Reconnect first, because the meaning of a statement can depend on the member's version.
     if (this.coordinator.isDetached)

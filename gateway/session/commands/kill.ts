@@ -71,8 +71,9 @@ async function findSession(
 }
 
 /**
- * Serves a KILL with the connection ID of a greeting. That session may belong to another gateway, and
- * run on another member. The member checks the privileges of the client's account.
+ * Serves a KILL with a connection ID that a gateway assigned in its handshake. The target session
+ * may belong to another gateway, and run on another member. The member checks the privileges of the
+ * client's account.
  * @throws as {@link RecoveryCoordinator.serve}
  */
 export async function killSession(
@@ -83,7 +84,8 @@ export async function killSession(
   const packets = await findAndKill(coordinator, statement, kill);
   const [first] = packets.payloads();
   if (first?.[0] !== HEADER.error || first.readUInt16LE(1) !== ERRNO.noSuchThread) return packets;
-  // The session may just have left its member, which its gateway reports with the next heartbeat.
+  // Wait and retry once: the target session may just have disconnected from its member, which its
+  // gateway reports only with its next heartbeat.
   await sleep(2 * HEARTBEAT_MS);
   return findAndKill(coordinator, statement, kill);
 }
@@ -96,7 +98,7 @@ async function findAndKill(
   const thread = await findSession(coordinator, id, 'anywhere');
   if (thread === 'moving') return coordinator.serve(MOVING);
   const { connector, link, recorder } = coordinator;
-  // The member reports an unknown ID itself.
+  // If no session was found, send the original ID, so that the member returns its usual error.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
   if (thread === undefined || thread.member.name === link.backend.member.name)
     return coordinator.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });

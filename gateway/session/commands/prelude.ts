@@ -11,7 +11,7 @@ import type { Recorder } from '../transaction/recorder.ts';
 import type { Command } from './command.ts';
 import type { Assignment, Step } from './step.ts';
 
-/** The gateway's statements before a command. */
+/** The statements that the gateway runs in a session before the client's command. */
 export interface Steps {
   /** Statements that set the session's `timestamp`. */
   readonly clock: readonly Assignment[];
@@ -27,7 +27,7 @@ export type Course =
 
 interface Needs extends Pick<Steps, 'clock'> {
   readonly uses: readonly Use[];
-  /** See {@link mayCallUnlisted}. */
+  /** Whether the statement may call a stored routine that the gateway does not know yet. */
   readonly isUnlisted: boolean;
 }
 
@@ -71,7 +71,8 @@ export class Prelude {
   }
 
   /**
-   * Fetches the earlier results that a failover has lost, or that setting the clock would clear.
+   * Fetches results of earlier statements that this statement reads, if a failover has lost them or
+   * the gateway's `SET timestamp` would clear them.
    */
   async #fetchResults(link: Link, { uses, clock }: Needs): Promise<void> {
     const { state, previous } = this.#recorder;
@@ -89,7 +90,8 @@ export class Prelude {
       command.statement?.kind === 'write' &&
       state.isPlainAutocommit &&
       (state.pin ?? statement.pin) === undefined &&
-      // BEGIN would clear the warnings.
+      // Do not wrap a write that reads the warnings in a transaction, because BEGIN would clear
+      // them.
       !readsWarnings(uses);
     if (clock.length > 0 || wraps) previous.overwritten();
     const plan = previous.plan(statement, uses, state, isUnlisted);

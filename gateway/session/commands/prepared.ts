@@ -84,7 +84,8 @@ export class Prepared {
     this.cursor = cursor;
     let packet = sent;
     if (this.parameters > 0) {
-      // Clients send the types only when they change, and a new member has never seen them.
+      // Add the parameter types to every execution. Clients send them only when they change, so a
+      // new primary would never see them.
       fields.skip(Math.ceil(this.parameters / 8));
       const { offset } = fields;
       if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.parameters));

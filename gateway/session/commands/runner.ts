@@ -89,7 +89,11 @@ export class Runner {
     this.#inspector = new Inspector(recorder.state, recorder.log);
   }
 
-  /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
+  /**
+   * Runs one client command on the member.
+   * @returns the response packets that have not been streamed yet
+   * @throws ConnectionLost, SessionEnded, ServerError
+   */
   run(link: Link, command: Command): Promise<Packets> {
     const { preparing, cursor } = command;
     if (cursor?.isOpen === true && !link.cursors.has(cursor))
@@ -143,7 +147,8 @@ export class Runner {
     const { state } = this.#recorder;
     const { tracking } = state;
     const { setsTracking, readsTracking, pin, uses } = statement;
-    // The gateway's own statements would overwrite the row count and the warnings.
+    // Refuse this combination: the extra statements that emulate `session_track_*` would overwrite
+    // the row count and the warnings.
     if (uses.includes('rowCount') || readsWarnings(uses))
       return this.#plain(link, MIXED_TRACKING, NO_STEPS);
     const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
@@ -302,13 +307,15 @@ export class Runner {
     if (statement === undefined) return undefined;
     const { kind, pin, callsRoutine } = statement;
     if (kind === 'commit') {
-      // If a function in a view did write, the commit reports a GTID, and is then confirmed anyway.
+      // The COMMIT of a transaction that only read needs no confirming ping. If a function in a
+      // view did write, the commit reports a GTID, and is then confirmed anyway.
       const isEmpty = log.showsOnlyReads && state.pin === undefined;
       return state.isInTransaction && !isEmpty ? 'pipelined' : undefined;
     }
     if (kind === 'ddl' || kind === 'other') return 'after';
     if ((state.pin ?? pin) === undefined) return undefined;
-    // The client of a pinned session may have turned off the tracking of commits.
+    // This session is pinned to its member, possibly because the client turned off GTID tracking.
+    // So confirm every statement that may commit with a follow-up command.
     const mayCommit = state.isInTransaction
       ? kind === 'begin' || kind === 'set'
       : kind !== 'read' || callsRoutine === true;
@@ -353,7 +360,7 @@ export class Runner {
       const count = parseCommits(sets[0]?.[0]?.['commits']);
       if (count >= commits.value) [commits.value, commits.isExact] = [count, true];
     } catch {
-      // The next reported commit makes the count exact again.
+      // Leave the count marked as inexact. The GTID of the session's next commit corrects it.
     }
   }
 

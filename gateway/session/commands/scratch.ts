@@ -17,7 +17,10 @@ const readsRowCount = ({ statement: { uses, isReadOnly } }: LoggedCommand): bool
 const reportsId = ({ statement, insertId }: LoggedCommand): boolean =>
   statement.insertion !== undefined && insertId !== 0n;
 
-/** Whether the client seems to have supplied the ID, as text or as a parameter. */
+/**
+ * Whether the client seems to have supplied an insert's AUTO_INCREMENT value itself, in the SQL or
+ * as a parameter.
+ */
 function hasExplicitId({ command: { packet }, statement, insertId }: LoggedCommand): boolean {
   if (statement.insertion?.hasQuery === true || packet.includes(String(insertId))) return true;
   const id = Number(insertId);

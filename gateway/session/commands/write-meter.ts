@@ -3,7 +3,10 @@ import { STATUS } from '../../protocol/constants.ts';
 import type { Response } from '../../protocol/response.ts';
 import type { Command } from './command.ts';
 
-/** The unit of cost is one changed row. */
+/**
+ * The flow control cost of a commit, a byte of SQL and a millisecond of execution. One changed row
+ * costs 1.
+ */
 const COST = { commit: 10, byte: 1 / 1024, millisecond: 10 };
 
 function costOf(command: Command, { affectedRows }: Response, elapsedMs: number): number {
@@ -11,7 +14,8 @@ function costOf(command: Command, { affectedRows }: Response, elapsedMs: number)
   if (kind !== 'write' && kind !== 'batch' && kind !== 'other') return 0;
   let bytes = command.packet.length;
   for (const { length } of command.longData ?? []) bytes += length;
-  // A procedure or a query with several statements reports only the rows of the last one.
+  // A procedure or a multi-statement query reports only its last row count, so also estimate its
+  // cost from its duration.
   const estimate = kind === 'write' ? 0 : elapsedMs * COST.millisecond;
   return Math.max(Number(affectedRows), estimate) + bytes * COST.byte;
 }
@@ -39,7 +43,8 @@ export class WriteMeter {
       this.#onCommit(cost);
     }
     if (hasCommitted || !isOpen) this.#uncommitted = 0;
-    // `COMMIT AND CHAIN`, or a `BEGIN` that commits, leaves an empty transaction.
+    // `COMMIT AND CHAIN`, or a `BEGIN` that commits, leaves an empty transaction, which holds no
+    // locks.
     this.#mayHoldRowLocks = isOpen && !(hasCommitted && (kind === 'commit' || kind === 'begin'));
   }
 

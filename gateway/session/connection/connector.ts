@@ -163,13 +163,14 @@ export class Connector {
     return this.#credential.accepted(backend.member);
   }
 
-  /** As {@link ConnectionSetup.release}. */
+  /** Returns the session's GTID tags to their pool. See {@link ConnectionSetup.release}. */
   release(commits?: number): void {
     this.#setup.release(commits);
   }
 
   /**
-   * Without a primary, a reader accepts a stand-in replica.
+   * Waits for a primary. While there is none, a read-port session accepts a recent enough replica
+   * in its place.
    * @throws the signal's reason
    */
   async #waitForPrimary(signal: AbortSignal): Promise<Primary> {
@@ -210,7 +211,8 @@ export class Connector {
       return primary.pool.member;
     }
     if (isStandIn(primary)) return primary.pool.member;
-    // The lease covers readers too, but they need not wait for it.
+    // Acquire the gateway's lease in the background, so that its readers are also killed if the
+    // gateway is lost. They need not wait for it.
     tags.poolFor(primary).catch(() => undefined);
     while (!replicas.exist && replicas.areExpected) await sleep(RETRY_MS);
     return replicas.next() ?? primary.pool.member;
@@ -224,7 +226,8 @@ export class Connector {
       schema,
       ca: this.context.ca,
     });
-    // A reset discards settings that a login makes, such as the collation and, in 8.4, IGNORE_SPACE.
+    // Repeat the client's earlier COM_RESET_CONNECTION, because it discards settings that a login
+    // makes, such as the collation and, in MySQL 8.4, IGNORE_SPACE.
     if (this.#wasReset) await backend.reset();
   }
 

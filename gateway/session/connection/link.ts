@@ -13,13 +13,19 @@ import { CommitCount } from '../transaction/commit-count.ts';
 import type { InitialState } from './setup.ts';
 
 const PING = Buffer.of(COM.ping);
-/** Unlike a ping, COM_STATISTICS keeps `ROW_COUNT()`, but its response has no status flags. */
+/**
+ * A follow-up command that shows that the member is still serving after a commit. Unlike a ping, it
+ * keeps `ROW_COUNT()`, but its response has no status flags.
+ */
 const STATISTICS = Buffer.of(COM.statistics);
 const OF_STEP: Reading = { type: COM.query, status: 0 };
 const NONE: readonly never[] = [];
 
 export interface Exchange {
-  /** Steps that are pipelined in the same write as the command, unless there are `setup` steps. */
+  /**
+   * Gateway statements to run before the command. They are pipelined in the same write, unless
+   * there are `setup` steps.
+   */
   readonly before?: readonly Step[];
   /** Steps that run after `before`, and must succeed before the command is sent. */
   readonly setup?: readonly Step[];
@@ -36,7 +42,10 @@ export interface Exchange {
 export class Link {
   readonly backend: Backend;
   readonly entry: InitialState;
-  /** The primary when the connection was made. For a reader, this may be a stand-in replica. */
+  /**
+   * The primary when the connection was made. If there was none, a reader has a replica here
+   * instead.
+   */
   readonly primary: Primary;
   readonly commits: CommitCount;
   /** The cursors that are open on this connection, at the row that the client expects. */
@@ -109,7 +118,8 @@ export class Link {
       usesCursor: command.cursor !== undefined,
       sink,
       detail,
-      // The member would read a pipelined command as a part of the file.
+      // Disallow LOAD DATA LOCAL if a ping is pipelined: the member would read the ping as file
+      // content.
       sendFile: confirm === 'pipelined' ? undefined : this.sendFile,
     });
     if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
@@ -130,7 +140,8 @@ export class Link {
     const errno = response.error?.errno;
     if (errno === ERRNO.serverShutdown) this.#fail();
     if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined)) return;
-    // `offline_mode` interrupts a statement, and closes the connection before the next.
+    // Treat an interrupted statement as a lost connection, because `offline_mode` interrupts a
+    // statement just before it closes the connection.
     if (errno === ERRNO.interrupted) this.#fail();
     this.backend.destroy();
     throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);

@@ -51,7 +51,7 @@ export interface InitialState extends Source {
   readonly isolation: string;
   /** The initial `session_track_*` values, which the gateway has replaced with its own. */
   readonly tracking?: TrackingVariables;
-  /** A session with an expired password gets no GTID tag. */
+  /** Whether the account's password has expired. Such a session gets no GTID tag. */
   readonly isPasswordExpired: boolean;
 }
 
@@ -142,8 +142,8 @@ export class ConnectionSetup {
     const { epoch } = primary;
     const ticket = tag === '' ? '' : (await tickets.signerFor(primary))(tag, backend.connectionId);
     const owner = `${marking(PROCESS_MARK, lease.process)}, '${tagPool?.survey.lease?.id ?? ''}'`;
-    // The member's own TLS check is insufficient only if the gateway uses TLS and the client does
-    // not.
+    // If the gateway uses TLS to the member but the client does not, MySQL's own REQUIRE SSL check
+    // passes wrongly, so the login procedure must check instead.
     const addsTls = ca !== '' && !account.isEncrypted;
     const responses = await backend.queries([
       `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking(TAG_MARK, tag)}, '${ticket}', ${owner})`,

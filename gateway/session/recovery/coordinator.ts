@@ -44,7 +44,8 @@ export class RecoveryCoordinator {
     this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
     this.#idleTimeout = new IdleTimeout(client);
     this.#watch();
-    // Closing the member's connection ends any lock wait there, and frees the session's locks.
+    // If the client disconnects during a command, close the member connection too, which ends any
+    // lock wait there and frees the session's locks.
     client.onClose = () => {
       if (this.#isBusy && !this.#runner.isWrapping) this.link.backend.end();
     };
@@ -70,9 +71,9 @@ export class RecoveryCoordinator {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
     const isOpen =
       (isInTransaction && !this.#transfer.aborted.hasStandIn) || this.link.cursors.size > 0;
-    // A read outside a transaction can simply be retried.
+    // A switchover need not wait for a read outside a transaction, which can simply be retried.
     if (this.connector.identity.isReadOnly) return !isOpen;
-    // Wait for a named lock or a temporary table too: like a transaction, it is often short-lived.
+    // A switchover also waits for a named lock or a temporary table, which is often short-lived.
     const mayRelease = pin !== undefined && !isPinnedForGood;
     return this.#runner.inFlight === 'nothing' && !isOpen && !mayRelease;
   }
@@ -83,7 +84,11 @@ export class RecoveryCoordinator {
     return isReplayable && !this.#hasRequestedFile && this.#transfer.heldEpoch < epoch;
   }
 
-  /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
+  /**
+   * Runs a client command, across failovers if necessary.
+   * @returns the response packets that have not been streamed yet
+   * @throws SessionEnded, ServerError
+   */
   async serve(command: Command): Promise<Packets> {
     this.#isBusy = true;
     this.#idleTimeout.cancel();
@@ -109,7 +114,8 @@ export class RecoveryCoordinator {
     const { meter } = this.#runner;
     const { due } = meter;
     const { state } = this.recorder;
-    // A prepared XA transaction keeps its locks outside of the session.
+    // Do not delay a session that may hold locks. That includes any session that has used XA,
+    // because a prepared XA transaction keeps its locks outside of the session.
     if (due !== undefined && !state.handles.hasLockedTables && !state.hasUsedXa) {
       const delay = this.#context.flow.delay(due, () => isDraining() || this.#mustRespond());
       if (delay !== undefined) return this.#respondAfter(delay, packets);
@@ -119,7 +125,10 @@ export class RecoveryCoordinator {
     return undefined;
   }
 
-  /** Moves a detached session for its next command. @throws as {@link settled} */
+  /**
+   * Reconnects a session that lost its member while idle, before its next command.
+   * @throws as {@link settled}
+   */
   attach(): Promise<void> {
     this.#context.metrics.heldStatements.inc();
     return this.settled();
@@ -146,7 +155,9 @@ export class RecoveryCoordinator {
     if (this.link.entry.epoch < epoch) this.link.abandon();
   }
 
-  /** Detaches an idle session from a primary that still serves. */
+  /**
+   * Disconnects an idle session from the primary ahead of a switchover. The client stays connected.
+   */
   release(): void {
     const { link } = this;
     if (this.#finalCommits() === undefined || link.backend.hasUnread) return;
@@ -208,7 +219,8 @@ export class RecoveryCoordinator {
   async #runToEnd(command: Command): Promise<Packets> {
     let wasHeld = false;
     for (;;) {
-      // The client may have given up while the statement was held, and sent it again elsewhere.
+      // Do not run the statement of a disconnected client, which may already have retried it
+      // elsewhere.
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
       const { committed, aborted } = this.#transfer;
       this.#transfer.committed = undefined;
@@ -230,8 +242,8 @@ export class RecoveryCoordinator {
       } catch (error) {
         if (!isLoss(error)) throw error;
         this.link.backend.destroy();
-        // The file cannot be sent again. Unless the load has committed, the client gets error 1213,
-        // even in autocommit mode.
+        // A LOAD DATA LOCAL cannot be replayed, because the client sends its file only once. Unless
+        // the load has committed, the client gets error 1213, even in autocommit mode.
         if (this.#hasRequestedFile) this.recorder.log.abandon();
       } finally {
         this.#hasRequestedFile = false;
@@ -319,7 +331,10 @@ export class RecoveryCoordinator {
     await this.#recover().catch((error) => this.onEnd(error));
   }
 
-  /** After a failure the promise is kept, so that no later command runs. */
+  /**
+   * Starts or joins the session's recovery. A rejected promise is kept, so that no later command
+   * runs.
+   */
   #recover(): Promise<void> {
     return (this.#recovery ??= this.#move());
   }

@@ -29,13 +29,14 @@ export function changeMember(
   { statement, cursor }: Command,
 ): Promise<void> | undefined {
   const { replicas } = context;
-  // The rows of an open cursor do not become stale.
+  // A fetch stays on its member even if that lags, because an open cursor's rows are already fixed.
   if (cursor?.isOpen === true) return undefined;
   const isUsable = link.isOnPrimary || replicas.has(link.backend.member);
   const hasBetter = link.isOnPrimary ? replicas.exist : replicas.isLeaving(link.backend.member);
   if (isUsable && !hasBetter) return undefined;
   const isPinned = (state.pin ?? usedNames.statefulProgram()) !== undefined;
-  // A move could lose the results that the statement reads.
+  // Stay on this member if moving would lose session state, a cursor, or an earlier result that the
+  // statement reads, such as `FOUND_ROWS()`.
   if (isPinned || link.cursors.size > 0 || (statement?.uses.length ?? 0) > 0)
     return isUsable ? undefined : waitForReplica(context, link);
   link.abandon();

@@ -32,7 +32,7 @@ export async function repeat(
   { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
   setup: readonly Step[] = [],
 ): Promise<{ readonly response: Response; readonly isSame: boolean; readonly digest: string }> {
-  // This replaces the cursor that an earlier attempt may have restored.
+  // Forget any cursor that an earlier replay attempt restored, because this command replaces it.
   if (command.prepared?.cursor !== undefined) link.cursors.delete(command.prepared.cursor);
   const digest = new Digest();
   const response = await link.exchange(command, state, {
@@ -47,7 +47,10 @@ export async function repeat(
   return { response, isSame, digest: digest.value() };
 }
 
-/** Whether a statement takes its turn in the replay order. */
+/**
+ * Whether a statement may take locks, and so must be replayed in its original order among all
+ * transactions.
+ */
 export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
   statement.kind !== 'begin' &&
   (statement.reach === 'rows' ||
@@ -77,11 +80,17 @@ export interface ReplayOptions {
 export class Replay {
   /** The statement results, such as `ROW_COUNT()`, that the replay leaves on the member. */
   readonly previous = new PreviousResults();
-  /** Whether the replay may have changed session state that only an inspection reveals. */
+  /**
+   * Whether the replay may have changed state that session tracking does not report, such as user
+   * variables.
+   */
   mayHaveLeftState = false;
   /** Whether the transaction has no write, no locking read, and no call that could do either. */
   onlyReads = false;
-  /** The checksum of a result that has differed, and that depends on other transactions' locks. */
+  /**
+   * The checksum of a `SKIP LOCKED` or `NOWAIT` result that differed in the replay. A later attempt
+   * may still match.
+   */
   contested: string | undefined;
   readonly #options: ReplayOptions;
 
@@ -199,14 +208,16 @@ export class Replay {
       if (new Digest().add(plan.respond).value() !== entry.digest) failure = 'replay_differed';
     } else {
       const { response, isSame } = await this.#inTurn(entry, [...clockSteps, ...plan.setup]);
-      // A trigger can take another branch this time.
+      // Check that the replay set the same system variables, since a trigger can take another
+      // branch.
       if (changesIn(response) !== entry.changes)
         throw new SessionEnded('a replayed statement has set other variables', 'session_state');
       this.mayHaveLeftState ||= !isExplained(statement, response);
       if (isSame) previous.observe(command, response);
       else failure = 'replay_differed';
     }
-    // The forced ID is still pending if the statement had an explicit one, or failed.
+    // Clear the `SET insert_id`, which is still pending if the statement had an explicit ID or
+    // failed.
     if (isForced) {
       await previous.keep(link.backend);
       await clearInsertId(link.backend);

@@ -97,7 +97,8 @@ export class SessionTransfer {
     // Fail early if the session must be closed regardless of its commit count.
     this.#decide(old, 0);
     if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
-    // Continuing would undo a KILL or `wait_timeout`.
+    // A member that still serves clients closed this connection on purpose. End the session,
+    // because reconnecting would undo a KILL or `wait_timeout`.
     else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
       throw new SessionEnded('its member has closed the connection', 'member_closed');
 
@@ -128,7 +129,8 @@ export class SessionTransfer {
     runner.settle();
     previous.moved();
     clock.stoppedAt = undefined;
-    // The write that has committed may have taken a named lock.
+    // Check again that the session can continue, because the committed write may have taken a named
+    // lock.
     if (recovery === 'committed') this.#decide(old, 0);
     return recovery;
   }
@@ -148,24 +150,28 @@ export class SessionTransfer {
     )
       this.#recorder.state.keepDefaults(old);
     if (this.#connector.identity.isReadOnly) return;
-    // Continuing would undo a KILL, and the statement in flight could still commit.
+    // There was no failover, so the primary closed the connection on purpose. Continuing would undo
+    // a KILL, and the statement in flight could still commit.
     if (entry.epoch <= old.epoch && releasedAt === undefined)
       throw new SessionEnded('the primary has closed the connection', 'member_closed');
   }
 
   /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
   #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
-    // Only a session that was released while idle can reconnect in the same epoch.
+    // A session reconnects in the same epoch only if the gateway disconnected it while idle, so it
+    // has no unconfirmed commit.
     if (old.tagPool === undefined || entry.epoch === old.epoch) return 0;
     const { survey, successor } = old.tagPool;
     if (successor === undefined || entry.tagPool === undefined)
       throw new SessionEnded('its commits cannot be counted', 'response_lost');
-    // The lease was revoked, so other sessions may have held this session's locks, and a
-    // replacement gateway may have used its tag.
+    // If this gateway was presumed lost and its lease revoked, trust neither the commit count nor
+    // the locks: a replacement gateway may have used the session's GTID tag, and other sessions may
+    // have held its locks.
     if (survey.lease !== undefined && survey.lease.id !== successor.lease?.id)
       [commits.isExact, this.heldEpoch] = [false, -1];
     if (old.tag === '') return 0;
-    // The same member was elected again, and the session's previous thread still has the tag.
+    // If the same member was elected again, the session's previous thread may still exist and
+    // commit under its GTID tag.
     const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
     if (isAlive && this.#runner.inFlight !== 'nothing')
       throw new SessionEnded('its statement may still be running', 'response_lost');
@@ -173,7 +179,7 @@ export class SessionTransfer {
     const current = commitsIn(entry.tagPool.survey, old);
     if (final === undefined || current === undefined)
       throw new SessionEnded('its GTIDs are not consecutive');
-    // A later forced failover may have lost some of the commits.
+    // Use the lower count, because a later forced failover may have lost some of the commits.
     return Math.min(final, current) - commits.value;
   }
 
@@ -239,14 +245,15 @@ export class SessionTransfer {
       return previous.adopt(replay.previous);
     }
     await link.backend.query('ROLLBACK');
-    // Overlapping statements may have acquired their locks in a different order than they began.
+    // Retry a differing `SKIP LOCKED` or `NOWAIT` after the other replays, because overlapping
+    // statements may have acquired their locks in a different order than they began.
     const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
     if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
       await this.#restore();
       return this.#replay(place);
     }
     this.#abort(failure, replay.onlyReads);
-    // A rollback does not undo the transaction's changes to the session.
+    // Restore the variables that the transaction had set, because a rollback does not undo a SET.
     return this.#restore(replay.mayHaveLeftState);
   }
 

@@ -14,7 +14,10 @@ const reportedTime = ({ tracked }: Response): string | undefined =>
  * time.
  */
 export class Clock {
-  /** Unix time in seconds. Undefined if the clock is running, or the client has set it. */
+  /**
+   * The Unix time, in seconds, to which the gateway has fixed the session's `timestamp`. Undefined
+   * if the clock is running, or the client has set it.
+   */
   stoppedAt: string | undefined;
 
   /** The steps that let the clock run again. */

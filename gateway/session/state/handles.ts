@@ -19,8 +19,8 @@ export function heldBy({ hasLockedTables, prepared }: Handles): string | undefin
 }
 
 /**
- * The handles after a query. If the query fails after its first statement, assumes that it opened
- * every handle that it names, and closed none.
+ * Returns a session's table locks and `PREPARE` names after a query. If the query fails after its
+ * first statement, assumes that it acquired all that it names, and released none.
  */
 export function handlesAfter(
   before: Handles,

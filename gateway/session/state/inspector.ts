@@ -19,7 +19,10 @@ const PREPARE_WARNINGS_OFFSET = 10;
 export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean =>
   !tracked.hasChanged || kind === 'set' || kind === 'begin';
 
-/** Decides after which commands a session is inspected. */
+/**
+ * Decides after which commands the gateway must query a session's locks, temporary tables, roles
+ * and user variables.
+ */
 export class Inspector {
   readonly #state: SessionState;
   readonly #log: TransactionLog;
@@ -32,9 +35,11 @@ export class Inspector {
   isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
     const { isPinnedForGood, inventory, schema } = this.#state;
     if (isPinnedForGood) return false;
-    // Preparing an assignment creates its variable, whose type then affects other statements.
+    // Inspect after preparing a statement that assigns a user variable: that alone creates the
+    // variable, whose type then affects other statements.
     if (command.statement === undefined) return command.preparing?.assignsVariable === true;
-    // COM_INIT_DB runs no SQL, and keeps the previous statement's warnings.
+    // Do not inspect after COM_INIT_DB: it runs no SQL, and must keep the previous statement's
+    // warnings.
     if (command.packet[0] === COM.initDb) return false;
     const statement = executedForm(command.statement, response);
     const { kind, leavesState, variables } = statement;
@@ -44,7 +49,8 @@ export class Inspector {
       return kind !== 'read' && kind !== 'write'
         ? true
         : catalog.may('leavesState', statement, schema);
-    // A write creates the variables that it reads.
+    // MySQL creates an undefined user variable when a write reads it, which changes the session's
+    // state.
     const createsVariable =
       (kind !== 'read' || statement.callsRoutine === true) &&
       variables?.isSubsetOf(inventory.variables) === false;

@@ -43,7 +43,10 @@ export class MemoryTables {
     return packet;
   }
 
-  /** As {@link RecoveryCoordinator.serve}. */
+  /**
+   * Like {@link RecoveryCoordinator.serve}, but also tracks the command's effect on tables that
+   * were declared as MEMORY.
+   */
   serve(command: Command): Promise<Packets> {
     const { statement } = command;
     const { connector, recorder } = this.#coordinator;
@@ -73,7 +76,8 @@ export class MemoryTables {
     const last = packets.payloads().at(-1);
     const errno = last?.[0] === HEADER.error ? last.readUInt16LE(1) : undefined;
     for (const name of kind === 'read' && programs.length === 0 ? [] : used) {
-      // A MEMORY table keeps the rows that a statement has written before its error.
+      // A failed write counts as undone, because a real MEMORY table would have kept the rows
+      // written before the error.
       if (verb === undefined) tables.set(name, errno === undefined ? 'written' : 'undone');
       else if (errno !== undefined) break;
       else if (verb === 'drop') tables.delete(name);
@@ -103,7 +107,8 @@ export class MemoryTables {
   /** Records the end of a transaction, or a rollback to a savepoint. */
   #settle(hasRollback: boolean, errno: number | undefined): void {
     const { isInTransaction, pin } = this.#coordinator.recorder.state;
-    // A session that is not pinned has no temporary tables.
+    // Any temporary table pins its session to the member, so without a pin there are none left to
+    // track.
     if (pin === undefined) this.#tables.clear();
     const isRolledBack = hasRollback || (errno !== undefined && !isInTransaction);
     if (!isRolledBack && isInTransaction) return;

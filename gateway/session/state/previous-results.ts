@@ -28,7 +28,10 @@ export const REPORT_LAST_INSERT_ID = 'SET last_insert_id = LAST_INSERT_ID()';
 export const reportedInsertId = ({ tracked }: Response): string | undefined =>
   tracked.variables.find(([name]) => name === 'last_insert_id')?.[1].toString();
 
-/** How to serve a statement. */
+/**
+ * How to serve a statement that may read earlier results: run `setup` steps first, `respond` from
+ * saved warnings, or raise an error `instead`.
+ */
 export type Plan =
   | { readonly setup: readonly Step[] }
   | { readonly respond: Packets }
@@ -92,7 +95,10 @@ export class PreviousResults {
   isFoundRowsLost = false;
   /** Whether the gateway may set `FOUND_ROWS()` to 1 without the client noticing. */
   mayFindOneRow = false;
-  /** The gateway may have created its temporary table. */
+  /**
+   * Whether the gateway may have created its helper temporary table, `gateway_scratch`, in this
+   * session.
+   */
   hasUsedScratch = false;
   /** The current `ROW_COUNT()` on the member, or undefined if it is unknown. */
   #actualRowCount: bigint | undefined = 0n;
@@ -198,13 +204,15 @@ export class PreviousResults {
   }
 
   /**
-   * @param uses from {@link usesOf}
-   * @param isUnlisted from {@link mayCallUnlisted}
+   * Plans how to restore the earlier results that a statement reads.
+   * @param uses those results, from {@link usesOf}
+   * @param isUnlisted whether the statement may call a routine that the gateway does not know yet
    */
   plan(statement: Statement, uses: readonly Use[], state: SessionState, isUnlisted = false): Plan {
     const mayRead = isUnlisted && !this.isCostlyToRestore;
     if (uses.length === 0 && !mayRead) return NO_SETUP;
-    // A query replaces FOUND_ROWS() anyway.
+    // A query overwrites FOUND_ROWS() anyway, so the gateway may change it unless the query reads
+    // it.
     this.mayFindOneRow ||= statement.isQuery === true && !uses.includes('foundRows');
     if (
       state.status & STATUS.inReadOnlyTransaction &&

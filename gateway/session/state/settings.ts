@@ -50,7 +50,7 @@ export class Settings {
     // MySQL reports the final values in no particular order. Sort collations last, because setting
     // a character set resets its collation.
     for (const [name, value] of variables.toSorted(([a], [b]) => isCollation(a) - isCollation(b))) {
-      // USE reports these two, and they follow from the schema.
+      // Skip these two variables. USE reports them, but restoring the schema also restores them.
       if (name === 'character_set_database' || name === 'collation_database') continue;
       if (name === 'character_set_connection') assignments.delete('collation_connection');
       append(name, `SESSION ${name} = ${literalOf(name, value)}`);

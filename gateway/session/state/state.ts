@@ -11,13 +11,15 @@ import { Settings } from './settings.ts';
 import { Tracking } from './tracking.ts';
 
 /**
- * Setting one of these variables pins the session. They apply only once, or record the gateway's
- * own statements, or change how those statements behave.
+ * A session that sets one of these variables cannot move to another member. They apply only once,
+ * or record the gateway's own statements, or change how those statements behave.
  */
 const UNRESTORABLE =
   /^(?:session_track_|gtid_|pseudo_|rand_seed|rbr_)|^(?:timestamp|insert_id|identity|last_insert_id|sql_log_bin|completion_type|resultset_metadata|sql_auto_is_null|optimizer_trace|profiling)$/;
 
-/** Exceptions that do not pin the session: drivers set these variables to their defaults. */
+/**
+ * Exceptions to {@link UNRESTORABLE}: assignments of default values, which drivers commonly send.
+ */
 const HARMLESS =
   /^(?:(?:sql_auto_is_null|profiling)=OFF|completion_type=NO_CHAIN|resultset_metadata=FULL)$/;
 
@@ -228,7 +230,8 @@ export class SessionState {
     if (isNewSchema) this.schema = schema;
     for (const [name, value] of variables) this.#noteVariable(name, value);
     settings = settings.with(variables, collation);
-    // A procedure or an EXECUTE can set the collation with the character set.
+    // A procedure or an EXECUTE can set a collation along with the character set, which session
+    // tracking does not report. So use the collation that was read from the member.
     const setsCharacterSet = variables.some(([name]) => name === 'character_set_connection');
     if (finding !== undefined && setsCharacterSet && collation === undefined) {
       const actual = finding.inspection?.collation;

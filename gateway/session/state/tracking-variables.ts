@@ -5,11 +5,17 @@ import { join, queryPacket } from '../../protocol/packets.ts';
 import { TRACKER, type Change } from '../../protocol/trackers.ts';
 import { selectBytes } from './inspection.ts';
 
-/** The gateway's settings without `session_track_gtids`, which cannot be set in a transaction. */
+/**
+ * The session tracking settings that the gateway needs, except `session_track_gtids`, which cannot
+ * be set in a transaction.
+ */
 export const TRACK_IN_TRANSACTION = `session_track_system_variables = '*', session_track_schema = ON,
   session_track_state_change = ON, session_track_transaction_info = CHARACTERISTICS`;
 
-/** The gateway's settings, which report everything that a client can request except `ALL_GTIDS`. */
+/**
+ * The session tracking settings that the gateway needs. They report everything that a client can
+ * request except `ALL_GTIDS`.
+ */
 export const TRACK_ALL = `${TRACK_IN_TRANSACTION}, session_track_gtids = OWN_GTID`;
 
 const NAMES = ['schema', 'state_change', 'gtids', 'transaction_info', 'system_variables'].map(
@@ -19,7 +25,10 @@ const NAMES = ['schema', 'state_change', 'gtids', 'transaction_info', 'system_va
 const GTIDS = 2;
 const VARIABLES = 4;
 
-/** An expression for {@link TrackingVariables.parse}. */
+/**
+ * An SQL expression that returns all `session_track_*` values, in the format that {@link
+ * TrackingVariables.parse} reads.
+ */
 export const TRACKING_SQL = `CAST(CONCAT_WS(';', @@${NAMES.join(', @@')}) AS BINARY)`;
 
 const NO_ASSIGNMENT = ' @holdfast.report = NULL ';

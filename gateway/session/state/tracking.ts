@@ -43,7 +43,10 @@ export class Tracking {
   readonly #session: Session;
   /** Whether the client has CLIENT_SESSION_TRACK. */
   readonly #isCapable: boolean;
-  /** The client's values, or undefined if they are in effect on the member itself. */
+  /**
+   * The client's `session_track_*` values, which the gateway emulates. Undefined if they are in
+   * effect on the member itself.
+   */
   #variables: TrackingVariables | undefined;
   /**
    * Changes that wait for the next OK packet, because a result set or an error cannot carry them.
@@ -64,7 +67,10 @@ export class Tracking {
     return this.#variables?.areDetailed === false ? 'settings' : 'all';
   }
 
-  /** Adds the changes to the OK packets. Compute the checksum of the packets first. */
+  /**
+   * Adds the session state changes that the client tracks to the OK packets. Compute the response's
+   * replay checksum before calling this.
+   */
   report(packets: Packets, reports: readonly Report[]): Packets {
     let additions: Map<number, readonly Change[]> | undefined;
     for (const { okAt, changes } of reports) {
@@ -105,7 +111,10 @@ export class Tracking {
       this.#variables = this.#variables?.with(name, value);
   }
 
-  /** The steps that give the member the client's values, until {@link takeBack}. */
+  /**
+   * Returns the statements that temporarily set the client's `session_track_*` values on the
+   * member. {@link takeBack} restores the gateway's.
+   */
   lend(variables = this.#variables): readonly Step[] {
     const packet = variables?.packet(this.#session.isInTransaction);
     return packet === undefined ? [] : [{ packet }];
@@ -117,14 +126,18 @@ export class Tracking {
     await backend.query(`SET ${this.#session.isInTransaction ? TRACK_IN_TRANSACTION : TRACK_ALL}`);
   }
 
-  /** Like {@link lend}, but permanent. Only for a pinned session. */
+  /**
+   * Sets the client's `session_track_*` values on the member permanently. Only for a session that
+   * can no longer move to another member.
+   */
   handOver(variables = this.#variables): readonly Step[] {
     this.#variables = undefined;
     return this.lend(variables);
   }
 
   /**
-   * Lets the member check and evaluate the assignments, and undoes them.
+   * Runs a client's `session_track_*` assignments on the member to validate and evaluate them, and
+   * then restores the gateway's values.
    * @throws ServerError, ConnectionLost, SessionEnded
    */
   async evaluate(backend: Backend, { sql, isLast }: TrackingAssignments): Promise<Evaluation> {
@@ -144,7 +157,8 @@ export class Tracking {
   adopt({ response, variables, isLast }: Evaluation, rest: Response): void {
     this.#variables &&= variables;
     for (const change of response.reports[0]?.changes ?? []) this.#keep(change);
-    // The last assignment decides whether MySQL reports a change of state.
+    // The last assignment of a SET decides whether MySQL reports a state change. If that was a
+    // `session_track_*` assignment, drop the flag that the other assignments reported.
     for (const report of isLast ? rest.reports : [])
       report.changes = report.changes.filter(({ type }) => type !== TRACKER.change);
   }

@@ -6,7 +6,10 @@ import type { StoredPrograms } from '../../programs.ts';
 /** The set of recent names is rotated above this size. Most sessions use fewer distinct names. */
 const GENERATION_NAMES = 500;
 
-/** Collects the names in a session's statements, to find the first hazardous program among them. */
+/**
+ * Collects the names in a session's statements, to find a stored program among them that can leave
+ * untracked session state.
+ */
 class Names {
   readonly #programs: StoredPrograms;
   readonly #kinds: readonly Hazard['kind'][];
@@ -52,8 +55,9 @@ class Names {
 }
 
 /**
- * The names by which a session may have run a stored program whose effects no inspection has read,
- * usually because the gateway had not listed it yet.
+ * The names in the statements since the gateway last read the session's state. They show whether
+ * the session may have run a state-changing stored program that the gateway did not know at the
+ * time.
  */
 export class UsedNames {
   readonly #read: Names;

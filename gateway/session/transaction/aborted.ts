@@ -83,7 +83,8 @@ export class AbortedTransaction {
       this.#abort = { ...abort, isReported: true };
       return packets;
     }
-    // The client may have set completion_type since the failover.
+    // Spell out NO CHAIN NO RELEASE, because the client may have set completion_type since the
+    // failover.
     await link.backend.query('ROLLBACK AND NO CHAIN NO RELEASE');
     recorder.endTransaction();
     recorder.state.tracking.endTransaction();
@@ -97,12 +98,14 @@ export class AbortedTransaction {
 
   async #reachOfPrograms(statement: Statement): Promise<Reach> {
     const { schema } = this.#recorder.state;
-    // SHOW CREATE FUNCTION or an alias can name a program without running it.
+    // Ignore statements that neither call a routine nor read a table: SHOW CREATE FUNCTION or an
+    // alias can name a program without running it.
     if (statement.callsRoutine !== true && statement.reach !== 'tables') return 'nothing';
     if (statement.callsRoutine === true && statement.reach !== 'rows')
       await this.#programs.refresh();
     const { catalog } = this.#programs;
-    // Without a call, the name may be a column's, so its first error must not end the abort.
+    // Without a call, the matching name may be just a column's. The client may then ignore the
+    // first error, so return `commit`, which keeps the transaction marked as aborted.
     if (catalog.writesFor(statement, schema))
       return statement.callsRoutine === true ? 'rows' : 'commit';
     const named = catalog.namedBy(statement.names, schema.toString());
@@ -112,7 +115,8 @@ export class AbortedTransaction {
   async #send(link: Link, command: Command): Promise<Packets> {
     link.started = command.statement;
     const packets = await this.#runner.run(link, command);
-    // Another failover opens a new stand-in.
+    // The empty placeholder transaction needs no replay log, because another failover opens a new
+    // one.
     if (this.hasStandIn) this.#recorder.log.clear();
     return packets;
   }

@@ -15,7 +15,8 @@ export function commitsSql({ serverUuid, tag }: Source): string {
 }
 
 /**
- * How many transactions of a source a member has. MySQL numbers them without gaps.
+ * Parses how many transactions with a session's GTID tag a member has. MySQL numbers them without
+ * gaps.
  * @param text the value of {@link commitsSql}
  * @throws SessionEnded
  */
@@ -28,7 +29,10 @@ export function parseCommits(text: unknown): number {
 
 type Counted = Source & { readonly isWriter: boolean };
 
-/** Counts a session's commits on one member, as far as their responses go to the client. */
+/**
+ * Counts the commits of a session on one member whose responses the gateway has accepted for the
+ * client.
+ */
 export class CommitCount {
   value: number;
   /** False while the session may have commits that are not counted. */

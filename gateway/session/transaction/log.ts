@@ -51,7 +51,7 @@ export class Digest {
   }
 }
 
-/** The first execution of a statement. */
+/** A statement's original execution, as opposed to its replay after a failover. */
 export interface Execution {
   readonly command: Command;
   readonly statement: Statement;
@@ -60,13 +60,15 @@ export interface Execution {
   readonly elapsedMs: number;
   /** The session's state before the statement. */
   readonly before: Snapshot;
-  /** The value of the stopped clock, or undefined. */
+  /**
+   * The `timestamp` that the gateway fixed for the statement, if any. A replay sets the same value.
+   */
   readonly time: string | undefined;
 }
 
 export interface LoggedCommand extends Execution, Outcome {
   readonly digest: string;
-  /** See {@link changesIn}. */
+  /** The system variables that the statement set, from {@link changesIn}. */
   readonly changes: string;
   /**
    * Whether the statement changed exactly one row, or returned exactly one with a locking clause.
@@ -85,7 +87,10 @@ export const changesIn = ({ tracked }: Response): string =>
         .toSorted()
         .join();
 
-/** A result has its column count, the definitions, and an EOF packet before and after the rows. */
+/**
+ * Whether a result has exactly one row. Besides the column definitions, it then has four packets:
+ * the column count, the row and two EOF packets.
+ */
 const isOneRow = (packets: Packets): boolean =>
   packets.payloads().length === (packets.firstByte ?? 0) + 4;
 

@@ -23,7 +23,7 @@ const REPORT = queryPacket(REPORT_LAST_INSERT_ID);
 
 /** Facts about a command's execution that are not in its response. */
 export interface Observations {
-  /** Covers the packets of the response that were already streamed to the client. */
+  /** The checksum of the response packets that were already streamed to the client. */
   readonly digest: Digest;
   readonly elapsedMs: number;
   readonly finding: Finding | undefined;
@@ -152,7 +152,7 @@ export class Recorder {
     { tracked }: Response,
   ): boolean {
     if (readsTracking === true) return false;
-    // Without gap locks, other sessions may have changed the rows from which the statement chose.
+    // Without gap locks, a replayed write with a LIMIT or a subquery could choose different rows.
     if (choosesRows === true && this.state.mayLackGapLocks) return false;
     return usesNamedLock !== true && !tracked.variables.some(([name]) => name === 'autocommit');
   }
@@ -173,7 +173,8 @@ export class Recorder {
     if (overwritten !== undefined) previous.overwritten(overwritten.warnings);
     previous.mayFindOneRow = inspection?.foundRows === '1';
     [this.#hasInserted, this.#reportedInsertId] = [true, inspection?.lastInsertId];
-    // A replay begins with the state that was known before the transaction.
+    // Forget the names used so far only outside a transaction, because a replay starts from the
+    // session state that was known before the transaction.
     if (inspection !== undefined && !state.isInTransaction && log.state === 'none')
       usedNames.inspected();
   }
@@ -208,7 +209,8 @@ export class Recorder {
     const { error, status, insertId } = response;
     if (!this.state.isPinnedForGood)
       this.usedNames.add(statement, this.state.schema, finding !== undefined);
-    // Without autocommit, a write that has reached a table has opened a transaction.
+    // A failed write may still have changed `LAST_INSERT_ID()` if it reached a table. Without
+    // autocommit, it has then opened a transaction.
     const hasBegun =
       (status & (STATUS.inTransaction | STATUS.autocommit)) !== 0 ||
       error?.errno === ERRNO.deadlock;

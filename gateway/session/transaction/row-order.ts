@@ -21,7 +21,10 @@ const WAIT_S = 10;
 const RETRY_MS = 250;
 /** A cluster has three members. */
 const REPLICAS = 2;
-/** After these errors the ALTER may run: it will get the same error, or find a temporary table. */
+/**
+ * If the row order check fails with one of these errors, the ALTER TABLE may run: it will get the
+ * same error, or find a temporary table.
+ */
 const NO_TABLE = new Set<number>([
   ERRNO.noDatabase,
   ERRNO.unknownDatabase,
@@ -105,7 +108,8 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Pro
     return (await rowsOf(backend)).digest === expected.digest;
   };
   const matches = replicas.map(({ member }) =>
-    // A replica that lags may not have the account or the schema yet.
+    // Make every error retryable, because a lagging replica may not have the account or the schema
+    // yet.
     inspect(coordinator, member, isSame).catch((cause: unknown) => {
       throw new ConnectionLost(`Reading from ${member.name} failed`, { cause });
     }),

@@ -252,7 +252,10 @@ export class MysqlModel {
     }));
   }
 
-  /** Replicas leave a primary when it is fenced, and then follow the next one. */
+  /**
+   * A replica's replication status: disconnected while the primary is fenced, and otherwise
+   * connected to the current primary.
+   */
   #receiver(): Row {
     const { epoch, isFenced } = this.#terms.at(-1) as Term;
     return { state: isFenced ? 'OFF' : 'ON', source: serverUuidOf(epoch) };
@@ -289,7 +292,8 @@ export class MysqlModel {
   }
 
   #push(position: Position, rows: Rows): State {
-    // Occasionally the thread that updates `gtid_executed` has to wait for a CPU.
+    // Delay the update of `gtid_executed`, occasionally by up to 50 ms, as if its thread waited for
+    // a CPU.
     const lateMs = this.#time.random() * (this.#time.random() < 0.9 ? 1 : 50);
     const executedAt = Math.max(this.#last().executedAt, this.#time.now() + lateMs);
     const state = { index: this.history.length, position, rows, executedAt };

@@ -83,7 +83,9 @@ function rowsOf(request: PageRequest, rows: Rows): readonly Row[] {
     .map(([id, time]) => ({ id, sold_time: textOf(time) }));
 }
 
-/** Computes the content and the extent of a response for the given rows. */
+/**
+ * Computes the response for a cache key from the given rows, and the row range that it depends on.
+ */
 export function pageOf(
   key: string,
   rows: Rows,
@@ -100,7 +102,10 @@ export function pageOf(
   };
 }
 
-/** A `Fill` for the MySQL model, whose `select` returns the whole state instead of rows. */
+/**
+ * Builds a response from the MySQL model on a cache miss. The model's `select` returns the whole
+ * table state instead of rows.
+ */
 export const fillOf =
   (key: string): Fill =>
   async (select) => {

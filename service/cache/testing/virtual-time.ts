@@ -98,7 +98,8 @@ export function call<T>(time: VirtualTime, { owner, act, timeoutMs }: Call<T>): 
         (result) => respond(() => resolve(result)),
         (error: unknown) => respond(() => reject(error)),
       );
-    // A process can be frozen between deciding to send and sending.
+    // Send in a separate event, so that the caller can be frozen between deciding to send and
+    // sending.
     time.after(time.random() / 2, () => time.after(way(time), arrive), owner);
     time.after(timeoutMs, () => reject(new Error(`no response within ${timeoutMs} ms`)), owner);
   });

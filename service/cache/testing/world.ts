@@ -9,7 +9,7 @@ import { VirtualTime } from './virtual-time.ts';
 
 /** The result of one simulation run. */
 export interface Ending {
-  /** Violations: responses that match none of the states that they were allowed to reflect. */
+  /** A description of each response that was staler than the cache guarantees. */
   readonly wrong: readonly string[];
   /** Event counts, by name. */
   readonly counts: Readonly<Record<string, number>>;

@@ -17,7 +17,7 @@ import { promote } from '../promote.ts';
 import { clientsOf, sqlOn, stack, startWeb } from '../shards.ts';
 import { runService } from '../stack.ts';
 
-// The interleavings in which adding a shard could duplicate or hide a row.
+// Tests the race conditions in which adding a shard could duplicate or hide a row.
 
 const LIMIT = { timeout: 120_000 };
 const [first, heir, follower] = stack.mysql.members;
@@ -77,125 +77,152 @@ const movesTwice = keyThrough('twice', '1,2');
 let firstResponses: readonly ApiResponse[] = [];
 let movesTwiceId = 0;
 
-test('before a handover, all rows go to shard 0', LIMIT, async (t) => {
-  const web = await startWeb(t, 1);
-  firstResponses = await Promise.all(KEYS.map((key) => post(web.url, key)));
-  assert.deepEqual([...new Set(statusesOf(firstResponses))], [201]);
-  movesTwiceId = await create(2, movesTwice);
-  assert.equal(shardOfId(movesTwiceId), 0);
-});
+test(
+  'until a new shard is given its share of the idempotency keys, all rows are created on shard 0',
+  LIMIT,
+  async (t) => {
+    const web = await startWeb(t, 1);
+    firstResponses = await Promise.all(KEYS.map((key) => post(web.url, key)));
+    assert.deepEqual([...new Set(statusesOf(firstResponses))], [201]);
+    movesTwiceId = await create(2, movesTwice);
+    assert.equal(shardOfId(movesTwiceId), 0);
+  },
+);
 
-test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async (t) => {
-  const lagging = keyThrough('lagging', '1');
-  const frozenKey = keyThrough('frozen', '1');
-  using a = await sqlOn(heir);
-  using b = await sqlOn(follower);
-  const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
-  // Unlike a stopped applier, a blocked one leaves the replica in use.
-  await onReplicas('LOCK TABLES property READ');
-  const laggingId = await create(2, lagging);
+test(
+  'no POST is duplicated if shard 1 is added while replicas lag and a web process is frozen',
+  LIMIT,
+  async (t) => {
+    const lagging = keyThrough('lagging', '1');
+    const frozenKey = keyThrough('frozen', '1');
+    using a = await sqlOn(heir);
+    using b = await sqlOn(follower);
+    const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
+    // Make the replicas lag with a table lock. If their appliers were stopped, the client would no
+    // longer read from them.
+    await onReplicas('LOCK TABLES property READ');
+    const laggingId = await create(2, lagging);
 
-  const routed = Promise.withResolvers<void>();
-  const thawed = Promise.withResolvers<void>();
-  const frozen = create(2, frozenKey, async (db, limits) => {
-    routed.resolve();
-    await thawed.promise;
-    return insert(db, limits);
-  });
-  await routed.promise;
-  await using clients = await clientsOf(2);
-  await grow(clients, quietly, signal());
+    const routed = Promise.withResolvers<void>();
+    const thawed = Promise.withResolvers<void>();
+    const frozen = create(2, frozenKey, async (db, limits) => {
+      routed.resolve();
+      await thawed.promise;
+      return insert(db, limits);
+    });
+    await routed.promise;
+    await using clients = await clientsOf(2);
+    await grow(clients, quietly, signal());
 
-  await t.test('a lookup does not trust a replica that lacks the handover', async () => {
-    assert.equal(await create(2, lagging), laggingId);
-  });
-  await onReplicas('UNLOCK TABLES');
+    await t.test(
+      "the lookup of an idempotency key on its old shard ignores a replica that has not applied the key's move",
+      async () => {
+        assert.equal(await create(2, lagging), laggingId);
+      },
+    );
+    await onReplicas('UNLOCK TABLES');
 
-  await t.test(
-    'a process that wakes with the old map does not write to the old owner',
-    async () => {
-      const id = await create(2, frozenKey).finally(thawed.resolve);
-      assert.equal(shardOfId(id), 1);
-      assert.equal(await frozen, id);
-    },
-  );
-});
+    await t.test(
+      "a frozen process that resumes with an outdated shard map does not insert on the key's previous shard",
+      async () => {
+        const id = await create(2, frozenKey).finally(thawed.resolve);
+        assert.equal(shardOfId(id), 1);
+        assert.equal(await frozen, id);
+      },
+    );
+  },
+);
 
 const secondMove = keyThrough('second move', '1,2');
 
-test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT, async (t) => {
-  const secondMoveId = await create(2, secondMove);
-  const outdated = await startWeb(t, 2);
-  const current = await startWeb(t, 3);
-  assert.equal((await ask(outdated.url, API_PATH)).status, 200);
+test(
+  'adding shard 2 completes even if the primary of shard 0 dies while handing over its idempotency keys',
+  LIMIT,
+  async (t) => {
+    const secondMoveId = await create(2, secondMove);
+    const outdated = await startWeb(t, 2);
+    const current = await startWeb(t, 3);
+    assert.equal((await ask(outdated.url, API_PATH)).status, 200);
 
-  // A POST in flight holds this lock.
-  await using clients = await clientsOf(3);
-  using inFlight = await sqlOn(first);
-  await inFlight.query('UPDATE shard_routing SET shards = 3');
-  const reached = Promise.withResolvers<void>();
-  let atNextHandover: number | undefined;
-  const observed = beforeAdvance(clients, async (shard, generation) => {
-    if (shard === 1 && generation === 3) atNextHandover ??= await generationOn(heir);
-    if (shard !== 0 || generation !== 2) return;
-    await inFlight.query('BEGIN');
-    await inFlight.query('SELECT * FROM shard_routing FOR SHARE');
-    reached.resolve();
-  });
-  const growing = grow(observed, quietly, signal());
-  await reached.promise;
-  const blocked = `SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'`;
-  using observer = await sqlOn(first);
-  await waitFor(
-    'the handover to wait',
-    async () => (await value<number>(observer, blocked)) > 0,
-    30_000,
-    200,
-  );
-  await first?.kill('SIGKILL');
-  assert.ok(heir && follower);
-  await promote(heir, [follower], 2);
-  await growing;
-  assert.equal(atNextHandover, 2, 'the next handover began before the successor had this one');
-  assert.equal(await generationOn(heir), 3);
+    // `inFlight` imitates a running POST, whose shared lock on the routing row blocks the key
+    // handover.
+    await using clients = await clientsOf(3);
+    using inFlight = await sqlOn(first);
+    await inFlight.query('UPDATE shard_routing SET shards = 3');
+    const reached = Promise.withResolvers<void>();
+    let atNextHandover: number | undefined;
+    const observed = beforeAdvance(clients, async (shard, generation) => {
+      if (shard === 1 && generation === 3) atNextHandover ??= await generationOn(heir);
+      if (shard !== 0 || generation !== 2) return;
+      await inFlight.query('BEGIN');
+      await inFlight.query('SELECT * FROM shard_routing FOR SHARE');
+      reached.resolve();
+    });
+    const growing = grow(observed, quietly, signal());
+    await reached.promise;
+    const blocked = `SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'`;
+    using observer = await sqlOn(first);
+    await waitFor(
+      'the handover to wait',
+      async () => (await value<number>(observer, blocked)) > 0,
+      30_000,
+      200,
+    );
+    await first?.kill('SIGKILL');
+    assert.ok(heir && follower);
+    await promote(heir, [follower], 2);
+    await growing;
+    assert.equal(atNextHandover, 2, 'the next handover began before the successor had this one');
+    assert.equal(await generationOn(heir), 3);
 
-  await t.test('a retry gets its first response from a previous owner', async () => {
-    const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
-    assert.deepEqual(again.map(sameResponse), firstResponses.map(sameResponse));
-    const quoted = await Promise.all(KEYS.map((key) => post(current.url, `"${key}"`, key)));
-    assert.deepEqual(quoted.map(sameResponse), firstResponses.map(sameResponse));
-    const reused = await Promise.all(KEYS.map((key) => post(current.url, key, 'another')));
-    assert.deepEqual([...new Set(statusesOf(reused))], [422]);
-  });
+    await t.test(
+      "a POST that is retried after shards were added gets its original response from the key's previous shard",
+      async () => {
+        const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
+        assert.deepEqual(again.map(sameResponse), firstResponses.map(sameResponse));
+        const quoted = await Promise.all(KEYS.map((key) => post(current.url, `"${key}"`, key)));
+        assert.deepEqual(quoted.map(sameResponse), firstResponses.map(sameResponse));
+        const reused = await Promise.all(KEYS.map((key) => post(current.url, key, 'another')));
+        assert.deepEqual([...new Set(statusesOf(reused))], [422]);
+      },
+    );
 
-  await t.test('a key that moved twice is found on either previous owner', async () => {
-    assert.deepEqual([movesTwiceId, secondMoveId].map(shardOfId), [0, 1]);
-    assert.equal(await create(3, movesTwice), movesTwiceId);
-    assert.equal(await create(3, secondMove), secondMoveId);
-  });
+    await t.test(
+      'an idempotency key that changed shards twice is found on either previous shard',
+      async () => {
+        assert.deepEqual([movesTwiceId, secondMoveId].map(shardOfId), [0, 1]);
+        assert.equal(await create(3, movesTwice), movesTwiceId);
+        assert.equal(await create(3, secondMove), secondMoveId);
+      },
+    );
 
-  await t.test(
-    'a process that lacks a shard responds with 503, not with 404 or a list',
-    async () => {
-      const id = await create(3, keyThrough('unknown', '2'));
-      const late = { 'x-request-id': '0'.repeat(32), 'x-waited': '9.5' };
-      const statuses = [
-        await ask(outdated.url, `${API_PATH}/${id}`),
-        await ask(outdated.url, `${API_PATH}/${id}`, { method: 'DELETE', headers: late }),
-        await ask(outdated.url, API_PATH),
-      ].map(({ status }) => status);
-      assert.deepEqual(statuses, [503, 503, 503]);
-      assert.equal((await ask(current.url, `${API_PATH}/${id}`)).status, 200);
-      assert.equal((await ask(current.url, `${API_PATH}/${Number.MAX_SAFE_INTEGER}`)).status, 404);
-    },
-  );
-});
+    await t.test(
+      'a process that does not know a new shard responds with 503, not with 404 or an incomplete list',
+      async () => {
+        const id = await create(3, keyThrough('unknown', '2'));
+        const late = { 'x-request-id': '0'.repeat(32), 'x-waited': '9.5' };
+        const statuses = [
+          await ask(outdated.url, `${API_PATH}/${id}`),
+          await ask(outdated.url, `${API_PATH}/${id}`, { method: 'DELETE', headers: late }),
+          await ask(outdated.url, API_PATH),
+        ].map(({ status }) => status);
+        assert.deepEqual(statuses, [503, 503, 503]);
+        assert.equal((await ask(current.url, `${API_PATH}/${id}`)).status, 200);
+        assert.equal(
+          (await ask(current.url, `${API_PATH}/${Number.MAX_SAFE_INTEGER}`)).status,
+          404,
+        );
+      },
+    );
+  },
+);
 
-test('a process with one shard refuses to run on sharded data', LIMIT, async () => {
+test('a process configured for one shard refuses to run on sharded data', LIMIT, async () => {
   const [port, metricsPort] = await freePorts(2);
   const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
   const { members } = stack.mysql;
-  // The second process cannot reach the primary.
+  // Run twice: with all members, and without the primary, so that a replica must reveal the shard
+  // count.
   for (const known of [members, members.filter((member) => member !== heir)]) {
     await assert.rejects(runService({ ...env, MYSQL_MEMBERS: membersText(known) }), {
       code: 78,
@@ -204,16 +231,20 @@ test('a process with one shard refuses to run on sharded data', LIMIT, async () 
   }
 });
 
-test('repeats a handover that was undone by data loss', LIMIT, async () => {
-  const key = keyThrough('undone', '2');
-  const id = await create(3, key);
-  await using clients = await clientsOf(3);
-  const map = new ShardMap(clients);
-  await map.reload();
-  using primary = await sqlOn(heir);
-  await primary.query('UPDATE shard_routing SET generation = 1');
-  const { result } = await new Creates(clients, map).run(insert, { once: key, signal: signal() });
-  assert.equal(result.id, id);
-  await map.read(0);
-  await waitFor('the routing row to be reconciled', async () => (await generationOn(heir)) === 3);
-});
+test(
+  'if a shard loses the record of handing over its idempotency keys, the handover is repeated without duplicating a row',
+  LIMIT,
+  async () => {
+    const key = keyThrough('undone', '2');
+    const id = await create(3, key);
+    await using clients = await clientsOf(3);
+    const map = new ShardMap(clients);
+    await map.reload();
+    using primary = await sqlOn(heir);
+    await primary.query('UPDATE shard_routing SET generation = 1');
+    const { result } = await new Creates(clients, map).run(insert, { once: key, signal: signal() });
+    assert.equal(result.id, id);
+    await map.read(0);
+    await waitFor('the routing row to be reconciled', async () => (await generationOn(heir)) === 3);
+  },
+);

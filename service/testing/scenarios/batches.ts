@@ -80,7 +80,8 @@ test(
     assert.equal(ended.writes - begun.writes, 100);
     assert.equal(new Set(responses.map(({ headers }) => headers['location'])).size, 100);
     for (const [index, { headers, body }] of responses.entries()) {
-      // The ETag is a hash of the stored row.
+      // The ETag is a hash of the stored row, so equal ETags show that batching stored the same
+      // values.
       assert.equal(headers.etag, alone[index % 5]?.headers.etag);
       const read = await ask(webs[1].url, String(headers['location']));
       assert.deepEqual([read.status, read.body, read.headers.etag], [200, body, headers.etag]);
@@ -88,19 +89,23 @@ test(
   },
 );
 
-test('a key that is repeated within and across batches is applied once', LIMIT, async () => {
-  const responses = await Promise.all(
-    Array.from({ length: 80 }, (_, index) =>
-      post('several', `several ${index % 10}`, webs[index % 20 < 10 ? 0 : 1]),
-    ),
-  );
-  assert.deepEqual(statuses(responses), [201]);
-  assert.equal(
-    new Set(responses.map((response) => JSON.stringify(sameResponse(response)))).size,
-    10,
-  );
-  assert.equal(await count('several'), 10);
-});
+test(
+  'POSTs that share an idempotency key are applied once, within one batch and across batches',
+  LIMIT,
+  async () => {
+    const responses = await Promise.all(
+      Array.from({ length: 80 }, (_, index) =>
+        post('several', `several ${index % 10}`, webs[index % 20 < 10 ? 0 : 1]),
+      ),
+    );
+    assert.deepEqual(statuses(responses), [201]);
+    assert.equal(
+      new Set(responses.map((response) => JSON.stringify(sameResponse(response)))).size,
+      10,
+    );
+    assert.equal(await count('several'), 10);
+  },
+);
 
 test('a retry that is batched with new writes gets its original response', LIMIT, async () => {
   const first = await post('known', 'known');
@@ -121,35 +126,39 @@ test('a retry that is batched with new writes gets its original response', LIMIT
   assert.equal((await count('either')) + (await count('or')), 1);
 });
 
-test('a key that is stored while its batch is running is replayed', LIMIT, async () => {
-  using locker = await stack.connect(0, 'migration');
-  const insertsWait = (expected: number): Promise<void> =>
-    waitFor(`${expected} transactions to wait for the table`, async () => {
-      const [rows] = await operator.query<RowDataPacket[]>('SHOW PROCESSLIST');
-      // Count only INSERTs, because the change feed's queries also wait for the table.
-      const waiting = rows.filter(
-        ({ State, Info }) =>
-          State === 'Waiting for table metadata lock' && String(Info).startsWith('INSERT'),
-      );
-      return waiting.length === expected;
-    });
-  const key = JSON.stringify(['client', 'POST', PATH, 'stolen']);
-  const stolen = claim(key, [[['address', 'stolen']], null]);
-  await locker.query('LOCK TABLES property WRITE');
-  const before = crowd('ahead', 2);
-  await insertsWait(2);
-  const waiting = crowd('neighbour', 8);
-  const known = post('stolen', 'stolen');
-  await insertsWait(3);
-  await primary.query(
-    'INSERT INTO idempotency_key (key_hash, body_hash, result) VALUES (?, ?, ?)',
-    [stolen.key, stolen.request, '{"status": 201, "id": 777777, "etag": null}'],
-  );
-  await locker.query('UNLOCK TABLES');
-  assert.deepEqual(statuses(await Promise.all([...before, ...waiting])), [201]);
-  assert.equal((await known).headers['location'], '/api/property/777777');
-  assert.deepEqual([await count('neighbour'), await count('stolen')], [8, 0]);
-});
+test(
+  "if another session stores a POST's idempotency key while its batch is running, the POST returns the stored result",
+  LIMIT,
+  async () => {
+    using locker = await stack.connect(0, 'migration');
+    const insertsWait = (expected: number): Promise<void> =>
+      waitFor(`${expected} transactions to wait for the table`, async () => {
+        const [rows] = await operator.query<RowDataPacket[]>('SHOW PROCESSLIST');
+        // Count only INSERTs, because the change feed's queries also wait for the table.
+        const waiting = rows.filter(
+          ({ State, Info }) =>
+            State === 'Waiting for table metadata lock' && String(Info).startsWith('INSERT'),
+        );
+        return waiting.length === expected;
+      });
+    const key = JSON.stringify(['client', 'POST', PATH, 'stolen']);
+    const stolen = claim(key, [[['address', 'stolen']], null]);
+    await locker.query('LOCK TABLES property WRITE');
+    const before = crowd('ahead', 2);
+    await insertsWait(2);
+    const waiting = crowd('neighbour', 8);
+    const known = post('stolen', 'stolen');
+    await insertsWait(3);
+    await primary.query(
+      'INSERT INTO idempotency_key (key_hash, body_hash, result) VALUES (?, ?, ?)',
+      [stolen.key, stolen.request, '{"status": 201, "id": 777777, "etag": null}'],
+    );
+    await locker.query('UNLOCK TABLES');
+    assert.deepEqual(statuses(await Promise.all([...before, ...waiting])), [201]);
+    assert.equal((await known).headers['location'], '/api/property/777777');
+    assert.deepEqual([await count('neighbour'), await count('stolen')], [8, 0]);
+  },
+);
 
 test('a client that disconnects does not affect the other writes in its batch', LIMIT, async () => {
   await onReplicas('freeze');

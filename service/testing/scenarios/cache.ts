@@ -62,46 +62,50 @@ const priceOf = async (from: string, id: number): Promise<number | null> =>
 /** Adds a property with the price 1. */
 const create = async (): Promise<number> => ((await write('POST', API_PATH)).json() as Row).id;
 
-test('a client sees each of its writes on every page of every process', LIMIT, async () => {
-  for (let row = 0; row < ROWS; row += 1)
-    await write('POST', API_PATH, { sold_time: TIMES[row % TIMES.length] });
-  const random = randomFrom(2026);
-  const oneOf = <T>(list: readonly T[]): T => list[Math.floor(random() * list.length)] as T;
-  const cursors: { path: string; behind: number }[] = [];
-  for (const start of [0, 10, 30]) {
-    const { rows, next } = await page(url, `${API_PATH}?start=${start}&limit=10`);
-    cursors.push({ path: next, behind: rows.at(-1)?.id ?? 0 });
-  }
-  // Never modify the rows that the cursors point at.
-  const fixed = new Set(cursors.map(({ behind }) => behind));
-  const hits = await metric('holdfast_cache_hits_total', webs);
-  const rounds = 150;
-  for (let round = 0; round < rounds; round += 1) {
-    const path = `${API_PATH}/${oneOf((await listed()).filter((row) => !fixed.has(row.id))).id}`;
-    const values = { price: round, sold_time: oneOf(TIMES) };
-    const { url: writer } = oneOf(webs);
-    const kind = random();
-    const { cookie } = await (kind < 0.4
-      ? write('POST', API_PATH, values, writer)
-      : write(kind < 0.8 ? 'PUT' : 'DELETE', path, values, writer));
-    const list = await listed();
-    const pages = [
-      ...[0, 10, 20, 40].map((from) => ({ path: `${API_PATH}?start=${from}&limit=10`, from })),
-      ...cursors.map(({ path: next, behind }) => ({
-        path: next,
-        from: list.findIndex(({ id }) => id === behind) + 1,
-      })),
-    ];
-    for (const web of webs) {
-      for (const { path: target, from } of pages) {
-        const { rows } = await page(web.url, target, { cookie });
-        assert.deepEqual(rows, list.slice(from, from + 10), `round ${round}, ${target}`);
+test(
+  'a client immediately sees each of its writes in every list page, through either API process',
+  LIMIT,
+  async () => {
+    for (let row = 0; row < ROWS; row += 1)
+      await write('POST', API_PATH, { sold_time: TIMES[row % TIMES.length] });
+    const random = randomFrom(2026);
+    const oneOf = <T>(list: readonly T[]): T => list[Math.floor(random() * list.length)] as T;
+    const cursors: { path: string; behind: number }[] = [];
+    for (const start of [0, 10, 30]) {
+      const { rows, next } = await page(url, `${API_PATH}?start=${start}&limit=10`);
+      cursors.push({ path: next, behind: rows.at(-1)?.id ?? 0 });
+    }
+    // Never modify the rows that the cursors point at.
+    const fixed = new Set(cursors.map(({ behind }) => behind));
+    const hits = await metric('holdfast_cache_hits_total', webs);
+    const rounds = 150;
+    for (let round = 0; round < rounds; round += 1) {
+      const path = `${API_PATH}/${oneOf((await listed()).filter((row) => !fixed.has(row.id))).id}`;
+      const values = { price: round, sold_time: oneOf(TIMES) };
+      const { url: writer } = oneOf(webs);
+      const kind = random();
+      const { cookie } = await (kind < 0.4
+        ? write('POST', API_PATH, values, writer)
+        : write(kind < 0.8 ? 'PUT' : 'DELETE', path, values, writer));
+      const list = await listed();
+      const pages = [
+        ...[0, 10, 20, 40].map((from) => ({ path: `${API_PATH}?start=${from}&limit=10`, from })),
+        ...cursors.map(({ path: next, behind }) => ({
+          path: next,
+          from: list.findIndex(({ id }) => id === behind) + 1,
+        })),
+      ];
+      for (const web of webs) {
+        for (const { path: target, from } of pages) {
+          const { rows } = await page(web.url, target, { cookie });
+          assert.deepEqual(rows, list.slice(from, from + 10), `round ${round}, ${target}`);
+        }
       }
     }
-  }
-  const part = ((await metric('holdfast_cache_hits_total', webs)) - hits) / (rounds * 2 * 7);
-  assert.ok(part > 0.5, `only ${(part * 100).toFixed(0)} % of the pages came from the cache`);
-});
+    const part = ((await metric('holdfast_cache_hits_total', webs)) - hits) / (rounds * 2 * 7);
+    assert.ok(part > 0.5, `only ${(part * 100).toFixed(0)} % of the pages came from the cache`);
+  },
+);
 
 test(
   'other clients see a write eventually, or immediately with Cache-Control: no-cache',
@@ -123,7 +127,7 @@ test(
 );
 
 test(
-  'a manual change becomes visible after its long-running transaction commits',
+  'a direct SQL update invalidates the cache when its long-running transaction commits',
   LIMIT,
   async () => {
     const id = await create();
@@ -153,23 +157,27 @@ function openClient(t: TestContext): Client {
 const findPrimary = (t: TestContext): Promise<Primary> =>
   openClient(t).topology.waitForPrimary(AbortSignal.timeout(5000));
 
-test('the feed reports transactions that are still being committed', LIMIT, async (t) => {
-  const found = await findPrimary(t);
-  await onReplicas('freeze');
-  t.after(() => onReplicas('thaw'));
-  // This commit hangs, because the frozen replicas cannot acknowledge it.
-  const written = write('POST', API_PATH);
-  await waitFor('the commit', async () => {
+test(
+  "the change feed's latest position includes a commit that still waits for a replica's acknowledgment",
+  LIMIT,
+  async (t) => {
+    const found = await findPrimary(t);
+    await onReplicas('freeze');
+    t.after(() => onReplicas('thaw'));
+    // This commit hangs, because the frozen replicas cannot acknowledge it.
+    const written = write('POST', API_PATH);
+    await waitFor('the commit', async () => {
+      const { after, latest } = await readFeed(found, []);
+      return latest.n === after.n + 1;
+    });
+    await onReplicas('thaw');
+    await written;
     const { after, latest } = await readFeed(found, []);
-    return latest.n === after.n + 1;
-  });
-  await onReplicas('thaw');
-  await written;
-  const { after, latest } = await readFeed(found, []);
-  assert.deepEqual(latest, after);
-});
+    assert.deepEqual(latest, after);
+  },
+);
 
-test('polls at most 500 gaps per query', LIMIT, async (t) => {
+test('the change feed checks at most 500 sequence number gaps per query', LIMIT, async (t) => {
   const found = await findPrimary(t);
   const gaps = Array.from({ length: 20_000 }, (_, index) => {
     const number = 1_000_000 + index * 2;
@@ -189,23 +197,27 @@ test('reads fall back to the primary while the replicas lag', LIMIT, async (t) =
   assert.ok((await metric('holdfast_cache_fills_total{source="primary"}', webs)) > before);
 });
 
-test("queries a replica's position only when the replica may be behind", LIMIT, async (t) => {
-  const client = openClient(t);
-  const { position } = await client.insert('property', { address: 'early' });
-  // FOUND_ROWS() identifies the previous statement: 1 for the position query, 2 for this query.
-  const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
-  await waitFor('a read without the question', async () => {
-    const { rows, source } = await client.reader.upTo(position, { sql, values: [] });
-    return source === 'replica' && rows[0]?.['earlier'] === 2;
-  });
-  await delayReplicas(t);
-  await client.insert('property', { address: 'not applied' });
-  // Read twice per replica, to verify that a failed position check is not cached as a success.
-  for (let turn = 0; turn < 4; turn += 1) {
-    const rows = await client.read("SELECT address FROM property WHERE address = 'not applied'");
-    assert.deepEqual(rows, [{ address: 'not applied' }]);
-  }
-});
+test(
+  "a read checks a replica's replication position only if the replica may lack the required write",
+  LIMIT,
+  async (t) => {
+    const client = openClient(t);
+    const { position } = await client.insert('property', { address: 'early' });
+    // FOUND_ROWS() identifies the previous statement: 1 for the position query, 2 for this query.
+    const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
+    await waitFor('a read without the question', async () => {
+      const { rows, source } = await client.reader.upTo(position, { sql, values: [] });
+      return source === 'replica' && rows[0]?.['earlier'] === 2;
+    });
+    await delayReplicas(t);
+    await client.insert('property', { address: 'not applied' });
+    // Read twice per replica, to verify that a failed position check is not cached as a success.
+    for (let turn = 0; turn < 4; turn += 1) {
+      const rows = await client.read("SELECT address FROM property WHERE address = 'not applied'");
+      assert.deepEqual(rows, [{ address: 'not applied' }]);
+    }
+  },
+);
 
 test('reads and writes succeed while Redis hangs', LIMIT, async (t) => {
   const master = await stack.redis.master();

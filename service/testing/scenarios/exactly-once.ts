@@ -19,7 +19,7 @@ const pathOf = ({ headers }: ApiResponse): string => String(headers['location'])
 const executed = (): Promise<string> => value<string>(primary, 'SELECT @@global.gtid_executed');
 
 test(
-  'reusing a key with a different body gets 422, but formatting differences are ignored',
+  'reusing an idempotency key with a different body gets 422, but formatting differences are ignored',
   LIMIT,
   async () => {
     const headers = { 'idempotency-key': 'key-2' };
@@ -35,14 +35,14 @@ test(
 
 test('a write can be retried across a deployment that adds an optional field', LIMIT, async () => {
   await post('updated', { 'idempotency-key': 'key-3' });
-  // The request fingerprint excludes the fields that the request omitted.
+  // The stored request hash excludes omitted fields, so a new optional field would not change it.
   const fingerprint = '[[["address","updated"]],null]';
   const keys = 'SELECT COUNT(*) FROM idempotency_key WHERE body_hash = UNHEX(SHA2(?, 256))';
   assert.equal(await value<number>(primary, keys, [fingerprint]), 1);
 });
 
 test(
-  'key-theft: keys that differ in case, source, method or path are distinct',
+  'key-theft: idempotency keys are distinct if they differ in case, sender (client or nginx), method or path',
   LIMIT,
   async () => {
     const id = 'ab'.repeat(16);
@@ -61,7 +61,7 @@ test(
   },
 );
 
-test('a key is 1 to 255 printable characters', LIMIT, async () => {
+test('an Idempotency-Key must be 1 to 255 printable ASCII characters', LIMIT, async () => {
   assert.equal((await post('key', { 'idempotency-key': 'k'.repeat(255) })).status, 201);
   for (const key of ['', 'k'.repeat(256), 'k\u00e9y', 'k\ty'])
     assert.equal((await post('bad key', { 'idempotency-key': key })).status, 400, key);
@@ -82,29 +82,33 @@ test(
   },
 );
 
-test('replays 404, 412 and 204 responses even after the row has changed', LIMIT, async () => {
-  const path = pathOf(await post('short-lived'));
-  const stale = (): Promise<ApiResponse> =>
-    put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
-  const replace = (): Promise<ApiResponse> => put(path, 'new', { 'idempotency-key': 'put' });
-  const drop = (key: string): Promise<ApiResponse> => remove(path, { 'idempotency-key': key });
-  const all = async (): Promise<readonly unknown[]> => {
-    const results = [await stale(), await replace(), await drop('delete'), await drop('late')];
-    return results.map(sameResponse);
-  };
-  const first = await all();
-  assert.deepEqual(
-    first.map((response) => (response as readonly number[])[0]),
-    [412, 200, 204, 404],
-  );
-  const id = Number(path.split('/').at(-1));
-  await primary.query("INSERT INTO property (id, address) VALUES (?, 'back again')", [id]);
-  assert.deepEqual(await all(), first);
-  assert.equal(await count('back again'), 1);
-});
+test(
+  'a retry with the same idempotency key gets its original 404, 412 or 204, even after the row has changed',
+  LIMIT,
+  async () => {
+    const path = pathOf(await post('short-lived'));
+    const stale = (): Promise<ApiResponse> =>
+      put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
+    const replace = (): Promise<ApiResponse> => put(path, 'new', { 'idempotency-key': 'put' });
+    const drop = (key: string): Promise<ApiResponse> => remove(path, { 'idempotency-key': key });
+    const all = async (): Promise<readonly unknown[]> => {
+      const results = [await stale(), await replace(), await drop('delete'), await drop('late')];
+      return results.map(sameResponse);
+    };
+    const first = await all();
+    assert.deepEqual(
+      first.map((response) => (response as readonly number[])[0]),
+      [412, 200, 204, 404],
+    );
+    const id = Number(path.split('/').at(-1));
+    await primary.query("INSERT INTO property (id, address) VALUES (?, 'back again')", [id]);
+    assert.deepEqual(await all(), first);
+    assert.equal(await count('back again'), 1);
+  },
+);
 
 test(
-  'no-op-acks, replay-acks: every write response is backed by its own commit',
+  'no-op-acks, replay-acks: every write commits a transaction before it responds, even a retry or one that changes nothing',
   LIMIT,
   async () => {
     const key = { 'idempotency-key': 'commits' };
@@ -131,17 +135,21 @@ test('a purged idempotency key is treated as new', LIMIT, async () => {
   assert.equal(await count('twice'), 2);
 });
 
-test('all members have the same rows in the end', LIMIT, async () => {
-  await post('seen');
-  const wanted = await executed();
-  const checksum = 'CHECKSUM TABLE property, idempotency_key';
-  const [expected] = await primary.query<RowDataPacket[]>(checksum);
-  for (const index of [1, 2]) {
-    using replica = await stack.connect(index, 'operator');
-    await replica.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 10)', [wanted]);
-    assert.deepEqual((await replica.query<RowDataPacket[]>(checksum))[0], expected);
-  }
-});
+test(
+  'after the preceding writes and retries, both replicas have the same rows as the primary',
+  LIMIT,
+  async () => {
+    await post('seen');
+    const wanted = await executed();
+    const checksum = 'CHECKSUM TABLE property, idempotency_key';
+    const [expected] = await primary.query<RowDataPacket[]>(checksum);
+    for (const index of [1, 2]) {
+      using replica = await stack.connect(index, 'operator');
+      await replica.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 10)', [wanted]);
+      assert.deepEqual((await replica.query<RowDataPacket[]>(checksum))[0], expected);
+    }
+  },
+);
 
 const keyed = (address: string, key: string, web = webs[0]): Promise<ApiResponse> =>
   post(address, { 'idempotency-key': key }, web);
@@ -165,15 +173,19 @@ test('a quoted Idempotency-Key and its unquoted form are one key', LIMIT, async 
   }
 });
 
-test('concurrent requests with both forms of a key write once', LIMIT, async () => {
-  const race = async (_: unknown, index: number): Promise<void> => {
-    const key = `race ${index}`;
-    const responses = await Promise.all(
-      webs.flatMap((web) => [keyed(key, `"${key}"`, web), keyed(key, key, web)]),
-    );
-    assert.deepEqual(statusesOf(responses), [201, 201, 201, 201]);
-    assert.equal(new Set(responses.map(pathOf)).size, 1);
-    assert.equal(await count(key), 1);
-  };
-  await Promise.all(Array.from({ length: 20 }, race));
-});
+test(
+  'concurrent requests with the quoted and unquoted form of one Idempotency-Key write once',
+  LIMIT,
+  async () => {
+    const race = async (_: unknown, index: number): Promise<void> => {
+      const key = `race ${index}`;
+      const responses = await Promise.all(
+        webs.flatMap((web) => [keyed(key, `"${key}"`, web), keyed(key, key, web)]),
+      );
+      assert.deepEqual(statusesOf(responses), [201, 201, 201, 201]);
+      assert.equal(new Set(responses.map(pathOf)).size, 1);
+      assert.equal(await count(key), 1);
+    };
+    await Promise.all(Array.from({ length: 20 }, race));
+  },
+);

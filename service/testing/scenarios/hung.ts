@@ -12,19 +12,24 @@ async function askReplicas(sql: string): Promise<void> {
   for (const replica of stack.mysql.members.slice(1)) await replica.run(sql);
 }
 
-test('a hung attempt that eventually commits is replayed, not applied twice', LIMIT, async () => {
-  const key = { 'idempotency-key': 'hung' };
-  await onReplicas('freeze');
-  const pending = post('hung at first', key);
-  await untilCommitHangs(operator);
-  // Wait past the statement timeout, so that a second attempt blocks on the first attempt's key.
-  await sleep(3500);
-  await onReplicas('thaw');
-  const response = await pending;
-  assert.equal(response.status, 201);
-  assert.equal((await post('hung at first', key)).body, response.body);
-  assert.equal(await count('hung at first'), 1);
-});
+test(
+  'a write whose commit hangs past the statement timeout is retried, but applied only once',
+  LIMIT,
+  async () => {
+    const key = { 'idempotency-key': 'hung' };
+    await onReplicas('freeze');
+    const pending = post('hung at first', key);
+    await untilCommitHangs(operator);
+    // Wait past the statement timeout, so that the service's retry blocks on the idempotency key that
+    // the first attempt has locked.
+    await sleep(3500);
+    await onReplicas('thaw');
+    const response = await pending;
+    assert.equal(response.status, 201);
+    assert.equal((await post('hung at first', key)).body, response.body);
+    assert.equal(await count('hung at first'), 1);
+  },
+);
 
 test(
   'a write with an unknown outcome gets 503, and a retry with the same key resolves it',

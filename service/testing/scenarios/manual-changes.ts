@@ -8,7 +8,7 @@ import { post, primary, stack, webs, create, delayReplicas } from '../shared-sta
 // Cache invalidation after changes that are possible only with direct SQL, not through the API.
 
 const LIMIT = { timeout: 60_000 };
-/** The documented staleness bound. */
+/** The documented maximum time until API reads reflect a change. */
 const SEEN_MS = 2000;
 
 /** Waits until all processes return this address (or 404) for a property, which also caches it. */

@@ -6,7 +6,7 @@ import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask, cookieOf } from '../http.ts';
 import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 
-// Tables that change without an entry in the change feed.
+// Tests that the cache is bypassed for tables that can change without an entry in the change feed.
 
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;
@@ -32,7 +32,7 @@ const move = (id: number, address: string): Promise<unknown> =>
   primary.query('UPDATE property SET address = ? WHERE id = ?', [address, id]);
 
 test(
-  'a table recreated without triggers is never stale, and migrations repair it',
+  'a table recreated without its change feed triggers bypasses the cache until the migrations restore them',
   LIMIT,
   async () => {
     const id = await create('copied');
@@ -67,20 +67,24 @@ test(
   },
 );
 
-test('one dropped trigger is noticed by the very next read', LIMIT, async () => {
-  const id = await create('doomed');
-  assert.equal(await shown(id), 'doomed');
-  await primary.query('DROP TRIGGER property_delete');
-  await primary.query('DELETE FROM property WHERE id = ?', [id]);
-  assert.equal(await shown(id), 404);
-  await stack.migrate();
-  await bypassed(0);
-  await stack.migrate();
-  const repairs = "SELECT COUNT(*) FROM migration WHERE name LIKE 'property-triggers-%'";
-  assert.equal(await value(primary, repairs), 2, 'intact triggers are left alone');
-});
+test(
+  'if a change feed trigger is dropped, the very next read bypasses the cache',
+  LIMIT,
+  async () => {
+    const id = await create('doomed');
+    assert.equal(await shown(id), 'doomed');
+    await primary.query('DROP TRIGGER property_delete');
+    await primary.query('DELETE FROM property WHERE id = ?', [id]);
+    assert.equal(await shown(id), 404);
+    await stack.migrate();
+    await bypassed(0);
+    await stack.migrate();
+    const repairs = "SELECT COUNT(*) FROM migration WHERE name LIKE 'property-triggers-%'";
+    assert.equal(await value(primary, repairs), 2, 'intact triggers are left alone');
+  },
+);
 
-test('a row deleted by a foreign key cascade is not served', LIMIT, async () => {
+test('a row deleted by a foreign key cascade is not served from the cache', LIMIT, async () => {
   const id = await create('owned');
   await primary.query('CREATE TABLE owner (id INT PRIMARY KEY)');
   await primary.query('INSERT INTO owner VALUES (1)');

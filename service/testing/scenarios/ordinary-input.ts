@@ -19,16 +19,26 @@ const fieldOf = (response: ApiResponse, name: string): unknown =>
   (response.json() as Readonly<Record<string, unknown>>)[name];
 const outcome = (response: ApiResponse): unknown => [response.status, fieldOf(response, 'code')];
 
-test('reads JSON in the encodings that editors and Windows save', LIMIT, async () => {
-  const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
-  const marked = `\uFEFF${BODY}\r\n`;
-  const bodies = [marked, utf16(marked), utf16(marked).swap16(), utf16(BODY), utf16(BODY).swap16()];
-  for (const body of bodies) assert.equal(fieldOf(await post(body), 'address'), 'Café – 5 €');
-  const windows = Buffer.from('{"address":"Caf\xe9 \x96 5 \x80"}', 'latin1');
-  const declared = { 'content-type': 'application/json; charset=ISO-8859-1' };
-  assert.equal(fieldOf(await post(windows, declared), 'address'), 'Café – 5 €');
-  assert.deepEqual(outcome(await post(windows)), [400, 'INVALID_ENCODING']);
-});
+test(
+  'accepts JSON with a byte order mark, in UTF-16, or in declared Windows-1252',
+  LIMIT,
+  async () => {
+    const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+    const marked = `\uFEFF${BODY}\r\n`;
+    const bodies = [
+      marked,
+      utf16(marked),
+      utf16(marked).swap16(),
+      utf16(BODY),
+      utf16(BODY).swap16(),
+    ];
+    for (const body of bodies) assert.equal(fieldOf(await post(body), 'address'), 'Café – 5 €');
+    const windows = Buffer.from('{"address":"Caf\xe9 \x96 5 \x80"}', 'latin1');
+    const declared = { 'content-type': 'application/json; charset=ISO-8859-1' };
+    assert.equal(fieldOf(await post(windows, declared), 'address'), 'Café – 5 €');
+    assert.deepEqual(outcome(await post(windows)), [400, 'INVALID_ENCODING']);
+  },
+);
 
 test('names a JSON syntax error and its position', LIMIT, async () => {
   const errors = {
@@ -47,35 +57,40 @@ test('names a JSON syntax error and its position', LIMIT, async () => {
   assert.deepEqual([twice.status, fieldOf(twice, 'detail')], [422, 'price must occur only once']);
 });
 
-test('accepts default content types, except from another origin', LIMIT, async () => {
-  for (const type of ['application/json; utf-8', 'Application/JSON;', 'application/ld+json'])
-    assert.equal((await post(BODY, { 'content-type': type })).status, 201, type);
-  const same = [
-    {},
-    { origin: edge },
-    { origin: 'https://a.test', 'sec-fetch-site': 'same-origin' },
-  ];
-  const other = [
-    { origin: 'http://127.0.0.1:1' },
-    { origin: 'null' },
-    { 'sec-fetch-site': 'same-site' },
-  ];
-  for (const type of ['', 'text/plain;charset=UTF-8', 'application/x-www-form-urlencoded']) {
-    for (const headers of same)
-      assert.equal((await post(BODY, { 'content-type': type, ...headers })).status, 201, type);
-    for (const headers of other) {
-      const response = await post('{"address":"forged"}', { 'content-type': type, ...headers });
-      assert.deepEqual(outcome(response), [415, 'CROSS_ORIGIN_REQUEST']);
+test(
+  'accepts JSON with the default content types of curl and fetch(), except from another origin',
+  LIMIT,
+  async () => {
+    for (const type of ['application/json; utf-8', 'Application/JSON;', 'application/ld+json'])
+      assert.equal((await post(BODY, { 'content-type': type })).status, 201, type);
+    const same = [
+      {},
+      { origin: edge },
+      { origin: 'https://a.test', 'sec-fetch-site': 'same-origin' },
+    ];
+    const other = [
+      { origin: 'http://127.0.0.1:1' },
+      { origin: 'null' },
+      { 'sec-fetch-site': 'same-site' },
+    ];
+    for (const type of ['', 'text/plain;charset=UTF-8', 'application/x-www-form-urlencoded']) {
+      for (const headers of same)
+        assert.equal((await post(BODY, { 'content-type': type, ...headers })).status, 201, type);
+      for (const headers of other) {
+        const response = await post('{"address":"forged"}', { 'content-type': type, ...headers });
+        assert.deepEqual(outcome(response), [415, 'CROSS_ORIGIN_REQUEST']);
+      }
     }
-  }
-  assert.equal(await count('forged'), 0);
-});
+    assert.equal(await count('forged'), 0);
+  },
+);
 
 test('responses match the OpenAPI schemas', LIMIT, async () => {
   const { components } = (await ask(edge, '/api/openapi.json')).json() as {
     readonly components: { readonly schemas: { Property: object; Problem: object } };
   };
-  // An unknown format is an error, so a format that is added to the schemas must be checked here.
+  // Ajv fails on an unknown `format`, so any format added to the OpenAPI schemas must be listed
+  // here.
   const ajv = new Ajv2020({ allowUnionTypes: true, formats: { 'date-time': /T.*\+00:00$/ } });
   const sent = '{"address":"x","link":"https://e.example/ä","bedrooms":"3","sold_time":"2016-5-7"}';
   assert.ok(ajv.validate(components.schemas.Property, (await post(sent)).json()), ajv.errorsText());
@@ -102,26 +117,30 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
     assert.deepEqual(outcome(tooMany), [431, 'HEADERS_TOO_LARGE']);
   });
 
-  test(`error responses of ${name} are bounded`, LIMIT, async () => {
-    const numbers = Array.from({ length: 900 }, (_, index) => index + 1);
-    const long = `${PATH}/${'1'.repeat(4000)}`;
-    const fields = Object.fromEntries(numbers.map((n) => [`${n}`.padEnd(100, 'x'), 1]));
-    const responses = [
-      await ask(url, `${long}?${numbers.join('&')}`),
-      await ask(url, long),
-      await post(JSON.stringify(fields), {}, url),
-      await post(JSON.stringify({ ['ä'.repeat(50_000)]: 1 }), {}, url),
-    ];
-    assert.deepEqual(statusesOf(responses), [400, 404, 422, 422]);
-    for (const { body } of responses) assert.ok(body.length < 5000, `${body.length} characters`);
-  });
+  test(
+    `error responses through ${name} stay small, however large the invalid input is`,
+    LIMIT,
+    async () => {
+      const numbers = Array.from({ length: 900 }, (_, index) => index + 1);
+      const long = `${PATH}/${'1'.repeat(4000)}`;
+      const fields = Object.fromEntries(numbers.map((n) => [`${n}`.padEnd(100, 'x'), 1]));
+      const responses = [
+        await ask(url, `${long}?${numbers.join('&')}`),
+        await ask(url, long),
+        await post(JSON.stringify(fields), {}, url),
+        await post(JSON.stringify({ ['ä'.repeat(50_000)]: 1 }), {}, url),
+      ];
+      assert.deepEqual(statusesOf(responses), [400, 404, 422, 422]);
+      for (const { body } of responses) assert.ok(body.length < 5000, `${body.length} characters`);
+    },
+  );
 
   test(`GET /api is a 404 problem document at ${name}`, LIMIT, async () => {
     assert.deepEqual(outcome(await ask(url, '/api')), [404, 'NOT_FOUND']);
   });
 }
 
-test('nginx limits a single header line', LIMIT, async () => {
+test('nginx rejects a header line over 8 KiB with 431', LIMIT, async () => {
   const line = (bytes: number): Promise<ApiResponse> =>
     ask(edge, PATH, { headers: { a: 'x'.repeat(bytes - 'a: \r\n'.length) } });
   assert.equal((await line(8192)).status, 200);

@@ -77,88 +77,105 @@ test('a resource on a shard that the installation lacks is refused at startup', 
   });
 });
 
-test('a resource is on shard 0 by default, and can move while it is empty', LIMIT, async (t) => {
+test('a resource without a shard setting stores its rows on shard 0', LIMIT, async (t) => {
   place();
   await Promise.all([{}, only(second), only(third)].map((one) => stack.migrate(one, source)));
   const { url } = await start(t);
   const created = await ask(url, PATH, { method: 'POST', body: { address: 'default' } });
   assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [1, 0, 0]);
   await ask(url, String(created.headers.location), { method: 'DELETE' });
-  // This leaves a cached response in Redis with a replication position from shard 0.
+  // Leave a cached response with a replication position of shard 0 in Redis. The next test moves
+  // the now empty resource to shard 1, where that response must not be reused.
   const headers = { 'cache-control': 'no-cache' };
   assert.deepEqual(addresses(await ask(url, PATH, { headers })), []);
 });
 
-test('rows, keys, cookie and change feed of a resource are on its shard', LIMIT, async (t) => {
-  const [a, b] = await Promise.all([start(t, 1), start(t, 1)]);
-  assert.deepEqual(addresses(await untilStatus(b.url, PATH, 200)), []);
-  await untilStatus(a.url, PATH, 200);
-  const keys = 'SELECT COUNT(*) FROM idempotency_key';
-  const before = await onEachShard(keys);
-  const post = { method: 'POST', body: { address: 'Ada' }, headers: { 'idempotency-key': 'a' } };
-  const created = await ask(a.url, PATH, post);
-  const again = await ask(b.url, PATH, post);
-  assert.deepEqual([created.status, again.status, again.body], [201, 201, created.body]);
-  assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [0, 1, 0]);
-  const added = (await onEachShard(keys)).map((count, shard) => count > (before[shard] ?? 0));
-  assert.deepEqual(added, [false, true, false]);
+test(
+  'a resource assigned to shard 1 uses that shard for its rows, idempotency keys, read-your-writes cookie and change feed',
+  LIMIT,
+  async (t) => {
+    const [a, b] = await Promise.all([start(t, 1), start(t, 1)]);
+    assert.deepEqual(addresses(await untilStatus(b.url, PATH, 200)), []);
+    await untilStatus(a.url, PATH, 200);
+    const keys = 'SELECT COUNT(*) FROM idempotency_key';
+    const before = await onEachShard(keys);
+    const post = { method: 'POST', body: { address: 'Ada' }, headers: { 'idempotency-key': 'a' } };
+    const created = await ask(a.url, PATH, post);
+    const again = await ask(b.url, PATH, post);
+    assert.deepEqual([created.status, again.status, again.body], [201, 201, created.body]);
+    assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [0, 1, 0]);
+    const added = (await onEachShard(keys)).map((count, shard) => count > (before[shard] ?? 0));
+    assert.deepEqual(added, [false, true, false]);
 
-  const cookie = cookieOf(created);
-  assert.match(cookie, /^holdfast_seen_1=/);
-  assert.deepEqual(addresses(await ask(b.url, PATH, { headers: { cookie } })), ['Ada']);
-  assert.equal((await ask(b.url, `${PATH}/1`, { headers: { cookie } })).status, 200);
-  using sql = await sqlOn(second);
-  await sql.query("UPDATE booking SET address = 'Grace'");
-  await waitFor('the cached list to change', async () =>
-    addresses(await ask(b.url, PATH)).includes('Grace'),
-  );
-  const metrics = await b.metrics();
-  assert.deepEqual(metrics.match(/(?<=bypassed\{table="booking",)[^}]*/g), ['shard="1"']);
-});
+    const cookie = cookieOf(created);
+    assert.match(cookie, /^holdfast_seen_1=/);
+    assert.deepEqual(addresses(await ask(b.url, PATH, { headers: { cookie } })), ['Ada']);
+    assert.equal((await ask(b.url, `${PATH}/1`, { headers: { cookie } })).status, 200);
+    using sql = await sqlOn(second);
+    await sql.query("UPDATE booking SET address = 'Grace'");
+    await waitFor('the cached list to change', async () =>
+      addresses(await ask(b.url, PATH)).includes('Grace'),
+    );
+    const metrics = await b.metrics();
+    assert.deepEqual(metrics.match(/(?<=bypassed\{table="booking",)[^}]*/g), ['shard="1"']);
+  },
+);
 
-test('a resource with rows on another shard is refused, not shown empty', LIMIT, async (t) => {
-  const web = await start(t, 2);
-  const reason = /booking is placed on shard 2, but its table has rows on shard 1.*"shard: 1"/;
-  await waitFor('the refusal', async () => {
-    const response = await ask(web.url, PATH);
-    assert.equal(response.status, 503);
-    return reason.test(detailOf(response));
-  });
-  for (const response of [
-    await ask(web.url, `${PATH}/1`),
-    await ask(web.url, PATH, { method: 'POST', body: { address: 'lost' } }),
-    await ask(web.url, '/startupz'),
-  ])
-    assert.match(detailOf(response), reason);
-  assert.match(web.log(), /has rows on shard 1/);
-  await untilStatus(web.url, '/api/property', 200);
-});
+test(
+  'a resource with rows outside its configured shard gets 503 instead of appearing empty',
+  LIMIT,
+  async (t) => {
+    const web = await start(t, 2);
+    const reason = /booking is placed on shard 2, but its table has rows on shard 1.*"shard: 1"/;
+    await waitFor('the refusal', async () => {
+      const response = await ask(web.url, PATH);
+      assert.equal(response.status, 503);
+      return reason.test(detailOf(response));
+    });
+    for (const response of [
+      await ask(web.url, `${PATH}/1`),
+      await ask(web.url, PATH, { method: 'POST', body: { address: 'lost' } }),
+      await ask(web.url, '/startupz'),
+    ])
+      assert.match(detailOf(response), reason);
+    assert.match(web.log(), /has rows on shard 1/);
+    await untilStatus(web.url, '/api/property', 200);
+  },
+);
 
-test('while a shard is down, only an empty resource waits for it', LIMIT, async (t) => {
-  await second.freeze();
-  t.after(second.thaw);
-  const moved = await start(t);
-  const response = await ask(moved.url, PATH);
-  assert.deepEqual(
-    [response.status, detailOf(response)],
-    [503, 'Resource booking may have rows on shard 1, which has no primary. Retry the request'],
-  );
-  await second.thaw();
-  await third.freeze();
-  t.after(third.thaw);
-  const web = await start(t, 1);
-  assert.deepEqual(addresses(await untilStatus(web.url, PATH, 200)), ['Grace']);
-});
+test(
+  'while another shard is down, a new process serves a resource only if it already has rows on its own shard',
+  LIMIT,
+  async (t) => {
+    await second.freeze();
+    t.after(second.thaw);
+    const moved = await start(t);
+    const response = await ask(moved.url, PATH);
+    assert.deepEqual(
+      [response.status, detailOf(response)],
+      [503, 'Resource booking may have rows on shard 1, which has no primary. Retry the request'],
+    );
+    await second.thaw();
+    await third.freeze();
+    t.after(third.thaw);
+    const web = await start(t, 1);
+    assert.deepEqual(addresses(await untilStatus(web.url, PATH, 200)), ['Grace']);
+  },
+);
 
-test('rows that an older process writes to the previous shard are noticed', LIMIT, async (t) => {
-  const { url } = await start(t, 1);
-  await untilStatus(url, PATH, 200);
-  using sql = await sqlOn(primaries[0]);
-  await sql.query("INSERT INTO booking (address) VALUES ('late')");
-  assert.match(detailOf(await untilStatus(url, PATH, 503)), /has rows on shard 0/);
-  await sql.query('DELETE FROM booking');
-  await untilStatus(url, PATH, 200);
-});
+test(
+  'a resource gets 503 once an outdated process writes rows to its previous shard',
+  LIMIT,
+  async (t) => {
+    const { url } = await start(t, 1);
+    await untilStatus(url, PATH, 200);
+    using sql = await sqlOn(primaries[0]);
+    await sql.query("INSERT INTO booking (address) VALUES ('late')");
+    assert.match(detailOf(await untilStatus(url, PATH, 503)), /has rows on shard 0/);
+    await sql.query('DELETE FROM booking');
+    await untilStatus(url, PATH, 200);
+  },
+);
 
 test('a resource responds with 503 while its shard is being added', LIMIT, async (t) => {
   place(1);

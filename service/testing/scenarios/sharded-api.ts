@@ -57,50 +57,57 @@ async function onAllShards(sql: string): Promise<void> {
   }
 }
 
-test('seeded requests give the same rows on three shards as on one', LIMIT, async (t) => {
-  await onAllShards('DELETE FROM property');
-  const webs = await Promise.all([startWeb(t, 3), startWeb(t, 3), startWeb(t, 1, only(single))]);
-  const urls = webs.map(({ url }) => url);
-  const sharded = browser(urls.slice(0, 2));
-  const plain = browser(urls.slice(2));
-  const random = randomFrom(30);
-  const below = (count: number): number => Math.floor(random() * count);
-  const paths: (readonly string[])[] = [];
-  const both = async (at: readonly string[], request: Ask): Promise<readonly ApiResponse[]> => {
-    const [a, b] = await Promise.all([sharded(at[0] ?? '', request), plain(at[1] ?? '', request)]);
-    assert.deepEqual([a.status, a.headers.etag], [b.status, b.headers.etag]);
-    return [a, b];
-  };
+test(
+  'the same random sequence of requests produces the same rows on three shards as on one',
+  LIMIT,
+  async (t) => {
+    await onAllShards('DELETE FROM property');
+    const webs = await Promise.all([startWeb(t, 3), startWeb(t, 3), startWeb(t, 1, only(single))]);
+    const urls = webs.map(({ url }) => url);
+    const sharded = browser(urls.slice(0, 2));
+    const plain = browser(urls.slice(2));
+    const random = randomFrom(30);
+    const below = (count: number): number => Math.floor(random() * count);
+    const paths: (readonly string[])[] = [];
+    const both = async (at: readonly string[], request: Ask): Promise<readonly ApiResponse[]> => {
+      const [a, b] = await Promise.all([
+        sharded(at[0] ?? '', request),
+        plain(at[1] ?? '', request),
+      ]);
+      assert.deepEqual([a.status, a.headers.etag], [b.status, b.headers.etag]);
+      return [a, b];
+    };
 
-  for (let step = 0; step < 200; step += 1) {
-    const sold = below(5) === 0 ? null : `2020-01-0${1 + below(6)}T00:00:00Z`;
-    const body = { address: `row ${step}`, sold_time: sold };
-    const row = below(5) < 3 ? undefined : paths[below(paths.length)];
-    if (row === undefined) {
-      const headers = { 'idempotency-key': `seeded ${step}` };
-      const created = await both([API_PATH, API_PATH], { method: 'POST', body, headers });
-      paths.push(created.map((one) => String(one.headers.location)));
-    } else {
-      await both(row, below(3) === 0 ? { method: 'DELETE' } : { method: 'PUT', body });
-      await both(row, {});
+    for (let step = 0; step < 200; step += 1) {
+      const sold = below(5) === 0 ? null : `2020-01-0${1 + below(6)}T00:00:00Z`;
+      const body = { address: `row ${step}`, sold_time: sold };
+      const row = below(5) < 3 ? undefined : paths[below(paths.length)];
+      if (row === undefined) {
+        const headers = { 'idempotency-key': `seeded ${step}` };
+        const created = await both([API_PATH, API_PATH], { method: 'POST', body, headers });
+        paths.push(created.map((one) => String(one.headers.location)));
+      } else {
+        await both(row, below(3) === 0 ? { method: 'DELETE' } : { method: 'PUT', body });
+        await both(row, {});
+      }
+      // Reuse a few list pages, so that they are already cached when the next write arrives.
+      const [start = 0, limit = 7] =
+        [
+          [0, 7],
+          [5, 7],
+          [40, 20],
+          [500, 7],
+        ][step % 4] ?? [];
+      const page = await sharded(`${API_PATH}?start=${start}&limit=${limit}`);
+      const all = await byCursor(sharded, 30);
+      assert.deepEqual(all, inOrder(all));
+      assert.deepEqual(page.json(), all.slice(start, start + limit));
+      assert.deepEqual(contents(all), contents(await byCursor(plain, 100)));
     }
-    // Reuse a few list pages, so that they are already cached when the next write arrives.
-    const [start = 0, limit = 7] =
-      [
-        [0, 7],
-        [5, 7],
-        [40, 20],
-        [500, 7],
-      ][step % 4] ?? [];
-    const page = await sharded(`${API_PATH}?start=${start}&limit=${limit}`);
-    const all = await byCursor(sharded, 30);
-    assert.deepEqual(all, inOrder(all));
-    assert.deepEqual(page.json(), all.slice(start, start + limit));
-    assert.deepEqual(contents(all), contents(await byCursor(plain, 100)));
-  }
-  const used = new Set((await byCursor(sharded, 1)).map(({ id }) => shardOfId(id)));
-  assert.deepEqual(used, new Set([0, 1, 2]));
-});
+    const used = new Set((await byCursor(sharded, 1)).map(({ id }) => shardOfId(id)));
+    assert.deepEqual(used, new Set([0, 1, 2]));
+  },
+);
 
 test(
   'a shard that is down does not delay other shards, and lists fail rather than omit its rows',
@@ -145,18 +152,22 @@ test(
   },
 );
 
-test('an offset that spans several chunks finds its rows', LIMIT, async (t) => {
-  await onAllShards('DELETE FROM property');
-  await onAllShards(seeding(4000));
-  const web = await startWeb(t, 3);
-  const pageAt = async (start: number) =>
-    ((await ask(web.url, `${API_PATH}?start=${start}&limit=4`)).json() as Property[]).map(
-      ({ id, address }) => `${address} on ${shardOfId(id)}`,
-    );
-  await waitFor('the process to read', async () => (await pageAt(0)).length === 4);
-  assert.deepEqual(await pageAt(10_001), ['3334 on 2', '3335 on 0', '3335 on 1', '3335 on 2']);
-  assert.deepEqual(await pageAt(11_999), ['4000 on 2']);
-});
+test(
+  'a list across shards returns the right rows at an offset that takes several queries to skip',
+  LIMIT,
+  async (t) => {
+    await onAllShards('DELETE FROM property');
+    await onAllShards(seeding(4000));
+    const web = await startWeb(t, 3);
+    const pageAt = async (start: number) =>
+      ((await ask(web.url, `${API_PATH}?start=${start}&limit=4`)).json() as Property[]).map(
+        ({ id, address }) => `${address} on ${shardOfId(id)}`,
+      );
+    await waitFor('the process to read', async () => (await pageAt(0)).length === 4);
+    assert.deepEqual(await pageAt(10_001), ['3334 on 2', '3335 on 0', '3335 on 1', '3335 on 2']);
+    assert.deepEqual(await pageAt(11_999), ['4000 on 2']);
+  },
+);
 
 const seeding = (rows: number): string =>
   `INSERT /*+ SET_VAR(cte_max_recursion_depth = 1M) */ INTO property (address, sold_time)

@@ -15,7 +15,7 @@ const LIMIT = { timeout: 120_000 };
 const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, holds, 60_000);
 
 for (const [down, members, up] of [
-  // The first member of shard 0 was killed in an earlier scenario.
+  // Leave out the first member of shard 0, which adding-shards.ts has already killed.
   [0, stack.mysql.members.slice(1), 1],
   [2, [third], 0],
 ] as const) {
@@ -65,7 +65,7 @@ const MISCONFIGURED = [
 
 suite('the startup probe fails', { concurrency: true }, () => {
   for (const [what, shards, variables, reason] of MISCONFIGURED)
-    test(`in a process that ${what}`, LIMIT, async (t) => {
+    test(`/startupz returns 503 in a process that ${what}`, LIMIT, async (t) => {
       const { url } = await startWeb(t, shards, variables);
       // A successful probe stays successful, so seeing the error proves that it never succeeded.
       await until('the reason', async () => reason.test((await ask(url, '/startupz')).body));
