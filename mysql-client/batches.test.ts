@@ -122,7 +122,7 @@ test('immediately retries the writes of a failed batch individually', async () =
   assert.deepEqual(await Promise.all([a, b, c]), ['done a', 'bad row', 'done c']);
 });
 
-test('rejects both in-flight and queued writes when the member is lost', async () => {
+test('rejects both in-flight and queued writes when a batch times out on the MySQL server', async () => {
   const { batches, sent, splits } = recorded();
   const responses = ['a', 'b', 'c', 'd', 'e'].map((write) => outcome(batches.add(write, forever)));
   sent[0]?.end();

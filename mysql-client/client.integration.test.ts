@@ -74,31 +74,35 @@ test('a write is applied once per idempotency key, even across clients', LIMIT, 
   assert.equal(await guests('Eve'), 0);
 });
 
-test('a write with an alias is a replay under either key', LIMIT, async () => {
-  const methods: readonly ((guest: string, keys: WriteOptions) => Promise<Written<unknown>>)[] = [
-    (guest, keys) => db.write(BOOK, [guest], keys),
-    (guest, keys) => db.insert('booking', { guest }, keys),
-    (guest, keys) => db.transaction((tx) => tx.query(BOOK, [guest]).then(() => guest), keys),
-  ];
-  for (const [index, write] of methods.entries()) {
-    for (const order of ['both first', 'once first', 'alias first'] as const) {
-      const guest = `${index} ${order}`;
-      const once = `${guest} a`;
-      const alias = `${guest} b`;
-      const [first = {}, ...retries] = {
-        'both first': [{ once, alias }, { once, alias }, { once }, { once: alias }],
-        'once first': [{ once }, { once, alias }],
-        'alias first': [{ once: alias }, { once, alias }],
-      }[order];
-      const { result } = await write(guest, first);
-      for (const keys of retries) {
-        const again = await write(guest, keys);
-        assert.deepEqual([again.isReplay, again.result], [true, result], guest);
+test(
+  'a write with a second idempotency key (alias) is not applied again when retried with either key',
+  LIMIT,
+  async () => {
+    const methods: readonly ((guest: string, keys: WriteOptions) => Promise<Written<unknown>>)[] = [
+      (guest, keys) => db.write(BOOK, [guest], keys),
+      (guest, keys) => db.insert('booking', { guest }, keys),
+      (guest, keys) => db.transaction((tx) => tx.query(BOOK, [guest]).then(() => guest), keys),
+    ];
+    for (const [index, write] of methods.entries()) {
+      for (const order of ['both first', 'once first', 'alias first'] as const) {
+        const guest = `${index} ${order}`;
+        const once = `${guest} a`;
+        const alias = `${guest} b`;
+        const [first = {}, ...retries] = {
+          'both first': [{ once, alias }, { once, alias }, { once }, { once: alias }],
+          'once first': [{ once }, { once, alias }],
+          'alias first': [{ once: alias }, { once, alias }],
+        }[order];
+        const { result } = await write(guest, first);
+        for (const keys of retries) {
+          const again = await write(guest, keys);
+          assert.deepEqual([again.isReplay, again.result], [true, result], guest);
+        }
+        assert.equal(await guests(guest), 1, guest);
       }
-      assert.equal(await guests(guest), 1, guest);
     }
-  }
-});
+  },
+);
 
 const TAKE = `UPDATE stock SET pieces = pieces - ? WHERE id = ? AND pieces >= ?;
   SET @taken = ROW_COUNT(); SELECT pieces INTO @left FROM stock WHERE id = ? -- what is left`;
@@ -137,18 +141,22 @@ test(
   },
 );
 
-test('a write that MySQL refuses changes nothing and leaves its key unused', LIMIT, async () => {
-  await db.insert('booking', { guest: 'first', day: '2027-01-01' });
-  const book = (day: string): Promise<Written<object>> =>
-    db.insert('booking', { guest: 'late', day }, { once: 'late' });
-  await assert.rejects(book('2027-01-01'), { errno: 1062 });
-  await assert.rejects(db.write('INSERT INTO booking (guest) VALUES (NULL)'), { errno: 1048 });
-  await assert.rejects(db.write('INSERT INTO'), { errno: 1064 });
-  await assert.rejects(db.read('SELECT FROM booking'), { errno: 1064 });
-  const { result } = await book('2027-01-02');
-  assert.deepEqual((await book('2027-01-02')).result, result, 'though its own row is in the way');
-  assert.equal(await guests('late'), 1);
-});
+test(
+  'a write that MySQL refuses changes nothing, and its idempotency key can be used again',
+  LIMIT,
+  async () => {
+    await db.insert('booking', { guest: 'first', day: '2027-01-01' });
+    const book = (day: string): Promise<Written<object>> =>
+      db.insert('booking', { guest: 'late', day }, { once: 'late' });
+    await assert.rejects(book('2027-01-01'), { errno: 1062 });
+    await assert.rejects(db.write('INSERT INTO booking (guest) VALUES (NULL)'), { errno: 1048 });
+    await assert.rejects(db.write('INSERT INTO'), { errno: 1064 });
+    await assert.rejects(db.read('SELECT FROM booking'), { errno: 1064 });
+    const { result } = await book('2027-01-02');
+    assert.deepEqual((await book('2027-01-02')).result, result, 'though its own row is in the way');
+    assert.equal(await guests('late'), 1);
+  },
+);
 
 test('accepts more values than placeholders, and integers beyond 2^53', LIMIT, async () => {
   for (const guest of ['one', 'two']) await db.write(BOOK, [guest, 'not used']);
@@ -219,7 +227,7 @@ test('a refused row does not fail the other inserts in its batch', LIMIT, async 
   assert.equal(await guests('neighbour'), 29);
 });
 
-test('a transaction is atomic and is applied once per key', LIMIT, async () => {
+test('a transaction is atomic and is applied once per idempotency key', LIMIT, async () => {
   const before = await pieces();
   let runs = 0;
   const order = async (client: Client): Promise<unknown> => {
@@ -293,39 +301,47 @@ test('a client that freezes in a transaction loses its locks', LIMIT, async (t) 
   assert.equal(await pieces(), before - 10);
 });
 
-test('returns neither a result nor a refusal until a replica acknowledges it', LIMIT, async (t) => {
-  const known = { guest: 'known', day: '2028-01-01' };
-  await db.insert('booking', known, { once: 'known' });
-  await onReplicas('freeze');
-  t.after(() => onReplicas('thaw'));
-  const signal = AbortSignal.timeout(1500);
-  const calls = await Promise.allSettled([
-    db.insert('booking', known, { once: 'known', signal }),
-    db.insert('booking', { ...known, guest: 'other' }, { signal }),
-    db.write('UPDATE booking SET guest = guest', [], { signal }),
-    db.transaction(() => Promise.reject(new Error('sold out')), { signal }),
-  ]);
-  for (const call of calls)
-    assert.equal(call.status === 'rejected' && (call.reason as Error).name, 'TimeoutError');
-});
+test(
+  'a write returns neither its result nor its SQL error while no replica can acknowledge commits',
+  LIMIT,
+  async (t) => {
+    const known = { guest: 'known', day: '2028-01-01' };
+    await db.insert('booking', known, { once: 'known' });
+    await onReplicas('freeze');
+    t.after(() => onReplicas('thaw'));
+    const signal = AbortSignal.timeout(1500);
+    const calls = await Promise.allSettled([
+      db.insert('booking', known, { once: 'known', signal }),
+      db.insert('booking', { ...known, guest: 'other' }, { signal }),
+      db.write('UPDATE booking SET guest = guest', [], { signal }),
+      db.transaction(() => Promise.reject(new Error('sold out')), { signal }),
+    ]);
+    for (const call of calls)
+      assert.equal(call.status === 'rejected' && (call.reason as Error).name, 'TimeoutError');
+  },
+);
 
-test('an aborted write keeps its connection, and a queued one is not sent', LIMIT, async (t) => {
-  const client = clientOf(members, { poolSize: 1 });
-  t.after(() => client.close());
-  const connection = async () =>
-    (await client.write(BOOK, ['probe'], { returning: { id: 'CONNECTION_ID()' } })).result;
-  const first = await connection();
-  await primary.query("DO GET_LOCK('gate', 0)");
-  const caller = new AbortController();
-  const blocked = "INSERT INTO booking (guest) VALUES (GET_LOCK('gate', 30))";
-  const calls = [client.write(blocked, [], caller), client.write(BOOK, ['queued'], caller)];
-  const waiting = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'";
-  await waitFor('the blocked write', async () => (await value(primary, waiting)) === 1);
-  caller.abort(new Error('gone'));
-  await Promise.all(calls.map((call) => assert.rejects(call, /gone/)));
-  await primary.query("DO RELEASE_LOCK('gate')");
-  assert.deepEqual([await connection(), await guests('queued')], [first, 0]);
-});
+test(
+  'aborting a write in flight keeps its connection open, and an aborted queued write is never sent',
+  LIMIT,
+  async (t) => {
+    const client = clientOf(members, { poolSize: 1 });
+    t.after(() => client.close());
+    const connection = async () =>
+      (await client.write(BOOK, ['probe'], { returning: { id: 'CONNECTION_ID()' } })).result;
+    const first = await connection();
+    await primary.query("DO GET_LOCK('gate', 0)");
+    const caller = new AbortController();
+    const blocked = "INSERT INTO booking (guest) VALUES (GET_LOCK('gate', 30))";
+    const calls = [client.write(blocked, [], caller), client.write(BOOK, ['queued'], caller)];
+    const waiting = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'";
+    await waitFor('the blocked write', async () => (await value(primary, waiting)) === 1);
+    caller.abort(new Error('gone'));
+    await Promise.all(calls.map((call) => assert.rejects(call, /gone/)));
+    await primary.query("DO RELEASE_LOCK('gate')");
+    assert.deepEqual([await connection(), await guests('queued')], [first, 0]);
+  },
+);
 
 test('a call that times out after retries reports the underlying error', LIMIT, async () => {
   const warnings: string[] = [];
@@ -371,7 +387,8 @@ test('applies each write exactly once when the primary is killed under load', LI
     await waitFor('some writes', () => done.length > before + 150);
   };
   await more();
-  // Only the third member acknowledges the last commits.
+  // Stop the future primary's receiver, so that only the third member acknowledges the last commits
+  // before the kill.
   using successor = await candidate.connect('operator');
   await successor.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
   await more();

@@ -122,7 +122,10 @@ const READ_PAUSE_MS = 50;
 export class Client {
   /** The current primary and its replicas. */
   readonly topology: Topology & Pick<WatchedTopology, 'stop' | 'lastError'>;
-  /** For reads that need the replication position of their rows. */
+  /**
+   * The lower-level read API, which also returns the replication position at which the rows were
+   * read.
+   */
   readonly reader: Reader;
   readonly #options: ClientOptions;
   readonly #encryption: Encryption | undefined;

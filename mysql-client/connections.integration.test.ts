@@ -182,7 +182,7 @@ function missingPrerequisite(): string | undefined {
 
 const NAMESPACES = { ...LIMIT, skip: missingPrerequisite() };
 
-// Otherwise a later statement would hang on a dead connection.
+// If such a connection stayed in the pool, a later statement would hang on it.
 test('closes idle connections to a machine that has lost power', NAMESPACES, async (t) => {
   const machine = await startMachine(member.port);
   t.after(machine.end);

@@ -41,7 +41,7 @@ const SQL_MODE = [
 const SETTINGS = [
   'autocommit=ON',
   'session_track_gtids=OWN_GTID',
-  // A write that has waited for a row lock must see what the other transaction committed.
+  // READ COMMITTED lets a write that has waited for a row lock see what the lock holder committed.
   "transaction_isolation='READ-COMMITTED'",
   "time_zone='+00:00'",
   `sql_mode='${SQL_MODE.join()}'`,
@@ -53,7 +53,10 @@ const SETTINGS = [
   'innodb_lock_wait_timeout=1',
 ].join(', ');
 
-/** The command byte, and an empty list of query attributes. */
+/**
+ * The bytes that precede the SQL text in a query packet: the command byte, and an empty list of
+ * query attributes.
+ */
 const PACKET_HEADER_BYTES = 3;
 
 /** One connection to one member. */

@@ -15,11 +15,13 @@ export const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
 const transports = new Map<string, 'tls' | 'plaintext'>();
 
 /**
- * @param ca CA certificates (PEM) that verify the members; empty: no encryption
+ * Builds the TLS settings for connections to the members.
+ * @param ca CA certificates (PEM) that verify the members. An empty string disables TLS
  */
 export function encryptionBy(ca: string, { allowPlaintext = false } = {}): Encryption | undefined {
   if (ca === '') return undefined;
-  // MySQL refuses the curve that Node offers first, which would cost another round trip.
+  // Offer P-256 first. MySQL refuses Node's default first curve, which would cost another round
+  // trip.
   return { ssl: { ca, verifyIdentity: true, ecdhCurve: 'P-256:X25519' }, allowPlaintext };
 }
 

@@ -32,7 +32,7 @@ test("does not retry a trigger's SIGNAL, but retries if the idempotency key was 
   assert.equal(signalled('The key was deleted in this moment; try again'), 'contended');
 });
 
-test("classifies a lost connection or a timeout as 'leaving'", () => {
+test("classifies a lost connection or a timeout as 'leaving', so the client looks for the primary again", () => {
   assert.equal(classify(error({ code: 'PROTOCOL_CONNECTION_LOST', fatal: true })), 'leaving');
   assert.equal(classify(error({ code: 'ECONNREFUSED', errno: -111 })), 'leaving');
   assert.equal(classify(new DeadlineError('A statement', 10)), 'leaving');

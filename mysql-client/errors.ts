@@ -96,7 +96,10 @@ const SERVER_FAULTS = new Set([
   1598, // the rollback or the binlog failed
   3024, // ER_QUERY_TIMEOUT: another member may be faster
 ]);
-/** Lower numbers come from the server's file and memory routines. */
+/**
+ * The lowest SQL error number. Lower numbers come from the server's file and memory routines, so
+ * they count as server faults.
+ */
 const FIRST_SQL_ERROR = 1000;
 
 const LOST = new Set([
@@ -176,7 +179,8 @@ export function classify(error: unknown): Failure {
   if (fatal === true || error instanceof DeadlineError || LOST.has(code)) return 'leaving';
   // SQLSTATE classes: 08 connection, 28 login, 40 transaction rolled back, 70 interrupted.
   const isAboutStatement = /^(?!08|28|40|70)\w{5}$/.test(sqlState);
-  // Hundreds of statement errors have the general SQLSTATE HY000, so the exceptions are listed.
+  // SQLSTATE cannot separate server faults from statement errors, since both use the general HY000.
+  // So server faults are recognized by error number.
   const isServerFault = errno < FIRST_SQL_ERROR || SERVER_FAULTS.has(errno);
   return isAboutStatement && !isServerFault ? 'refused' : 'unexpected';
 }

@@ -88,32 +88,47 @@ for (const [table, column] of [
   ['holdfast.note', 'id'],
   ['note_view', 'id'],
 ] as const) {
-  test(`inserts into ${table} return ${column}`, LIMIT, async () => {
-    const ids = await Promise.all(LETTERS.map((body) => idOf(table, { body })));
-    const sql = 'SELECT body FROM ?? WHERE ?? = ?';
-    const bodies = await Promise.all(ids.map((id) => value(operator, sql, [table, column, id])));
-    assert.deepEqual(bodies, LETTERS);
-  });
+  test(
+    `concurrent inserts into ${table} each return the ${column} value of their own row`,
+    LIMIT,
+    async () => {
+      const ids = await Promise.all(LETTERS.map((body) => idOf(table, { body })));
+      const sql = 'SELECT body FROM ?? WHERE ?? = ?';
+      const bodies = await Promise.all(ids.map((id) => value(operator, sql, [table, column, id])));
+      assert.deepEqual(bodies, LETTERS);
+    },
+  );
 }
 
-test('insert returns keys that MySQL does not generate', LIMIT, async () => {
-  const ids = await Promise.all([5, 5, 3].map((id) => idOf('keyless_id', { id })));
-  assert.deepEqual(ids, [5, 5, 3]);
-  assert.equal(await idOf('country', { code: "5'th?" }), "5'th?");
-  assert.equal(await idOf('country', { code: 5 }), '5');
-  assert.equal(await idOf('token', { id: Buffer.from([1, 171]) }), '01AB');
-  assert.deepEqual((await db.insert('seat', { hall: 1, place: 2 })).result, { hall: 1, place: 2 });
-  const returning = { "it's": '`a.b?`' };
-  assert.deepEqual((await db.insert('note', { 'a.b?': 4 }, { returning })).result, { "it's": 4 });
-});
+test(
+  "insert returns the row's primary key when the caller supplies it instead of AUTO_INCREMENT",
+  LIMIT,
+  async () => {
+    const ids = await Promise.all([5, 5, 3].map((id) => idOf('keyless_id', { id })));
+    assert.deepEqual(ids, [5, 5, 3]);
+    assert.equal(await idOf('country', { code: "5'th?" }), "5'th?");
+    assert.equal(await idOf('country', { code: 5 }), '5');
+    assert.equal(await idOf('token', { id: Buffer.from([1, 171]) }), '01AB');
+    assert.deepEqual((await db.insert('seat', { hall: 1, place: 2 })).result, {
+      hall: 1,
+      place: 2,
+    });
+    const returning = { "it's": '`a.b?`' };
+    assert.deepEqual((await db.insert('note', { 'a.b?': 4 }, { returning })).result, { "it's": 4 });
+  },
+);
 
-test('inserts into a table without a key are applied once', LIMIT, async () => {
-  const insert = async (once: string): Promise<unknown> =>
-    (await db.insert('holdfast.keyless', { body: 'same' }, { once })).result;
-  assert.deepEqual(await Promise.all(['k1', 'k2', 'k1'].map(insert)), [{}, {}, {}]);
-  assert.equal(await value(operator, 'SELECT COUNT(*) FROM keyless'), 2);
-  assert.equal(await idOf('keyless_id', { body: 'no id' }), null);
-});
+test(
+  'inserts into a table without a primary key are applied once per idempotency key',
+  LIMIT,
+  async () => {
+    const insert = async (once: string): Promise<unknown> =>
+      (await db.insert('holdfast.keyless', { body: 'same' }, { once })).result;
+    assert.deepEqual(await Promise.all(['k1', 'k2', 'k1'].map(insert)), [{}, {}, {}]);
+    assert.equal(await value(operator, 'SELECT COUNT(*) FROM keyless'), 2);
+    assert.equal(await idOf('keyless_id', { body: 'no id' }), null);
+  },
+);
 
 test('equal inserts into a table without a key return their own rows', LIMIT, async () => {
   const returning = { page: 'page', price: 'price', doc: 'doc', token: 'token' };
@@ -143,20 +158,24 @@ test('ids beyond 2^53 do not lose precision', LIMIT, async () => {
   assert.deepEqual(result, { affectedRows: 1, insertId: '9007199254741000' });
 });
 
-test('insert refuses a row that it cannot identify, without failing the batch', LIMIT, async () => {
-  await assert.rejects(db.insert('token', {}), INVALID);
-  const calls = await Promise.allSettled(LETTERS.map((body) => idOf('chosen', { body })));
-  const outcomes = await Promise.all(
-    calls.map(async (call) =>
-      call.status === 'rejected'
-        ? (call.reason as Error).name
-        : value(operator, 'SELECT body FROM chosen WHERE id = ?', [call.value]),
-    ),
-  );
-  assert.deepEqual(outcomes, ['a', 'b', 'InvalidInput', 'd', 'e']);
-  assert.equal(await value(operator, 'SELECT COUNT(*) FROM chosen'), 4);
-  await assert.rejects(db.insert('mysql.user', {}), { errno: 1142 });
-});
+test(
+  'insert refuses a row that it cannot find again by its key, without failing the rest of the batch',
+  LIMIT,
+  async () => {
+    await assert.rejects(db.insert('token', {}), INVALID);
+    const calls = await Promise.allSettled(LETTERS.map((body) => idOf('chosen', { body })));
+    const outcomes = await Promise.all(
+      calls.map(async (call) =>
+        call.status === 'rejected'
+          ? (call.reason as Error).name
+          : value(operator, 'SELECT body FROM chosen WHERE id = ?', [call.value]),
+      ),
+    );
+    assert.deepEqual(outcomes, ['a', 'b', 'InvalidInput', 'd', 'e']);
+    assert.equal(await value(operator, 'SELECT COUNT(*) FROM chosen'), 4);
+    await assert.rejects(db.insert('mysql.user', {}), { errno: 1142 });
+  },
+);
 
 test("insert adapts when the table's primary key changes", LIMIT, async () => {
   await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
@@ -214,15 +233,19 @@ test('read accepts read-only statements that resemble writes', LIMIT, async () =
   assert.deepEqual(await db.read('DO 0'), []);
 });
 
-test('a write cannot commit ahead of its idempotency key', LIMIT, async () => {
-  for (const end of ['COMMIT', 'BEGIN', 'ROLLBACK', 'SET autocommit = 1', 'DROP TABLE seat']) {
-    const sql = `UPDATE counter SET n = n + 1; ${end}`;
-    await assert.rejects(db.write(sql), INVALID, sql);
-    await assert.rejects(inTransaction(sql), INVALID, sql);
-  }
-  await db.write('SAVEPOINT s; UPDATE counter SET n = n + 1; ROLLBACK TO s');
-  assert.equal(await total(), 0);
-});
+test(
+  "refuses statements such as COMMIT that would end a write's transaction before its idempotency key is stored",
+  LIMIT,
+  async () => {
+    for (const end of ['COMMIT', 'BEGIN', 'ROLLBACK', 'SET autocommit = 1', 'DROP TABLE seat']) {
+      const sql = `UPDATE counter SET n = n + 1; ${end}`;
+      await assert.rejects(db.write(sql), INVALID, sql);
+      await assert.rejects(inTransaction(sql), INVALID, sql);
+    }
+    await db.write('SAVEPOINT s; UPDATE counter SET n = n + 1; ROLLBACK TO s');
+    assert.equal(await total(), 0);
+  },
+);
 
 test('objects are stored as JSON', LIMIT, async () => {
   const stored = (id: unknown): Promise<unknown> =>
@@ -268,17 +291,21 @@ test('values that MySQL would not receive unchanged are refused', LIMIT, async (
   await assert.rejects(db.write('UPDATE note SET ?', [{}]), INVALID);
 });
 
-test('different writes never share a key by accident', LIMIT, async () => {
-  for (const once of ['', ' ', '\uD83D'])
-    await assert.rejects(
-      db.transaction(() => Promise.resolve(1), { once }),
-      INVALID,
-    );
-  await db.write('DO 1 IN (?)', [new Set([1])], { once: 'set' });
-  await assert.rejects(db.write('DO 1 IN (?)', [new Set([2])], { once: 'set' }), {
-    name: 'KeyReused',
-  });
-});
+test(
+  'refuses a blank or malformed idempotency key, and a key that is reused with different values',
+  LIMIT,
+  async () => {
+    for (const once of ['', ' ', '\uD83D'])
+      await assert.rejects(
+        db.transaction(() => Promise.resolve(1), { once }),
+        INVALID,
+      );
+    await db.write('DO 1 IN (?)', [new Set([1])], { once: 'set' });
+    await assert.rejects(db.write('DO 1 IN (?)', [new Set([2])], { once: 'set' }), {
+      name: 'KeyReused',
+    });
+  },
+);
 
 test('a transaction whose result cannot be stored is rolled back', LIMIT, async () => {
   const returning = (result: unknown): Promise<unknown> =>
@@ -294,18 +321,22 @@ test('a transaction whose result cannot be stored is rolled back', LIMIT, async 
   assert.equal(await total(), 0);
 });
 
-test('statement errors with the general SQLSTATE are final', LIMIT, async () => {
-  for (const [sql, errno] of [
-    ['SELECT n FROM counter WHERE SUM(n) > 0', 1111],
-    ['SELECT @@no_such_variable', 1193],
-    ["SELECT 'a' REGEXP '('", 3691],
-    ["SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 30001", 30_001],
-  ] as const) {
-    await assert.rejects(db.read(sql), { errno });
-    await assert.rejects(db.write(sql), { errno });
-    await assert.rejects(inTransaction(sql), { errno });
-  }
-});
+test(
+  'does not retry statement errors that have only a generic SQLSTATE, such as HY000',
+  LIMIT,
+  async () => {
+    for (const [sql, errno] of [
+      ['SELECT n FROM counter WHERE SUM(n) > 0', 1111],
+      ['SELECT @@no_such_variable', 1193],
+      ["SELECT 'a' REGEXP '('", 3691],
+      ["SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 30001", 30_001],
+    ] as const) {
+      await assert.rejects(db.read(sql), { errno });
+      await assert.rejects(db.write(sql), { errno });
+      await assert.rejects(inTransaction(sql), { errno });
+    }
+  },
+);
 
 test('a query after the end of its transaction is refused', LIMIT, async () => {
   const leaked = Promise.withResolvers<Transaction>();

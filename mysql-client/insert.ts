@@ -90,7 +90,8 @@ export class Inserts {
         if (key.keyless !== undefined) {
           // Do not cache a keyless table, because no error would reveal that a key was added.
           this.#keys.delete(table);
-          // After a miss, search without the given values, because MySQL stored one differently.
+          // If an earlier attempt did not find its new row, MySQL stored one of the values
+          // differently. Search without filtering by those values.
           const write = toKeylessWrite(insert, key.keyless, misses === 0 ? row : {});
           return await this.#writer.execute(write, attempt);
         }
@@ -102,8 +103,8 @@ export class Inserts {
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
       } catch (error) {
-        // If the new row is not found, the result is NULL, which the procedure reports as
-        // KEY_DELETED.
+        // If the inserted row is not found again, the write's result is NULL, which the commit
+        // procedure (once.ts) reports as KEY_DELETED.
         const isMiss = (error as Error | undefined)?.message === KEY_DELETED;
         if (isMiss) misses += 1;
         if (isMiss || classify(error) === 'unready') this.#keys.delete(table);
@@ -112,7 +113,10 @@ export class Inserts {
     }, signal);
   }
 
-  /** Whether an earlier call has stored a retried insert. The lock waits for a commit in flight. */
+  /**
+   * Whether an earlier call has already stored the idempotency key of a retried insert. FOR SHARE
+   * makes the lookup wait for a commit in flight.
+   */
   async #isStored(
     { isRetry, claim }: Requested,
     primary: Primary,
@@ -251,7 +255,10 @@ export class Inserts {
   }
 }
 
-/** The semicolon has a line of its own, since the guard may end with a comment. */
+/**
+ * Formats the caller's `guard` statements as a prefix for the INSERT. The semicolon gets its own
+ * line, since they may end with an SQL comment.
+ */
 const before = (guard: string | undefined): string =>
   guard === undefined ? '' : `${guard.replace(/;\s*$/, '')}\n; `;
 

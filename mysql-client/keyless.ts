@@ -43,7 +43,7 @@ export function withKeylessResult(insert: Write, guard: string, lookup: KeylessL
   const { table, columns, returning } = lookup;
   const result = toJsonObject(returning);
   if (Object.keys(returning).length === 0) return { ...insert, sql: guard + insert.sql, result };
-  // JSON functions refuse a VECTOR.
+  // JSON_ARRAY refuses a VECTOR value, so such columns are hashed as hex.
   const cells = columns
     .map(({ name, type }) => (type.startsWith('vector') ? `HEX(${quoted(name)})` : quoted(name)))
     .join(', ');

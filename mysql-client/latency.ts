@@ -1,13 +1,19 @@
-/** About ten seconds of polls. */
+/** The number of recent response times to keep, which covers about ten seconds of polls. */
 const SAMPLES = 40;
 /**
  * The number of slowest samples to ignore. A single stall of the client or the server delays one
  * poll and one login, but does not predict further delays.
  */
 const OUTLIERS = 2;
-/** On a machine with enough CPU, polls and logins take less time than this. */
+/**
+ * Response times up to this value do not extend timeouts. With enough CPU, polls and logins are
+ * faster.
+ */
 const HEALTHY_MS = 100;
-/** A statement, or the burst of work in a failover, costs several times as much as a poll. */
+/**
+ * Timeouts grow by this multiple of the response time above HEALTHY_MS, because a statement or a
+ * failover costs several times as much as a poll.
+ */
 const FACTOR = 8;
 const MAX_GRACE_MS = 8000;
 

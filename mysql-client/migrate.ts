@@ -10,7 +10,10 @@ import type { Primary, Topology } from './topology.ts';
 export interface Migration {
   /** Recorded when the migration is applied. Must be unique. */
   readonly name: string;
-  /** Each must be idempotent: DDL commits implicitly, and a failover can interrupt the list. */
+  /**
+   * The SQL statements. Each must be idempotent, because DDL commits implicitly and a failover
+   * restarts the list.
+   */
   readonly statements: readonly string[];
   /** Applies the migration only to a database in which this earlier migration is recorded. */
   readonly after?: string;
@@ -44,7 +47,7 @@ const HISTORY = `CREATE TABLE IF NOT EXISTS migration (
   executed_at DATETIME NOT NULL DEFAULT CURRENT_TIMESTAMP)`;
 
 const LIST = 'SELECT name FROM migration';
-/** Waits for up to 30 seconds. */
+/** Takes the lock that lets only one process migrate at a time, waiting up to 30 seconds for it. */
 const LOCK = "SELECT GET_LOCK('holdfast.migrations', 30) AS got";
 
 const left = (
@@ -129,7 +132,8 @@ async function migrateOn(
   ): Promise<readonly Row[]> => {
     const results = await unlessAborted(session.send(sql, values), superseded).catch(
       (error: DriverError) =>
-        // The statement already ran, but a failover occurred before the migration was recorded.
+        // Ignore errors such as "column already exists": the statement ran before, but a failover
+        // kept the migration from being recorded.
         DONE.has(error.errno ?? 0) ? undefined : failed(what, error, signal),
     );
     return results?.sets[0] ?? [];

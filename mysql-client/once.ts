@@ -82,8 +82,8 @@ export const BEGIN = 'SET wait_timeout = 3, last_insert_id = 0; START TRANSACTIO
 const END = 'SET wait_timeout = 120';
 
 /**
- * The last statements of every packet that commits.
- * @param values SQL for the key, the request and the result
+ * Builds the SQL that ends every write: it stores the idempotency key and commits.
+ * @param values SQL for the key hash, the request fingerprint and the result
  */
 export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: string): string =>
   `CALL commit_once_v2(${values}, (
@@ -92,7 +92,7 @@ export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: 
 /** The SHA-256 hashes of a write's idempotency key and of its request fingerprint. */
 export interface Claim {
   readonly key: Buffer;
-  /** A second key, claimed in the same transaction. */
+  /** The hash of a second idempotency key for the same write, stored in the same transaction. */
   readonly alias?: Buffer;
   readonly request: Buffer;
 }
@@ -133,7 +133,10 @@ function hashKey(key: unknown, option: string): Buffer {
 /** The keys that a write claims. If both are already stored, the result of the first key wins. */
 export const keysOf = ({ key, alias }: Claim): readonly Buffer[] => (alias ? [key, alias] : [key]);
 
-/** A literal instead of a placeholder: the caller may have passed more values than it uses. */
+/**
+ * Formats bytes as an SQL literal. A placeholder after the caller's SQL would be unsafe, because a
+ * surplus value of the caller could fill it.
+ */
 export const hexLiteral = (bytes: Buffer): string => `X'${bytes.toString('hex')}'`;
 
 /**
@@ -171,7 +174,10 @@ export interface Commit {
   readonly position: Position;
 }
 
-/** @throws Error when nothing was committed */
+/**
+ * Extracts the commit procedure's row and the commit's replication position from a write's results.
+ * @throws Error when nothing was committed
+ */
 export function readCommit({ sets, gtid }: Results, { serverUuid, pool }: Primary): Commit {
   const row = sets.at(-1)?.[0];
   const n = Number(gtid?.split(':').at(-1));

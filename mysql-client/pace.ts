@@ -14,7 +14,10 @@ export const PACE = {
    * polling in lockstep.
    */
   hurry: [25, 50],
-  /** Duration of one long poll that waits for a replica's promotion, in place of the interval. */
+  /**
+   * While there is no primary, each replica gets a query that blocks until that replica is
+   * promoted. This is the longest that the query waits.
+   */
   promotion: 100,
   /**
    * Initial poll interval for a member that has committed its epoch row and is about to accept

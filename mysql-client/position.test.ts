@@ -13,7 +13,7 @@ import {
 const A = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const B = '4d4e8dc4-71ca-11e1-9e33-c80aa9429562';
 
-test('positions are ordered by epoch, then by number', () => {
+test('replication positions are ordered by epoch, then by transaction number', () => {
   const ordered = [
     { epoch: 1, serverUuid: A, n: 9 },
     { epoch: 1, serverUuid: A, n: 10 },
@@ -40,20 +40,20 @@ test("gtidOf returns a position's GTID, or an empty string before the first writ
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 12 }), `${A}:12`);
 });
 
-test('positions with the same number are ordered by their count of tagged transactions', () => {
+test('replication positions with the same transaction number are ordered by their count of tagged GTIDs', () => {
   const at = { epoch: 1, serverUuid: A, n: 5 };
   assert.ok(comparePositions({ ...at, tagged: 1 }, at) > 0);
   assert.ok(comparePositions({ ...at, tagged: 900 }, { ...at, n: 6 }) < 0);
 });
 
-test('counts the tagged transactions of one server', () => {
+test('counts the tagged GTIDs of one server in a GTID set', () => {
   const set = `${A}:1-50:_a:1:g1a2b3c_0_17:1-10:12:20-21:z9:7,\n${B}:b:1-4`;
   assert.equal(countTagged(taggedRanges(set, A)), 15);
   assert.equal(countTagged(taggedRanges(set, B)), 4);
   assert.equal(countTagged(taggedRanges(`${A}:1-50,\n${B}:b:1-4`, A)), 0);
 });
 
-test('counts and finds tagged transactions in the text of a set', () => {
+test('counts and finds tagged GTIDs directly in the text of a GTID set', () => {
   const set = `${A}:1-50:_7:3:g1_0_1:1-10:12:g1_0_17:20-119,\n${B}:b:1-4`;
   assert.deepEqual(
     [A, B, 'another', ''].map((uuid) => countTaggedIn(set, uuid)),

@@ -1,7 +1,7 @@
 /** A replication position. Ordered by epoch, then by `n`, then by `tagged`. */
 export interface Position {
   readonly epoch: number;
-  /** The primary of that epoch. */
+  /** The `server_uuid` of the member that was primary in `epoch`. */
   readonly serverUuid: string;
   /** The transaction's number in `serverUuid:n`, its GTID. */
   readonly n: number;
@@ -93,7 +93,10 @@ export function countTaggedIn(set: string, serverUuid: string): number {
   return lastCounted.count;
 }
 
-/** @param text such as `a:1-5:7:b:3` */
+/**
+ * Counts the transactions in the tagged part of a GTID set.
+ * @param text tags, each followed by its ranges, such as `a:1-5:7:b:3`
+ */
 function countIn(text: string): number {
   let sum = 0;
   let first = 0;

@@ -13,11 +13,17 @@ import {
 import { NOT_A_READ } from './statements.ts';
 import { READ_MS, type Topology } from './topology.ts';
 
-/** Seconds that a member may take to catch up with a position. */
+/**
+ * How long a read waits for a lagging member to reach the required replication position, in
+ * seconds.
+ */
 const CATCH_UP_S = 0.1;
 /** Delay before a read is also sent to the next member (a hedged read), in case the first hangs. */
 const HEAD_START_MS = 500;
-/** The hedging delay when no primary has responded for a while. */
+/**
+ * Replaces HEAD_START_MS while the primary is uncertain, so that a read tries the next member
+ * sooner.
+ */
 const SHORT_HEAD_START_MS = 50;
 
 const ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION = 1792;
@@ -151,8 +157,8 @@ async function readFrom(
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
     const tagged = countTaggedIn(String(executed), serverUuid);
     const reached = withTagged({ epoch, serverUuid, n }, tagged);
-    // Tagged transactions are only counted, so there is no GTID to wait for. A member that lacks
-    // some of them fails immediately.
+    // A position holds only a count of tagged GTIDs, so MySQL cannot wait for them. A member with
+    // too few is treated as lagging immediately.
     if (Number(isLate) === 0 && tagged >= (position.tagged ?? 0)) reported.set(session, reached);
     else if (isNeeded) return undefined;
     return { rows: sets.slice(1).at(-1) ?? [], position: reached, source };

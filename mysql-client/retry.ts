@@ -224,7 +224,10 @@ export const toPacket = (
   return { sql: `${BEGIN};\n${sql.replace(/;\s*$/, '')}\n; ${end}`, values };
 };
 
-/** @throws Final when the key was used for another write */
+/**
+ * Converts the row that the commit procedure returned into the write's outcome.
+ * @throws Final when the idempotency key was used for another write
+ */
 export function readWritten<T>({ row, position }: Commit, parse = fromJson): Written<T> {
   const { result, isReplay, isOther } = row;
   if (isOther === 1) throw new Final('The idempotency key is in use', { cause: new KeyReused() });

@@ -56,7 +56,7 @@ test('a replica that shows a higher epoch deposes the old primary', () => {
   assert.deepEqual([seen.primary, seen.epoch], [undefined, 4]);
 });
 
-test('the primary counts as current for one second after a quorum responded', () => {
+test('the client rules out a newer primary for one second after a quorum, including the primary, responded', () => {
   const until = (...members: readonly KnownMember[]): number => rolesOf(members, 0).currentUntil;
   const late = { answeredAt: 1500 };
   assert.equal(until(primary('a', 3, late), replica('b', 'a', 3), silent('c')), 2000);

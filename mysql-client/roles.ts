@@ -64,7 +64,10 @@ export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
  */
 const quorum = (members: number): number => members - Math.floor((members - 1) / 2);
 
-/** A copy of the epoch row is not enough: the row must name the member itself. */
+/**
+ * Whether a member is writable and the latest epoch row (the record of the last promotion) names
+ * it. Having the row is not enough, since replicas have it too.
+ */
 const isPrimary = ({ writable, epoch, serverUuid }: Status, highest: number): boolean =>
   writable && epoch.number === highest && epoch.serverUuid === serverUuid;
 

@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { Semaphore } from './async.ts';
 import { poolShare } from './share.ts';
 
-test('two pools and a probe for each client fit into 80% of max_connections', () => {
+test('sizes pools so that the read, write and polling connections of all clients fit into 80% of max_connections', () => {
   assert.deepEqual(
     [2, 3, 8, 20, 48, 100].map((clients) => poolShare(300, clients)),
     [59, 39, 14, 5, 2, 2],

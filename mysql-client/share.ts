@@ -7,12 +7,15 @@ import type { Pool } from './connections.ts';
  * processes that have just started.
  */
 const RESERVED_FRACTION = 0.2;
-/** With one connection, a single slow statement would block all others. */
+/**
+ * A pool never shrinks below this size. With one connection, a slow statement would block all
+ * others.
+ */
 const MIN_POOL_SIZE = 2;
 
 /**
- * Each client has exactly one session without a default schema on each member: its probe. An
- * account needs no privilege to see its own sessions.
+ * Counts the clients that use this account. Each has exactly one session without a default schema
+ * on each member: its polling connection. An account needs no privilege to see its own sessions.
  */
 const CLIENTS = `
 SELECT @@max_connections AS maxConnections, COUNT(*) AS clients

@@ -23,7 +23,7 @@ function wordOf(tokens: Tokenizer): string {
   return kind === 'word' || kind === 'symbol' ? tokens.name().toUpperCase() : '';
 }
 
-/** Reads through the next semicolon. */
+/** Reads the tokens of one statement, up to and including its semicolon. */
 function readStatement(sql: Buffer, tokens: Tokenizer): Words {
   const words: string[] = [];
   while (tokens.next() !== 'end' && sql[tokens.start] !== BYTE.semicolon) {

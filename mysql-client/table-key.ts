@@ -6,7 +6,7 @@ import type { Returning } from './once.ts';
 
 export interface Column {
   readonly name: string;
-  /** Such as `varchar(20)`. */
+  /** The SQL data type, such as `varchar(20)`. */
   readonly type: string;
 }
 
@@ -44,7 +44,8 @@ export function toTableKey([columns = [], withoutPrimaryKey = []]: Results['sets
   const primary = named('Key', /^PRI$/);
   const [counter] = named('Extra', /auto_increment/);
   const isKeyless = withoutPrimaryKey.length > 0 && counter === undefined;
-  // A view shows neither its keys nor AUTO_INCREMENT.
+  // SHOW COLUMNS reports no keys or AUTO_INCREMENT for a view, so assume that its `id` column is
+  // generated.
   const generated = counter ?? (primary.length === 0 && !isKeyless ? id : undefined);
   const binary = named('Type', /binary|blob/);
   const sqlOf = (name: string): string =>
@@ -89,11 +90,13 @@ export function whereInserted(key: TableKey, row: Row): string | undefined {
   return columns
     ?.map((name) => {
       const cell = valueOf(row, name);
-      // Compared with a number, a text column would match '5' and '5th' alike.
+      // Quote numbers as strings. In a numeric comparison, a text column would match '5' and '5th'
+      // alike.
       const isNumber =
         name !== key.generated && (typeof cell === 'number' || typeof cell === 'bigint');
       const given = escape(isNumber ? String(cell) : (cell as string), true, 'Z');
-      // MySQL also generates a value for 0.
+      // MySQL also generates an AUTO_INCREMENT value if the row gives 0, so prefer LAST_INSERT_ID()
+      // when it is set.
       const value =
         name === key.generated ? `IF(LAST_INSERT_ID(), LAST_INSERT_ID(), ${given})` : given;
       return `${quoted(name)} = ${value}`;

@@ -82,7 +82,7 @@ interface Watch extends KnownMember {
   problem: string;
   /** At the last poll, the port was closed, or this was the only member in offline mode. */
   isRefused: boolean;
-  /** When the pools were last sized. */
+  /** When the pools were last resized to this client's share of `max_connections`. */
   sharedAt: number;
 }
 
@@ -231,7 +231,8 @@ export class WatchedTopology implements Topology {
   }
 
   /**
-   * Whether to recount the clients. This is done less often during a failover, to prioritize polls.
+   * Whether to recount the clients that share this member's `max_connections`. This is done less
+   * often during a failover, to prioritize polls.
    */
   #isShareDue({ sharedAt }: Watch): boolean {
     const isCalm =
@@ -256,13 +257,14 @@ export class WatchedTopology implements Topology {
       watch.latency.record(now() - polledAt);
       watch.problem = '';
       watch.isRefused = false;
-      // A late response must not extend the time for which the primary counts as current.
+      // Cap the timestamp, so that a late response does not extend the time for which a newer
+      // primary is ruled out.
       return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.response) };
     } catch (error) {
       this.lastError = error;
       const { code } = error as { readonly code?: string };
-      // Detects the old primary in a switchover. It is polled slowly, because each poll costs a TLS
-      // handshake.
+      // The only member in offline mode is taken to be the old primary of a switchover. It is
+      // polled less often, because each refused poll costs a TLS handshake.
       const isDemoted =
         code === 'ER_SERVER_OFFLINE_MODE' &&
         this.#watches.every((other) => other === watch || other.last !== undefined);

@@ -93,7 +93,8 @@ class Statements {
       sql: string,
       values: readonly unknown[] = [],
     ): Promise<readonly R[]> => {
-      // The connection may belong to another caller by now.
+      // Refuse a query after the transaction has ended, because the connection may belong to
+      // another caller by now.
       if (!isOpen)
         throw new InvalidInput('The transaction has ended. Await every query() inside it');
       checkStatements(sql, 'query');
@@ -120,7 +121,8 @@ class Statements {
   }
 
   async #sendNow(sql: string, values: readonly unknown[]): Promise<Results> {
-    // MySQL has rolled the transaction back, so a further statement would autocommit.
+    // Send nothing after an error that aborted the transaction, because a further statement would
+    // autocommit.
     if (this.#broken !== undefined) throw this.#broken;
     using deadline = statementDeadline(this.#member, STATEMENT_MS);
     try {

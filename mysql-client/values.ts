@@ -5,7 +5,7 @@ import { InvalidInput } from './errors.ts';
  * into '[object Object]'. These functions let through only what MySQL receives unchanged.
  */
 
-/** `Object`, `Map`, `Date`, `Uint8Array` and so on. */
+/** Returns a value's built-in type name, such as `Object`, `Map` or `Date`. */
 const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
 
 const refuse = (where: string, problem: string): never => {
@@ -45,7 +45,8 @@ function check(value: unknown, where: string): void {
 export function toJson(value: unknown, where: string): string {
   function replacer(this: Readonly<Record<string, unknown>>, key: string, part: unknown): unknown {
     const at = key === '' ? where : `${where} (property ${JSON.stringify(key)})`;
-    // `part` is what toJSON() returned, which is null for an invalid Date.
+    // Check the original value, because `part` is the result of toJSON(), which hides an invalid
+    // Date as null.
     check(this[key], at);
     const isObject = typeof part === 'object' && part !== null;
     if (typeof part === 'bigint' || (isObject && !['Object', 'Array'].includes(tagOf(part))))
@@ -92,7 +93,8 @@ function toParameter(value: unknown, where: string): unknown {
   const isRecord =
     value instanceof Map || (tagOf(value) === 'Object' && !isScalar(value as object));
   if (!isRecord) return toCell(value, where);
-  // After SET the driver expands an object into assignments. Elsewhere it converts it to a string.
+  // After SET the driver expands an object into assignments. Elsewhere it converts the object to a
+  // string, so make that conversion return JSON.
   const columns = value instanceof Map ? (Object.fromEntries(value) as object) : (value as object);
   return { ...toRow(columns), [Symbol.toPrimitive]: () => toJson(value, where) };
 }

@@ -17,7 +17,7 @@ export interface Surroundings {
   readonly replicationPassword: string;
   readonly open: OpenSession;
   readonly clock: Clock;
-  /** Called with each event. */
+  /** Called with each event that the operator logs, such as a promotion. */
   readonly listen: (event: OperatorEvent) => void;
   readonly tally: Tally;
 }

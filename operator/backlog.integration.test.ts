@@ -40,39 +40,47 @@ async function leaveBehind(primary: TestMember, replica: TestMember, count: numb
   await Promise.all(Array.from({ length: 10 }, () => primary.run(...inserts)));
 }
 
-test('a transaction of several statements costs a replica two syncs', TRACED, async () => {
-  const { primary, first } = await roles();
-  await sameEverywhere(cluster.members);
-  const detach = await traceSyncs(first, 'relay');
-  await primary.run('BEGIN', INSERT, INSERT, INSERT, 'COMMIT');
-  await sameEverywhere(cluster.members);
-  assert.equal(await detach(), 2);
-});
-
-test('the only follower of a new primary receives its backlog without syncs', TRACED, async () => {
-  const { primary, first, second } = await roles();
-  await leaveBehind(primary, second, 1000);
-  await takeDown(cluster, primary);
-  // Delay each sync. On a fast disk, the backlog can arrive before the operator has measured it.
-  const detach = await traceSyncs(second, 'relay', 10);
-  replaceOperator();
-  const load = startLoad(cluster);
-  assert.equal(await anotherPrimary(operator, primary.name), first.name);
-  const syncs = await detach();
-  assert.ok(syncs < 1000, `${syncs} syncs; normal replication needs 2,000`);
-  await load.more();
-  assert.match(
-    textsOf(operator),
-    new RegExp(`${second.name} received a backlog of \\d+ transactions`),
-  );
-  assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
-  assert.equal(await value(await second.connect('operator'), MODE), '1 ON');
-  cluster.down.clear();
-  await nothingLost(load);
-});
+test(
+  'a replica syncs its relay log only twice for a transaction of several statements',
+  TRACED,
+  async () => {
+    const { primary, first } = await roles();
+    await sameEverywhere(cluster.members);
+    const detach = await traceSyncs(first, 'relay');
+    await primary.run('BEGIN', INSERT, INSERT, INSERT, 'COMMIT');
+    await sameEverywhere(cluster.members);
+    assert.equal(await detach(), 2);
+  },
+);
 
 test(
-  'syncs the relay log and re-enables acknowledgments on a replica that was left with them disabled',
+  'in a failover, the only remaining replica receives its backlog without syncing each transaction to disk',
+  TRACED,
+  async () => {
+    const { primary, first, second } = await roles();
+    await leaveBehind(primary, second, 1000);
+    await takeDown(cluster, primary);
+    // Delay each sync. On a fast disk, the backlog can arrive before the operator has measured it.
+    const detach = await traceSyncs(second, 'relay', 10);
+    replaceOperator();
+    const load = startLoad(cluster);
+    assert.equal(await anotherPrimary(operator, primary.name), first.name);
+    const syncs = await detach();
+    assert.ok(syncs < 1000, `${syncs} syncs; normal replication needs 2,000`);
+    await load.more();
+    assert.match(
+      textsOf(operator),
+      new RegExp(`${second.name} received a backlog of \\d+ transactions`),
+    );
+    assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
+    assert.equal(await value(await second.connect('operator'), MODE), '1 ON');
+    cluster.down.clear();
+    await nothingLost(load);
+  },
+);
+
+test(
+  'repairs a replica that was left with relay log syncs and semisynchronous acknowledgments disabled',
   TRACED,
   async () => {
     const { first } = await roles();
@@ -96,17 +104,21 @@ test(
   },
 );
 
-test('a promotion waits for a follower that is slow but makes progress', TRACED, async () => {
-  const { primary, first, second } = await roles();
-  await leaveBehind(primary, second, 20);
-  await takeDown(cluster, primary);
-  // Two 200 ms syncs for each of 20 transactions take 8 s, which exceeds the epoch row's
-  // no-progress timeout of 5 s.
-  const detach = await traceSyncs(second, 'relay', 200);
-  replaceOperator();
-  assert.equal(await anotherPrimary(operator, primary.name), first.name);
-  await detach();
-  assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
-  assert.equal(primaryOf(operator), first.name);
-  cluster.down.clear();
-});
+test(
+  'a promotion does not time out while its only replica receives transactions slowly but steadily',
+  TRACED,
+  async () => {
+    const { primary, first, second } = await roles();
+    await leaveBehind(primary, second, 20);
+    await takeDown(cluster, primary);
+    // Two 200 ms syncs for each of 20 transactions take 8 s, which exceeds the epoch row's
+    // no-progress timeout of 5 s.
+    const detach = await traceSyncs(second, 'relay', 200);
+    replaceOperator();
+    assert.equal(await anotherPrimary(operator, primary.name), first.name);
+    await detach();
+    assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
+    assert.equal(primaryOf(operator), first.name);
+    cluster.down.clear();
+  },
+);

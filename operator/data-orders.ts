@@ -8,7 +8,10 @@ import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { isHeld } from './decide/unlogged.ts';
 import type { ControlLoop } from './loop.ts';
 
-/** An administrator's decision about a member's unlogged data. */
+/**
+ * An administrator's command to keep or discard a member's unlogged data (data that is in no binary
+ * log).
+ */
 export interface DataOrder {
   readonly member: string | undefined;
   /** If false, the command is a dry run that only describes what it would do. */
@@ -71,7 +74,10 @@ function describeKeep(name: string, others: readonly ReachableMember[]): string 
   );
 }
 
-/** Implements `holdfast data discard`, which re-seeds a member despite its unlogged data. */
+/**
+ * Implements `holdfast data discard`, which re-seeds a member even though it may have data that is
+ * in no binary log.
+ */
 export async function discard(
   context: Context,
   loop: ControlLoop,
@@ -140,7 +146,11 @@ async function memberFor(
   return found;
 }
 
-/** @throws Error when a switchover would change which unlogged data the clients see */
+/**
+ * Refuses a switchover if the primary or its successor may have data that is in no binary log,
+ * since clients would then see different data.
+ * @throws RequestError
+ */
 export function checkNotHeld(loop: ControlLoop, to: string | undefined): void {
   const { members } = loop.observe();
   const from = servingPrimary(members)?.name;

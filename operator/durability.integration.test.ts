@@ -45,7 +45,10 @@ const relayLogOf = ({ dataDir }: TestMember): string =>
       .at(-1) ?? '',
   );
 
-/** @param applied the offset up to which the replica has applied the log */
+/**
+ * Returns a corrupted version of a relay log file.
+ * @param applied the offset up to which the replica has applied the log
+ */
 type Damage = (log: Buffer, applied: number) => Buffer;
 
 const DAMAGES: Readonly<Record<string, Damage>> = {
@@ -71,7 +74,7 @@ async function cutPower(
 ): Promise<void> {
   await primary.run(...INSERTS);
   await sameEverywhere(cluster.members);
-  // The applier stores its position every 300 ms.
+  // Wait until the applier has stored its position, which it does every 300 ms.
   await sleep(700);
   const logs = replicas.map(relayLogOf).map((file) => ({ file, applied: statSync(file).size }));
   using locks = new DisposableStack();
@@ -103,7 +106,7 @@ const refused = (): Promise<void> =>
   );
 
 for (const [what, damage] of Object.entries(DAMAGES)) {
-  slowTest(`a replica rejoins if its relay log ${what}`, {}, async () => {
+  slowTest(`after a power loss, a replica rejoins even if its relay log ${what}`, {}, async () => {
     const { primary, replicas } = await roles();
     await cutPower(primary, replicas.slice(1), damage);
     await healed();

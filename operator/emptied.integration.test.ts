@@ -37,7 +37,7 @@ const primary = async (): Promise<TestMember> => {
 };
 const texts = (): string => textsOf(operator);
 const decision = (): string => JSON.stringify(operator.loop.decided);
-/** A member without data takes longer to start. */
+/** Wait options with a long timeout, because a member without data takes longer to start. */
 const PATIENT = { timeoutMs: 60_000, why: decision };
 
 /** Kills a member and deletes its data directory. Its next start creates an empty one. */
@@ -60,36 +60,40 @@ async function everywhere(value: string): Promise<void> {
     assert.equal((await rowsOn(member)).get(value), 1, member.name);
 }
 
-test('two wiped members and a slow third do not become a new cluster', LIMIT, async () => {
-  await insert('only-copy');
-  await sameEverywhere(cluster.members);
-  const [slow, ...others] = cluster.members;
-  assert.ok(slow !== undefined);
-  await takeDown(cluster, slow);
-  await Promise.all(others.map(wipe));
-  bringBack(...others);
-  await within(60_000, 'the operator to see the empty ones', () =>
-    others
-      .map(observed)
-      .every(({ contact, status }) => contact.kind === 'answers' && status?.executed.size === 0),
-  );
-  await sleep(1000);
-  assert.equal(primaryOf(operator), undefined);
-  bringBack(slow);
-  await waitFor(
-    'a refusal',
-    () =>
-      /2 of 3 members must be fenced for a failover, but only 1 can be \(mysql-0\)/.test(
-        decision(),
-      ),
-    { ...STRICT, ...PATIENT },
-  );
-  assert.match(decision(), /If it is permanently lost, run npx holdfast failover --accept-loss/);
-  const plan = operator.loop.planLoss();
-  assert.deepEqual([plan.member, plan.lost.size], ['mysql-0', 0]);
-  await operator.loop.acceptLoss(plan.id);
-  await everywhere('only-copy');
-});
+test(
+  'two wiped members are not bootstrapped as a new cluster while the member with the data is still down',
+  LIMIT,
+  async () => {
+    await insert('only-copy');
+    await sameEverywhere(cluster.members);
+    const [slow, ...others] = cluster.members;
+    assert.ok(slow !== undefined);
+    await takeDown(cluster, slow);
+    await Promise.all(others.map(wipe));
+    bringBack(...others);
+    await within(60_000, 'the operator to see the empty ones', () =>
+      others
+        .map(observed)
+        .every(({ contact, status }) => contact.kind === 'answers' && status?.executed.size === 0),
+    );
+    await sleep(1000);
+    assert.equal(primaryOf(operator), undefined);
+    bringBack(slow);
+    await waitFor(
+      'a refusal',
+      () =>
+        /2 of 3 members must be fenced for a failover, but only 1 can be \(mysql-0\)/.test(
+          decision(),
+        ),
+      { ...STRICT, ...PATIENT },
+    );
+    assert.match(decision(), /If it is permanently lost, run npx holdfast failover --accept-loss/);
+    const plan = operator.loop.planLoss();
+    assert.deepEqual([plan.member, plan.lost.size], ['mysql-0', 0]);
+    await operator.loop.acceptLoss(plan.id);
+    await everywhere('only-copy');
+  },
+);
 
 test('a wiped primary is replaced, and rejoins as a replica', LIMIT, async () => {
   const victim = await primary();
@@ -102,31 +106,35 @@ test('a wiped primary is replaced, and rejoins as a replica', LIMIT, async () =>
   await everywhere('while-it-is-wiped');
 });
 
-slowTest('after an outage, a wiped member with a long history is cloned', LIMIT, async () => {
-  const victim = await primary();
-  {
-    using root = await victim.connectAsRoot();
-    await root.query('CREATE DATABASE history; CREATE TABLE history.step (id SERIAL)');
-    await root.query('INSERT INTO history.step VALUES ();'.repeat(4000));
-  }
-  await insert('after-the-history');
-  await sameEverywhere(cluster.members);
-  await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
-  rmSync(victim.directory.data, { recursive: true });
-  // Start the others first. Without a healthy replica to acknowledge commits, the wiped member
-  // would replay the binary logs instead of being cloned.
-  const others = cluster.members.filter((member) => member !== victim);
-  bringBack(...others);
-  await anotherPrimary(operator, victim.name);
-  await within(60_000, 'an open replica', () =>
-    others
-      .map(observed)
-      .every(({ status, work }) => status?.offline === false && work === undefined),
-  );
-  bringBack(victim);
-  await within(90_000, 'the clone', () => texts().includes(`${victim.name} was re-seeded`));
-  await everywhere('after-the-history');
-});
+slowTest(
+  'after an outage of all members, a wiped one is cloned instead of replaying thousands of transactions',
+  LIMIT,
+  async () => {
+    const victim = await primary();
+    {
+      using root = await victim.connectAsRoot();
+      await root.query('CREATE DATABASE history; CREATE TABLE history.step (id SERIAL)');
+      await root.query('INSERT INTO history.step VALUES ();'.repeat(4000));
+    }
+    await insert('after-the-history');
+    await sameEverywhere(cluster.members);
+    await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
+    rmSync(victim.directory.data, { recursive: true });
+    // Start the others first. Without a healthy replica to acknowledge commits, the wiped member
+    // would replay the binary logs instead of being cloned.
+    const others = cluster.members.filter((member) => member !== victim);
+    bringBack(...others);
+    await anotherPrimary(operator, victim.name);
+    await within(60_000, 'an open replica', () =>
+      others
+        .map(observed)
+        .every(({ status, work }) => status?.offline === false && work === undefined),
+    );
+    bringBack(victim);
+    await within(90_000, 'the clone', () => texts().includes(`${victim.name} was re-seeded`));
+    await everywhere('after-the-history');
+  },
+);
 
 test(
   'a replica that lacks purged transactions is re-seeded, and again after kill -9 during the clone',

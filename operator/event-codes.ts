@@ -1,5 +1,5 @@
 const info = (description: string) => ({ level: 'info', description }) as const;
-/** A warning may need an administrator's attention. */
+/** Defines an event at warning level, which may need an administrator's attention. */
 const warning = (description: string) => ({ level: 'warning', description }) as const;
 
 /** All events of the operator. Programs match on these codes: never rename or reuse one. */
@@ -77,7 +77,7 @@ export const EVENT_CODES = {
 
 export type EventCode = keyof typeof EVENT_CODES;
 
-/** The codes of one level. */
+/** The event codes that have the given level, `info` or `warning`. */
 export type CodeOfLevel<Level> = {
   [Code in EventCode]: (typeof EVENT_CODES)[Code]['level'] extends Level ? Code : never;
 }[EventCode];

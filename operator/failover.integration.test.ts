@@ -112,15 +112,19 @@ test(
   },
 );
 
-test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
-  const load = await runningLoad();
-  const old = primary();
-  const { length } = textsOf(operator);
-  void old.kill('SIGTERM');
-  await anotherPrimary(operator, old.name);
-  assert.doesNotMatch(textsOf(operator).slice(length), /has not responded/);
-  await nothingLost(load);
-});
+test(
+  'a failover follows SIGTERM of the primary without waiting for the no-response timeout',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    const old = primary();
+    const { length } = textsOf(operator);
+    void old.kill('SIGTERM');
+    await anotherPrimary(operator, old.name);
+    assert.doesNotMatch(textsOf(operator).slice(length), /has not responded/);
+    await nothingLost(load);
+  },
+);
 
 test('recovers automatically after all members are killed at once', LIMIT, async () => {
   const load = await runningLoad();
@@ -142,7 +146,8 @@ test(
     const committed = writer.query(`INSERT INTO holdfast.long WITH RECURSIVE numbers (n) AS
     (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
     SELECT REPEAT('x', 100000) FROM numbers`);
-    // The commit must outlast the operator's timeout for a stall.
+    // Check that the commit takes longer than the operator's timeout for stalled commits, or the
+    // test would prove nothing.
     assert.equal(await Promise.race([committed, sleep(4000, 'pending')]), 'pending');
     await Promise.all([committed, ...slowed]);
     assert.equal(primaryOf(operator), old.name);
@@ -170,7 +175,8 @@ test(
       async () => (await rowsOn(left)).has('received-and-not-acknowledged'),
       STRICT,
     );
-    // Lock the epoch row, as a hung commit of the operator would.
+    // Lock the operator's epoch row, as its own unacknowledged commit would, to check that the
+    // repair does not need that row.
     const other = await source.connect('operator');
     await other.query('BEGIN');
     await other.query('SELECT * FROM holdfast_operator.epoch FOR UPDATE');
@@ -200,11 +206,12 @@ test('a failover releases the row locks of a partially received transaction', LI
   await waitFor(
     'the replicas to have all rows',
     () =>
-      // The table itself may not be there yet.
+      // Treat an error as "not yet", because the CREATE TABLE may not have replicated.
       allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
     STRICT,
   );
-  // MySQL sends a transaction in many events if it is not compressed.
+  // Disable compression, so that the transaction is sent as many events and the kill can interrupt
+  // it midway.
   await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query('UPDATE holdfast.large SET n = 1').catch(() => undefined);
   while (

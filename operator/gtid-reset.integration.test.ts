@@ -9,7 +9,10 @@ import { asRoot, clientAsRoot } from './testing/root.ts';
 import { cluster, nothingLost, operator } from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
-/** Under load, a partially received transaction can delay a re-seed by over a minute. */
+/**
+ * Timeout for the cluster to become healthy. It is long because, under load, a partially received
+ * transaction can delay a re-seed by over a minute.
+ */
 const HEALTHY_MS = 180_000;
 const RESET = 'RESET BINARY LOGS AND GTIDS';
 
@@ -17,7 +20,7 @@ const healthyPrimary = async (): Promise<TestMember> =>
   cluster.member(await waitUntilHealthy(operator, HEALTHY_MS));
 
 test(
-  'root cannot reset binary or relay logs without activating its role, and no write is lost',
+  'root cannot reset binary or relay logs without SET ROLE, and the attempts lose no write',
   LIMIT,
   async () => {
     const load = startLoad(cluster, 2);
@@ -33,7 +36,7 @@ test(
 );
 
 test(
-  'root can flush tables and privileges, and can flush logs after activating its role',
+  'root can flush tables and privileges, and can flush logs after SET ROLE ALL',
   LIMIT,
   async () => {
     const primary = await healthyPrimary();

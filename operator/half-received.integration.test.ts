@@ -86,7 +86,7 @@ for (const { title, upTo, meanwhile } of [
   { title: 'that ends before its first row', upTo: 'letter', meanwhile: undefined },
   { title: 'that it received before a restart', upTo: 'BEGIN', meanwhile: restart },
 ]) {
-  test(`a new primary rolls back a part of a transaction ${title}`, LIMIT, async (t) => {
+  test(`a new primary rolls back a partially received transaction ${title}`, LIMIT, async (t) => {
     const { cluster, members } = await start(t);
     const [old, next, other] = members;
     await openReplication(members);
@@ -103,7 +103,10 @@ for (const { title, upTo, meanwhile } of [
   });
 }
 
-/** An errant replica with a part of a transaction is re-seeded without a stop that times out. */
+/**
+ * Checks that an errant replica with a partially received transaction is re-seeded without waiting
+ * for STOP REPLICA to time out.
+ */
 async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof restart) {
   const { cluster, members } = await start(t);
   const first = cluster.operate();
@@ -118,7 +121,8 @@ async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof r
   await meanwhile(members[1]);
 
   const operator = cluster.operate();
-  // Less than the 60 seconds that STOP REPLICA hangs on an incomplete transaction.
+  // The timeout is below the 60 seconds that STOP REPLICA hangs on an incomplete transaction, so
+  // such a hang fails the test.
   await waitUntilHealthy(operator, 55_000);
   assert.match(textsOf(operator), /mysql-1 was re-seeded/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
@@ -129,8 +133,11 @@ test('re-seeds a replica that has an errant row and a partially received transac
   reseedsWithPart(t, 'BEGIN', restart),
 );
 
-test('a re-seed does not wait for the transaction that the applier has begun', LIMIT, (t) =>
-  reseedsWithPart(t, 'sent', (member) => member.run("START REPLICA SQL_THREAD FOR CHANNEL ''")),
+test(
+  'a re-seed does not wait for a partially received transaction that the applier has begun',
+  LIMIT,
+  (t) =>
+    reseedsWithPart(t, 'sent', (member) => member.run("START REPLICA SQL_THREAD FOR CHANNEL ''")),
 );
 
 /**
@@ -174,7 +181,7 @@ async function noteOn(member: TestMember): Promise<string | null> {
 }
 
 test(
-  "rolling back a partial transaction does not replicate an old primary's hung commit",
+  "a new primary that rolls back a partially received transaction does not pick up an old primary's unacknowledged commit",
   LIMIT,
   async (t) => {
     const {
@@ -188,12 +195,16 @@ test(
   },
 );
 
-test('an old primary that became a replica with a hung commit is not elected', LIMIT, async (t) => {
-  const { cluster, members } = await deposeWithHungUpdate(t, [0, 2]);
-  await takeDown(cluster, members[1]);
-  const operator = cluster.operate();
-  await waitFor('a new primary', () => textsOf(operator).includes(' now accepts writes'), STRICT);
-  cluster.down.delete('mysql-1');
-  await waitUntilHealthy(operator, 60_000);
-  for (const member of members) assert.equal(await noteOn(member), 'acknowledged', member.name);
-});
+test(
+  'an old primary that rejoined with an unacknowledged commit is not elected in the next failover',
+  LIMIT,
+  async (t) => {
+    const { cluster, members } = await deposeWithHungUpdate(t, [0, 2]);
+    await takeDown(cluster, members[1]);
+    const operator = cluster.operate();
+    await waitFor('a new primary', () => textsOf(operator).includes(' now accepts writes'), STRICT);
+    cluster.down.delete('mysql-1');
+    await waitUntilHealthy(operator, 60_000);
+    for (const member of members) assert.equal(await noteOn(member), 'acknowledged', member.name);
+  },
+);

@@ -54,38 +54,50 @@ async function fenceManually(members: readonly TestMember[], epoch: number): Pro
     );
 }
 
-test('an old primary is re-seeded if a hung commit cannot be rolled back', LIMIT, async () => {
-  const old = primary();
-  await operator.stop();
-  await fenceManually(replicas(old), 2);
-  // MySQL logs a DROP that does nothing without an XID.
-  const outcomes = await hangCommits(old, [], [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none']);
-  replaceOperator();
-  await anotherPrimary(operator, old.name);
-  assert.equal((await outcomes()).includes('ok'), false);
-  await waitUntilHealthy(operator, 60_000);
-  assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
-  const steps = [
-    `${old.name} starts without a rewind: crash recovery cannot roll back`,
-    `${old.name} is errant: it has 2 transactions `,
-    `${old.name} was re-seeded`,
-  ];
-  assert.match(texts(), new RegExp(steps.join('[\\s\\S]*')));
-  for (const member of cluster.members)
-    assert.equal((await rowsOn(member)).has('hung'), false, member.name);
-});
+test(
+  'an old primary is re-seeded if one of its unacknowledged commits cannot be rolled back',
+  LIMIT,
+  async () => {
+    const old = primary();
+    await operator.stop();
+    await fenceManually(replicas(old), 2);
+    // A DROP of a missing table is logged without an XID, so crash recovery cannot roll it back.
+    const outcomes = await hangCommits(
+      old,
+      [],
+      [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none'],
+    );
+    replaceOperator();
+    await anotherPrimary(operator, old.name);
+    assert.equal((await outcomes()).includes('ok'), false);
+    await waitUntilHealthy(operator, 60_000);
+    assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
+    const steps = [
+      `${old.name} starts without a rewind: crash recovery cannot roll back`,
+      `${old.name} is errant: it has 2 transactions `,
+      `${old.name} was re-seeded`,
+    ];
+    assert.match(texts(), new RegExp(steps.join('[\\s\\S]*')));
+    for (const member of cluster.members)
+      assert.equal((await rowsOn(member)).has('hung'), false, member.name);
+  },
+);
 
-test('mysqlbinlog can read the errant transaction after the data is replaced', LIMIT, async () => {
-  const saved = operator.context.journal.events.find(
-    ({ code }) => code === 'ERRANT_TRANSACTIONS_SAVED',
-  );
-  const errant = /for a week: (\S+)$/.exec(saved?.text ?? '')?.[1] ?? '';
-  assert.match(errant, /^[0-9a-f-]{36}:\d+-\d+$/);
-  const kept = parseGtidSet(await keptBy(cluster.member(saved?.member ?? '')));
-  assert.equal(subtract(parseGtidSet(errant), kept).size, 0);
-});
+test(
+  "mysqlbinlog can read a member's saved errant transactions after the member is re-seeded",
+  LIMIT,
+  async () => {
+    const saved = operator.context.journal.events.find(
+      ({ code }) => code === 'ERRANT_TRANSACTIONS_SAVED',
+    );
+    const errant = /for a week: (\S+)$/.exec(saved?.text ?? '')?.[1] ?? '';
+    assert.match(errant, /^[0-9a-f-]{36}:\d+-\d+$/);
+    const kept = parseGtidSet(await keptBy(cluster.member(saved?.member ?? '')));
+    assert.equal(subtract(parseGtidSet(errant), kept).size, 0);
+  },
+);
 
-test('a member with replaced data has a new server_uuid', LIMIT, () => {
+test('a re-seeded member has a new server_uuid', LIMIT, () => {
   const uuids = operator.loop.observe().members.map(({ status }) => status?.serverUuid);
   assert.equal(new Set(uuids).size, 3);
   const member =
@@ -93,34 +105,41 @@ test('a member with replaced data has a new server_uuid', LIMIT, () => {
   assert.equal(cluster.member(member).prepared?.reseeded, true);
 });
 
-test('an old primary drops its hung commits, and rejoins without a clone', LIMIT, async () => {
-  const old = primary();
-  await old.run('CREATE TABLE holdfast.altered (id INT PRIMARY KEY)');
-  await insertOn(old, 'before-the-rewind');
-  await operator.stop();
-  await fenceManually(replicas(old), (epochOf(operator) ?? 0) + 1);
-  const outcomes = await hangCommits(
-    old,
-    [],
-    [
-      INSERT_HUNG,
-      "SET gtid_next = 'AUTOMATIC:gw0_1'; DELETE FROM holdfast.probe ORDER BY id LIMIT 1",
-      `SET binlog_transaction_compression = OFF; ${INSERT_HUNG}`,
-      'ALTER TABLE holdfast.altered ADD COLUMN dropped INT, ALGORITHM = COPY',
-    ],
-  );
-  replaceOperator();
-  await anotherPrimary(operator, old.name);
-  assert.equal((await outcomes()).includes('ok'), false);
-  await waitUntilHealthy(operator, 60_000);
-  assert.match(texts(), /drops 4 unacknowledged transactions, saved in its directory binlogs-kept/);
-  assert.doesNotMatch(texts(), /errant|Re-seeding/);
-  assert.match(await readKeptBinlogs(old), /ADD COLUMN dropped/);
-  await sameEverywhere(cluster.members);
-  assert.deepEqual([...(await rowsOn(old))], [['before-the-rewind', 1]]);
-  const columns = "SELECT COUNT(*) FROM information_schema.columns WHERE table_name = 'altered'";
-  assert.deepEqual((await valueOnEach(cluster.members, columns)).map(Number), [1, 1, 1]);
-});
+test(
+  'an old primary drops its unacknowledged commits, and rejoins without a clone',
+  LIMIT,
+  async () => {
+    const old = primary();
+    await old.run('CREATE TABLE holdfast.altered (id INT PRIMARY KEY)');
+    await insertOn(old, 'before-the-rewind');
+    await operator.stop();
+    await fenceManually(replicas(old), (epochOf(operator) ?? 0) + 1);
+    const outcomes = await hangCommits(
+      old,
+      [],
+      [
+        INSERT_HUNG,
+        "SET gtid_next = 'AUTOMATIC:gw0_1'; DELETE FROM holdfast.probe ORDER BY id LIMIT 1",
+        `SET binlog_transaction_compression = OFF; ${INSERT_HUNG}`,
+        'ALTER TABLE holdfast.altered ADD COLUMN dropped INT, ALGORITHM = COPY',
+      ],
+    );
+    replaceOperator();
+    await anotherPrimary(operator, old.name);
+    assert.equal((await outcomes()).includes('ok'), false);
+    await waitUntilHealthy(operator, 60_000);
+    assert.match(
+      texts(),
+      /drops 4 unacknowledged transactions, saved in its directory binlogs-kept/,
+    );
+    assert.doesNotMatch(texts(), /errant|Re-seeding/);
+    assert.match(await readKeptBinlogs(old), /ADD COLUMN dropped/);
+    await sameEverywhere(cluster.members);
+    assert.deepEqual([...(await rowsOn(old))], [['before-the-rewind', 1]]);
+    const columns = "SELECT COUNT(*) FROM information_schema.columns WHERE table_name = 'altered'";
+    assert.deepEqual((await valueOnEach(cluster.members, columns)).map(Number), [1, 1, 1]);
+  },
+);
 
 test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () => {
   const loads = [startLoad(cluster)];
@@ -160,21 +179,28 @@ test(
   },
 );
 
-test('an election does not wait for the row locks of readers', LIMIT, async () => {
-  const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
-  for (const blocker of blockers) {
-    await blocker.query('BEGIN');
-    await blocker.query('SELECT * FROM holdfast.probe FOR SHARE');
-  }
-  const load = await runningLoad();
-  const old = primary();
-  await takeDown(cluster, old);
-  await anotherPrimary(operator, old.name);
-  assert.match(texts(), /Disconnecting the clients of mysql-\d: replication is waiting for a lock/);
-  for (const blocker of blockers) blocker.destroy();
-  cluster.down.delete(old.name);
-  await nothingLost(load);
-});
+test(
+  "an election disconnects readers whose row locks block a replica's applier",
+  LIMIT,
+  async () => {
+    const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
+    for (const blocker of blockers) {
+      await blocker.query('BEGIN');
+      await blocker.query('SELECT * FROM holdfast.probe FOR SHARE');
+    }
+    const load = await runningLoad();
+    const old = primary();
+    await takeDown(cluster, old);
+    await anotherPrimary(operator, old.name);
+    assert.match(
+      texts(),
+      /Disconnecting the clients of mysql-\d: replication is waiting for a lock/,
+    );
+    for (const blocker of blockers) blocker.destroy();
+    cluster.down.delete(old.name);
+    await nothingLost(load);
+  },
+);
 
 test('re-seeds a replica whose applier has failed', LIMIT, async () => {
   const [victim] = replicas();
@@ -197,7 +223,8 @@ test('re-seeds a member whose data was partly removed by an interrupted clone', 
   await insertOn(primary(), 'before-the-removal');
   await sameEverywhere(cluster.members);
   await operator.stop();
-  // Reproduce the state after giveUp() and the first phase of a CLONE.
+  // Simulate an interrupted re-seed: the member is marked as wiped, and CLONE has dropped its
+  // tables.
   await writeInto(
     victim,
     "STOP REPLICA FOR CHANNEL ''",
@@ -230,22 +257,26 @@ test(
   },
 );
 
-test('a write that only a relay log has survives kill -9 and the fence', LIMIT, async () => {
-  const [holder, other] = replicas();
-  const old = primary();
-  await operator.stop();
-  await other.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
-  await holder.run("STOP REPLICA SQL_THREAD FOR CHANNEL ''");
-  await insertOn(old, 'only-in-a-relay-log');
-  await takeDown(cluster, old);
-  await holder.kill('SIGKILL');
-  replaceOperator();
-  await within(90_000, 'the row on a new primary', async () => {
-    const name = primaryOf(operator);
-    return name !== undefined && (await rowsOn(cluster.member(name))).has('only-in-a-relay-log');
-  });
-  cluster.down.delete(old.name);
-  await waitUntilHealthy(operator, 60_000);
-  for (const member of cluster.members)
-    assert.equal((await rowsOn(member)).get('only-in-a-relay-log'), 1, member.name);
-});
+test(
+  "an acknowledged write that is only in a replica's relay log survives kill -9 of that replica and a failover",
+  LIMIT,
+  async () => {
+    const [holder, other] = replicas();
+    const old = primary();
+    await operator.stop();
+    await other.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+    await holder.run("STOP REPLICA SQL_THREAD FOR CHANNEL ''");
+    await insertOn(old, 'only-in-a-relay-log');
+    await takeDown(cluster, old);
+    await holder.kill('SIGKILL');
+    replaceOperator();
+    await within(90_000, 'the row on a new primary', async () => {
+      const name = primaryOf(operator);
+      return name !== undefined && (await rowsOn(cluster.member(name))).has('only-in-a-relay-log');
+    });
+    cluster.down.delete(old.name);
+    await waitUntilHealthy(operator, 60_000);
+    for (const member of cluster.members)
+      assert.equal((await rowsOn(member)).get('only-in-a-relay-log'), 1, member.name);
+  },
+);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Journal } from './journal.ts';
 
-test('an event has its code, level, member and duration, and a repeated text is dropped', () => {
+test('records each event with its code, level, member and duration, and drops an immediate repetition', () => {
   const journal = new Journal(['mysql-0', 'mysql-1'], () => undefined);
   journal.note('RESEED_COMPLETED', 'mysql-1 was re-seeded from mysql-0', { durationMs: 84.4 });
   journal.warn('OPERATOR_STALLED', 'Overloaded');

@@ -12,7 +12,7 @@ export interface EventDetails {
 export interface OperatorEvent extends EventDetails {
   /** The time of the event, in ISO 8601 format. */
   readonly at: string;
-  /** Stable across releases, unlike the text. */
+  /** Identifies the kind of event. It is stable across releases, unlike the text. */
   readonly code: EventCode;
   readonly text: string;
   /** The member that the event is about: the first one named in its text. */

@@ -42,75 +42,88 @@ test('an insert into a table without a key leaves LAST_INSERT_ID() alone', LIMIT
   assert.deepEqual(await rowsOf('SELECT * FROM post_tag ORDER BY tag'), ['3 a', '3 b', '3 c']);
 });
 
-test('migrations add and replace primary keys', LIMIT, async () => {
-  await root.query('CREATE TABLE ma (id VARCHAR(40) NOT NULL)');
-  assert.deepEqual(await rowsOf(columnsOf('ma')), ['id']);
-  await root.query(`ALTER TABLE ma ADD PRIMARY KEY (id);
+test(
+  'ALTER TABLE can add, drop and replace primary keys, with the same result on all members',
+  LIMIT,
+  async () => {
+    await root.query('CREATE TABLE ma (id VARCHAR(40) NOT NULL)');
+    assert.deepEqual(await rowsOf(columnsOf('ma')), ['id']);
+    await root.query(`ALTER TABLE ma ADD PRIMARY KEY (id);
     CREATE TABLE mb (x INT NOT NULL, y INT NOT NULL, PRIMARY KEY (x));
     ALTER TABLE mb DROP PRIMARY KEY;
     ALTER TABLE mb ADD PRIMARY KEY (x, y);
     CREATE TABLE mc (x INT);
     ALTER TABLE mc ADD id BIGINT AUTO_INCREMENT PRIMARY KEY`);
-  assert.deepEqual(await everywhere(columnsOf('mc')), ['id,x', 'id,x', 'id,x']);
-});
+    assert.deepEqual(await everywhere(columnsOf('mc')), ['id,x', 'id,x', 'id,x']);
+  },
+);
 
-test('only the primary decides whether a table gets a generated key', LIMIT, async () => {
-  const generate = 'sql_generate_invisible_primary_key = ON';
-  const replica = cluster.members.find((one) => one !== primary) ?? assert.fail();
-  await asRoot(
-    replica,
-    `SET ROLE ALL; SET GLOBAL ${generate};
+test(
+  "a table gets a generated invisible primary key only if the primary's setting asks for one, not a replica's",
+  LIMIT,
+  async () => {
+    const generate = 'sql_generate_invisible_primary_key = ON';
+    const replica = cluster.members.find((one) => one !== primary) ?? assert.fail();
+    await asRoot(
+      replica,
+      `SET ROLE ALL; SET GLOBAL ${generate};
     STOP REPLICA SQL_THREAD FOR CHANNEL ''; START REPLICA SQL_THREAD FOR CHANNEL ''`,
-  );
-  await asRoot(primary, `SET ROLE ALL; SET ${generate}; CREATE TABLE shop.keyed (n INT)`);
-  await root.query(`CREATE TABLE bare (n INT); INSERT INTO keyed VALUES (5), (5);
+    );
+    await asRoot(primary, `SET ROLE ALL; SET ${generate}; CREATE TABLE shop.keyed (n INT)`);
+    await root.query(`CREATE TABLE bare (n INT); INSERT INTO keyed VALUES (5), (5);
     ALTER TABLE bare ADD PRIMARY KEY (n); ALTER TABLE bare DROP PRIMARY KEY`);
-  assert.deepEqual(await everywhere(columnsOf('bare')), ['n', 'n', 'n']);
-  assert.deepEqual(await everywhere('SELECT MAX(my_row_id) FROM shop.keyed'), [2, 2, 2]);
-  await root.query('ALTER TABLE keyed DROP COLUMN my_row_id');
-  assert.deepEqual(await everywhere(columnsOf('keyed')), ['n', 'n', 'n']);
-});
+    assert.deepEqual(await everywhere(columnsOf('bare')), ['n', 'n', 'n']);
+    assert.deepEqual(await everywhere('SELECT MAX(my_row_id) FROM shop.keyed'), [2, 2, 2]);
+    await root.query('ALTER TABLE keyed DROP COLUMN my_row_id');
+    assert.deepEqual(await everywhere(columnsOf('keyed')), ['n', 'n', 'n']);
+  },
+);
 
-test('reports large tables without a key, with SQL that keeps members equal', LIMIT, async () => {
-  const odd = "`shop`.`it's ``é```";
-  await root.query(`CREATE TABLE ${odd} (n INT, \`order\` TEXT, doc JSON, photo BLOB, at TIMESTAMP);
+test(
+  'the status lists large tables without a primary key, with SQL that adds the same key values on all members',
+  LIMIT,
+  async () => {
+    const odd = "`shop`.`it's ``é```";
+    await root.query(`CREATE TABLE ${odd} (n INT, \`order\` TEXT, doc JSON, photo BLOB, at TIMESTAMP);
     CREATE TABLE counted (id INT AUTO_INCREMENT, n INT, KEY (id));
     CREATE TABLE parts (n INT NOT NULL) PARTITION BY KEY (n) PARTITIONS 2;
     CREATE TABLE covered (n INT NOT NULL UNIQUE);
     CREATE TABLE parent (n INT PRIMARY KEY);
     CREATE TABLE child (n INT,
       FOREIGN KEY (n) REFERENCES parent (n) ON UPDATE CASCADE ON DELETE SET NULL)`);
-  // The primary stores these two rows in the order of the inserts, a replica in that of the commits.
-  await root.query(`BEGIN; INSERT INTO ${odd} (\`order\`) VALUES ('a')`);
-  await asRoot(primary, `INSERT INTO ${odd} (\`order\`) VALUES ('A')`);
-  await everywhere('SELECT 1');
-  await root.query('COMMIT');
-  const stored = await everywhere(`SELECT GROUP_CONCAT(\`order\`) FROM ${odd}`);
-  assert.deepEqual(new Set(stored), new Set(['a,A', 'A,a']));
-  const numbers = Array.from({ length: 15_000 }, (_, n) => `(${n})`).join();
-  for (const table of ['covered', 'parent', 'child', 'counted', 'parts', odd])
-    await root.query(`INSERT INTO ${table} (n) VALUES ${numbers}`);
+    // Make the row order differ between members: the primary stores these two rows in insert order,
+    // and a replica in commit order.
+    await root.query(`BEGIN; INSERT INTO ${odd} (\`order\`) VALUES ('a')`);
+    await asRoot(primary, `INSERT INTO ${odd} (\`order\`) VALUES ('A')`);
+    await everywhere('SELECT 1');
+    await root.query('COMMIT');
+    const stored = await everywhere(`SELECT GROUP_CONCAT(\`order\`) FROM ${odd}`);
+    assert.deepEqual(new Set(stored), new Set(['a,A', 'A,a']));
+    const numbers = Array.from({ length: 15_000 }, (_, n) => `(${n})`).join();
+    for (const table of ['covered', 'parent', 'child', 'counted', 'parts', odd])
+      await root.query(`INSERT INTO ${table} (n) VALUES ${numbers}`);
 
-  const status = await client.statusWhen('four tables', (now) => now.keylessTables?.length === 4);
-  const { keylessTables = [] } = status;
-  assert.deepEqual(keylessTables.map(({ table }) => table).toSorted(), [
-    '`shop`.`child`',
-    '`shop`.`counted`',
-    odd,
-    '`shop`.`parts`',
-  ]);
-  const view = { operator: status, processes: [], events: [], startedAt: '2026-01-01T00:00:00Z' };
-  const remedies = checkStatus(view).map(({ remedy }) => remedy);
-  const lines = statusLines(view, { events: 0, members: 'hidden' });
-  const reports = [lines.join(), remedies.join(), await client.metrics()];
-  for (const { table, statement } of keylessTables) {
-    for (const report of reports) assert.ok(report.includes(statement), report);
-    await root.query(statement);
-    assert.notDeepEqual(await rowsOf(`SHOW KEYS FROM ${table} WHERE Key_name = 'PRIMARY'`), []);
-  }
-  const ids = await everywhere(`SELECT holdfast_row_id FROM ${odd} WHERE HEX(\`order\`) = '41'`);
-  assert.equal(typeof ids[0], 'number');
-  assert.equal(new Set(ids).size, 1);
-  await client.statusWhen('no table', (now) => now.keylessTables?.length === 0);
-  assert.doesNotMatch(await client.metrics(), /keyless_table_rows\{/);
-});
+    const status = await client.statusWhen('four tables', (now) => now.keylessTables?.length === 4);
+    const { keylessTables = [] } = status;
+    assert.deepEqual(keylessTables.map(({ table }) => table).toSorted(), [
+      '`shop`.`child`',
+      '`shop`.`counted`',
+      odd,
+      '`shop`.`parts`',
+    ]);
+    const view = { operator: status, processes: [], events: [], startedAt: '2026-01-01T00:00:00Z' };
+    const remedies = checkStatus(view).map(({ remedy }) => remedy);
+    const lines = statusLines(view, { events: 0, members: 'hidden' });
+    const reports = [lines.join(), remedies.join(), await client.metrics()];
+    for (const { table, statement } of keylessTables) {
+      for (const report of reports) assert.ok(report.includes(statement), report);
+      await root.query(statement);
+      assert.notDeepEqual(await rowsOf(`SHOW KEYS FROM ${table} WHERE Key_name = 'PRIMARY'`), []);
+    }
+    const ids = await everywhere(`SELECT holdfast_row_id FROM ${odd} WHERE HEX(\`order\`) = '41'`);
+    assert.equal(typeof ids[0], 'number');
+    assert.equal(new Set(ids).size, 1);
+    await client.statusWhen('no table', (now) => now.keylessTables?.length === 0);
+    assert.doesNotMatch(await client.metrics(), /keyless_table_rows\{/);
+  },
+);

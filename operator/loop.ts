@@ -91,8 +91,8 @@ export class ControlLoop {
   async #lookTwice(observation: ClusterObservation): Promise<ClusterObservation> {
     const primary = lastPrimary(observation.members);
     if (primary?.contact.kind !== 'silent') return observation;
-    // Skip the poll while the primary is only suspected. A crash looks like silence until a
-    // connection is refused, and its failover must not be delayed.
+    // Skip the extra poll until the primary's timeout has expired. A crash looks like silence until
+    // a connection is refused, and this poll must not delay that failover.
     const isLeaving = observation.leaving.includes(primary.name);
     if (!isLeaving && decide(observation).situation === 'suspected') return observation;
     const others = observation.members
@@ -261,8 +261,8 @@ export class ControlLoop {
    */
   planLoss(id?: string): LossPlan {
     const { members } = this.observe();
-    // A primary of an older epoch may be serving, and still lack writes that were acknowledged
-    // later.
+    // A serving primary makes a forced failover unnecessary, except in the `emptied` situation: it
+    // is then an outdated primary, which lacks writes that were acknowledged later.
     const isServed =
       servingPrimary(members) !== undefined && this.#decided?.situation !== 'emptied';
     if (this.#refused === undefined || isServed) {

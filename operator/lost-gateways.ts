@@ -6,8 +6,8 @@ import type { AdminSession } from './mysql/session.ts';
 
 const POLL_MS = 1000;
 /**
- * How long a revocation is remembered, in case a member is unreachable or this operator is paused
- * or on standby.
+ * How long a gateway's revoked lease is remembered, so that its sessions can still be killed if a
+ * member is unreachable, or this operator is paused or on standby.
  */
 const RETAIN_MS = 600_000;
 
@@ -32,7 +32,10 @@ export class LostGateways {
     this.#context = context;
   }
 
-  /** Polls until the signal is aborted. The control loop reports members that fail. */
+  /**
+   * Polls every member until the signal is aborted. Poll errors are ignored, because the control
+   * loop already reports failed members.
+   */
   start(access: Access, signal: AbortSignal): void {
     for (const member of this.#context.platform.members) {
       const poll = (session: AdminSession): Promise<number> => this.#poll(member.name, session);

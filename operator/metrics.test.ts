@@ -20,7 +20,7 @@ async function samples(name: string, members: readonly MemberObservation[]): Pro
 
 const DOWN = { contact: { kind: 'refused' } } as const;
 
-test('the failover counter has a sample before the first failover', async () => {
+test('the failover counter is exported as 0 before the first failover', async () => {
   const lines = await samples('failovers_total', [primary(0), member(1), member(2)]);
   assert.ok(lines.includes('{situation="crashed"} 0'));
 });
@@ -35,7 +35,7 @@ for (const [what, members, expected] of [
     '1',
   ],
 ] as const) {
-  test(`needs_administrator is ${expected} for ${what}`, async () => {
+  test(`the needs_administrator gauge is ${expected} for ${what}`, async () => {
     assert.deepEqual(await samples('needs_administrator', members), [expected]);
   });
 }
@@ -47,7 +47,7 @@ for (const [what, members, expected] of [
   ['an unreachable member', [primary(0), closed(1, DOWN), member(2)], '0'],
   ['a replica without a primary', [gone(0), member(1, { receiver: LOST }), member(2)], '0'],
 ] as const) {
-  test(`replication_stopped is ${expected} for ${what}`, async () => {
+  test(`the replication_stopped gauge is ${expected} for ${what}`, async () => {
     assert.deepEqual(await samples('replication_stopped', members), [
       '{member="mysql-0"} 0',
       `{member="mysql-1"} ${expected}`,

@@ -44,7 +44,10 @@ export interface Metrics extends Tally {
   readonly page: () => Promise<string>;
 }
 
-/** @param snapshot called for each scrape */
+/**
+ * Creates the operator's Prometheus metrics.
+ * @param snapshot returns the current cluster state; called for each scrape
+ */
 export function createMetrics(snapshot: () => Snapshot): Metrics {
   const registry = new Registry();
   const registers = [registry];

@@ -71,7 +71,10 @@ export interface OperatorOptions {
   readonly log: Logger;
 }
 
-/** Starts an operator: it watches the members, and acts once it has their locks. */
+/**
+ * Starts an operator: it polls the members, and acts once it holds the leader election locks on a
+ * quorum of them.
+ */
 export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const { platform, passwords } = host;
   const access = accessOf(host);

@@ -2,7 +2,7 @@ import type { MemberAddress } from '../common/mysql/members.ts';
 
 /** The operator's interface to its platform. `local/` and `kubernetes/` implement it. */
 export interface Platform {
-  /** All N members of the whole cluster, in a stable order. */
+  /** All members of the cluster, in a stable order. */
   readonly members: readonly MemberAddress[];
   /** Whether the cluster has ever had data. Called for every decision, so it must be fast. */
   readonly initialized: () => boolean;
@@ -23,9 +23,15 @@ export interface Platform {
    * must confirm that it holds the lease. Always false on a single machine, which has no lease.
    */
   readonly mayTakeLocks: () => Promise<boolean>;
-  /** Whether another operator holds the lease, and so should get free locks first. */
+  /**
+   * Whether another operator holds the Kubernetes Lease, and so should get free leader election
+   * locks first.
+   */
   readonly yields: () => boolean;
-  /** Whether a member is leaving or outdated. Called for every decision, so it must be fast. */
+  /**
+   * Whether a member is about to be stopped, or awaits a rollout. Called for every decision, so it
+   * must be fast.
+   */
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
   readonly freeBytes?: (directory: string) => Promise<number>;
@@ -38,7 +44,7 @@ export interface SilentMember {
   readonly address: MemberAddress;
   /** The member's data directory. */
   readonly directory: string;
-  /** How many clients were connected at its last response. */
+  /** How many clients were connected when the member last responded. */
   readonly sessions: number;
   /** How long the oldest query without a response has been waiting. */
   readonly silentMs: number;
@@ -77,7 +83,7 @@ export interface Tally {
   readonly switchover: () => void;
   readonly refusal: (situation: string) => void;
   readonly reseed: (member: string) => void;
-  /** Errant transactions that can still be read in the binlogs of a re-seeded member. */
+  /** Counts the errant transactions that were saved in binary logs before a member's re-seed. */
   readonly errantSaved: (member: string, transactions: number) => void;
   /** Records the time from the old primary's last response until the new one accepts writes, ms. */
   readonly writeGap: (ms: number) => void;

@@ -27,7 +27,10 @@ const [other, victim] = replicas(primary);
 
 const reseeds = () => operator.context.journal.events.filter((e) => e.code === 'RESEED_COMPLETED');
 
-/** Writes an errant transaction. @returns the donor of the re-seed that follows */
+/**
+ * Writes an errant transaction on the replica `victim`, and waits for its re-seed.
+ * @returns the name of the member that it was cloned from
+ */
 async function reseedVictim(): Promise<string | undefined> {
   const earlier = reseeds().length;
   await writeInto(victim, 'CREATE DATABASE errant');
@@ -36,54 +39,63 @@ async function reseedVictim(): Promise<string | undefined> {
   return /from (\S+) in/.exec(reseeds().at(-1)?.text ?? '')?.[1];
 }
 
-test('a re-seed under load clones the replica, although it lags', LIMIT, async () => {
-  const load = await runningLoad();
-  // Delay the replica, so that its applier always has a backlog, as on a busy cluster.
-  const delay = (seconds: number) =>
-    other.run(
-      "STOP REPLICA SQL_THREAD FOR CHANNEL ''",
-      `CHANGE REPLICATION SOURCE TO SOURCE_DELAY = ${seconds} FOR CHANNEL ''`,
-      "START REPLICA SQL_THREAD FOR CHANNEL ''",
-    );
-  await delay(1);
-  assert.equal(await reseedVictim(), other.name);
-  await delay(0);
-  await load.more();
-  await nothingLost(load);
-  assert.equal(primaryOf(operator), primary.name);
-});
-
-test('a re-seed clones the primary while the replica is serving another clone', LIMIT, async () => {
-  const [port = 0] = await freePorts(1);
-  const link = await Link.open(port, other.port);
-  const backup = await primary.connect('operator');
-  await backup.query('SET GLOBAL clone_max_data_bandwidth = 1, GLOBAL clone_valid_donor_list = ?', [
-    `${other.host}:${port}`,
-  ]);
-  const login = [USERS.replication, other.host, port, cluster.passwords['replication']];
-  const directory = join(primary.directory.root, 'copy');
-  const copied = backup
-    .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
-    .catch(() => undefined);
-  // Cut the link once the clone has started. Even at the lowest bandwidth, it could otherwise
-  // finish before the re-seed begins.
-  const progress = await primary.connect('operator');
-  await waitFor(
-    'the first data of the clone',
-    async () => {
-      const [rows] = await progress.query(
-        'SELECT 1 FROM performance_schema.clone_progress WHERE DATA',
+test(
+  'a re-seed under load uses the other replica as the donor, even though that replica lags',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    // Delay the replica, so that its applier always has a backlog, as on a busy cluster.
+    const delay = (seconds: number) =>
+      other.run(
+        "STOP REPLICA SQL_THREAD FOR CHANNEL ''",
+        `CHANGE REPLICATION SOURCE TO SOURCE_DELAY = ${seconds} FOR CHANNEL ''`,
+        "START REPLICA SQL_THREAD FOR CHANNEL ''",
       );
-      return Array.isArray(rows) && rows.length > 0;
-    },
-    STRICT,
-  );
-  link.cut();
-  assert.equal(await reseedVictim(), primary.name);
-  await primary.run(`KILL ${backup.threadId}`);
-  await link.close();
-  await copied;
-});
+    await delay(1);
+    assert.equal(await reseedVictim(), other.name);
+    await delay(0);
+    await load.more();
+    await nothingLost(load);
+    assert.equal(primaryOf(operator), primary.name);
+  },
+);
+
+test(
+  'a re-seed uses the primary as the donor while the other replica is serving another clone',
+  LIMIT,
+  async () => {
+    const [port = 0] = await freePorts(1);
+    const link = await Link.open(port, other.port);
+    const backup = await primary.connect('operator');
+    await backup.query(
+      'SET GLOBAL clone_max_data_bandwidth = 1, GLOBAL clone_valid_donor_list = ?',
+      [`${other.host}:${port}`],
+    );
+    const login = [USERS.replication, other.host, port, cluster.passwords['replication']];
+    const directory = join(primary.directory.root, 'copy');
+    const copied = backup
+      .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
+      .catch(() => undefined);
+    // Cut the backup's network link once its clone has started, to keep the donor busy. Even at the
+    // lowest bandwidth, that clone could otherwise finish before the re-seed begins.
+    const progress = await primary.connect('operator');
+    await waitFor(
+      'the first data of the clone',
+      async () => {
+        const [rows] = await progress.query(
+          'SELECT 1 FROM performance_schema.clone_progress WHERE DATA',
+        );
+        return Array.isArray(rows) && rows.length > 0;
+      },
+      STRICT,
+    );
+    link.cut();
+    assert.equal(await reseedVictim(), primary.name);
+    await primary.run(`KILL ${backup.threadId}`);
+    await link.close();
+    await copied;
+  },
+);
 
 test(
   'a member keeps its data and stays in the quorum while CLONE would fail with every donor',

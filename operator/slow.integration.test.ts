@@ -50,53 +50,65 @@ test('replicas that are slow to sync a transaction cause no failover', TRACED, a
   assert.doesNotMatch(events(), /A new primary is needed/);
 });
 
-test('a prepared statement that waits in its commit is observed', TRACED, async (t) => {
-  const { primary, replicas, connection } = await begin();
-  for (const replica of replicas) t.after(await traceSyncs(replica, 'relay', 2500));
-  await Promise.all([
-    connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
-    waitFor('the waiting commit', () => observed(primary).status?.waiting === 1, STRICT),
-  ]);
-});
+test(
+  'the operator counts a prepared statement that waits for its acknowledgment as a waiting commit',
+  TRACED,
+  async (t) => {
+    const { primary, replicas, connection } = await begin();
+    for (const replica of replicas) t.after(await traceSyncs(replica, 'relay', 2500));
+    await Promise.all([
+      connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
+      waitFor('the waiting commit', () => observed(primary).status?.waiting === 1, STRICT),
+    ]);
+  },
+);
 
-test('a switchover lets a commit in flight finish, and demotes afterward', TRACED, async (t) => {
-  const { primary, events } = await begin();
-  t.after(await traceSyncs(primary, 'binlog', 500));
-  (await clientOf(primary)).query('INSERT INTO holdfast.slow VALUES ()').catch(() => undefined);
-  await sleep(50);
-  operator.loop.requestSwitchover(undefined);
-  await anotherPrimary(operator, primary.name);
-  assert.doesNotMatch(events(), /demoted.*has stopped accepting writes/s);
-});
+test(
+  'a switchover lets a commit in flight finish before it demotes the old primary',
+  TRACED,
+  async (t) => {
+    const { primary, events } = await begin();
+    t.after(await traceSyncs(primary, 'binlog', 500));
+    (await clientOf(primary)).query('INSERT INTO holdfast.slow VALUES ()').catch(() => undefined);
+    await sleep(50);
+    operator.loop.requestSwitchover(undefined);
+    await anotherPrimary(operator, primary.name);
+    assert.doesNotMatch(events(), /demoted.*has stopped accepting writes/s);
+  },
+);
 
-test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
-  const { primary, connection, events } = await begin();
-  const locking = "INSERT INTO holdfast.slow VALUES (800000, 'c')";
-  await connection.beginTransaction();
-  await connection.query(locking);
-  for (let count = 0; count < 40; count += 1)
-    (await clientOf(primary)).query(locking).catch(() => undefined);
-  // Unlike the sessions that wait for a row lock, a session whose client does not read its result
-  // counts as running.
-  for (let count = 0; count < 40; count += 1) {
-    const reader = await clientOf(primary);
-    t.after(() => reader.destroy());
-    reader
-      .query("SELECT REPEAT('x', 1e6) FROM information_schema.collations")
-      .catch(() => undefined);
-    reader.pause();
-  }
-  const running = () => observed(primary).load?.running ?? 0;
-  await waitFor('the readers to count', () => running() >= 40 && running() < 60, STRICT);
-  // 15 s is less than the timeout for a busy primary, so only detecting the hung disk can cause the
-  // failover.
-  t.after(await traceSyncs(primary, 'binlog', 15_000));
-  await Promise.race([
-    connection.commit().catch(() => undefined),
-    anotherPrimary(operator, primary.name),
-  ]);
-  assert.match(events(), /A new primary is needed: .* its disk is stalled/);
-});
+test(
+  'a primary with a hung disk is replaced, even though piled-up sessions make it look merely overloaded',
+  TRACED,
+  async (t) => {
+    const { primary, connection, events } = await begin();
+    const locking = "INSERT INTO holdfast.slow VALUES (800000, 'c')";
+    await connection.beginTransaction();
+    await connection.query(locking);
+    for (let count = 0; count < 40; count += 1)
+      (await clientOf(primary)).query(locking).catch(() => undefined);
+    // Make the primary look overloaded with clients that do not read their results. Unlike sessions
+    // that wait for a row lock, these count as running.
+    for (let count = 0; count < 40; count += 1) {
+      const reader = await clientOf(primary);
+      t.after(() => reader.destroy());
+      reader
+        .query("SELECT REPEAT('x', 1e6) FROM information_schema.collations")
+        .catch(() => undefined);
+      reader.pause();
+    }
+    const running = () => observed(primary).load?.running ?? 0;
+    await waitFor('the readers to count', () => running() >= 40 && running() < 60, STRICT);
+    // 15 s is less than the timeout for a busy primary, so only detecting the hung disk can cause the
+    // failover.
+    t.after(await traceSyncs(primary, 'binlog', 15_000));
+    await Promise.race([
+      connection.commit().catch(() => undefined),
+      anotherPrimary(operator, primary.name),
+    ]);
+    assert.match(events(), /A new primary is needed: .* its disk is stalled/);
+  },
+);
 
 test('a failover waits for an applier that needs 13 s, and reports no error', LIMIT, async () => {
   const { primary, connection, events } = await begin();

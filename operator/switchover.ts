@@ -82,8 +82,9 @@ async function changePrimary(
 }
 
 /**
- * @throws Error when a switchover cannot run now. A queued request could run much later, when the
- * administrator no longer expects it
+ * Refuses a switchover that cannot run now. It is not queued, because it could then run when the
+ * administrator no longer expects it.
+ * @throws RequestError
  */
 function checkSwitchover(
   { platform, locks }: Context,
@@ -119,7 +120,11 @@ function checkSwitchover(
   }
 }
 
-/** @throws RequestError when the MySQL series of the members rule the switchover out */
+/**
+ * Refuses a switchover to an older MySQL release series, or to a newer one that no other member
+ * runs yet.
+ * @throws RequestError
+ */
 function checkSeries(loop: ControlLoop, to: string | undefined): void {
   const { members } = loop.observe();
   const primary = servingPrimary(members);

@@ -64,41 +64,50 @@ const OLD_WRITE = `INSERT INTO holdfast.epoch (id, epoch, member, server_uuid, p
     promoted_at = IF(new.epoch > epoch.epoch, new.promoted_at, epoch.promoted_at),
     epoch = GREATEST(new.epoch, epoch.epoch)`;
 
-test('the epoch row moves while clients of both versions write', LIMIT, async () => {
-  await makeOld();
-  const loads = [startLoad(cluster, 2, OLD_EPOCH_TABLE)];
-  await loads[0]?.more();
+test(
+  "an upgrade from 0.1.0 moves the epoch row to the operator's database, while old and new clients lose no write",
+  LIMIT,
+  async () => {
+    await makeOld();
+    const loads = [startLoad(cluster, 2, OLD_EPOCH_TABLE)];
+    await loads[0]?.more();
 
-  // The new version has not started this member yet, so the operator lacks the privileges to move
-  // the row.
-  await switchTo('mysql-1');
-  assert.equal(placeOn('mysql-1'), 'old');
+    // The new version has not started this member yet, so the operator lacks the privileges to move
+    // the row.
+    await switchTo('mysql-1');
+    assert.equal(placeOn('mysql-1'), 'old');
 
-  await cluster.member('mysql-0').kill('SIGKILL');
-  await switchTo('mysql-0');
-  assert.deepEqual(['mysql-0', 'mysql-1', 'mysql-2'].map(placeOn), ['new', 'new', 'new']);
-  loads.push(startLoad(cluster, 2));
+    await cluster.member('mysql-0').kill('SIGKILL');
+    await switchTo('mysql-0');
+    assert.deepEqual(['mysql-0', 'mysql-1', 'mysql-2'].map(placeOn), ['new', 'new', 'new']);
+    loads.push(startLoad(cluster, 2));
 
-  // A 0.1.0 operator must still be able to write the epoch row.
-  await run('operator', OLD_WRITE);
-  await waitFor('its epoch to be seen', () => epochOf(operator) === 100, STRICT);
+    // A 0.1.0 operator must still be able to write the epoch row.
+    await run('operator', OLD_WRITE);
+    await waitFor('its epoch to be seen', () => epochOf(operator) === 100, STRICT);
 
-  // A member that the new version never started has received the privileges through replication.
-  await switchTo('mysql-2');
-  assert.equal(placeOn('mysql-2'), 'new');
-  await Promise.all(loads.map((load) => load.more()));
-  for (const load of loads) await nothingLost(load);
-});
+    // Promote a member that the new version never started, to check that it got the privileges for
+    // the new table through replication.
+    await switchTo('mysql-2');
+    assert.equal(placeOn('mysql-2'), 'new');
+    await Promise.all(loads.map((load) => load.more()));
+    for (const load of loads) await nothingLost(load);
+  },
+);
 
-test('the service cannot write the epoch row under its old or its new name', LIMIT, async () => {
-  for (const table of [EPOCH_TABLE, OLD_EPOCH_TABLE]) {
-    assert.equal((await run('service', `SELECT member FROM ${table}`))[0]?.['member'], 'mysql-2');
-    for (const sql of [
-      `UPDATE ${table} SET epoch = 1000`,
-      `DELETE FROM ${table}`,
-      `DROP TABLE ${table}`,
-      `REPLACE INTO ${table} VALUES (1, 1000, 'mysql-0', UUID(), NOW())`,
-    ])
-      await assert.rejects(run('service', sql), /denied|lack rights/, sql);
-  }
-});
+test(
+  "the API service's account cannot write the epoch row through either the old or the new table name",
+  LIMIT,
+  async () => {
+    for (const table of [EPOCH_TABLE, OLD_EPOCH_TABLE]) {
+      assert.equal((await run('service', `SELECT member FROM ${table}`))[0]?.['member'], 'mysql-2');
+      for (const sql of [
+        `UPDATE ${table} SET epoch = 1000`,
+        `DELETE FROM ${table}`,
+        `DROP TABLE ${table}`,
+        `REPLACE INTO ${table} VALUES (1, 1000, 'mysql-0', UUID(), NOW())`,
+      ])
+        await assert.rejects(run('service', sql), /denied|lack rights/, sql);
+    }
+  },
+);

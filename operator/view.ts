@@ -27,7 +27,10 @@ export interface MemberView {
   readonly markedErrant?: boolean;
   /** Milliseconds since the member last responded to the operator. */
   readonly lastContactMs?: number;
-  /** The epoch in the member's epoch row. `promised` is the highest epoch that it has promised. */
+  /**
+   * The epoch of the last promotion that the member has applied. `promised` is the highest epoch
+   * that it has recorded in a failover, finished or not.
+   */
   readonly epoch?: number;
   readonly promised?: number;
   /** Whether the member counts toward the quorum. */
@@ -86,7 +89,10 @@ export interface DecisionView {
 export interface EventView extends EventDetails {
   /** The time of the event, in ISO 8601 format. */
   readonly at: string;
-  /** Stable across releases, unlike the text. Processes older than 0.3.0 send none. */
+  /**
+   * Identifies the kind of event. It is stable across releases, unlike the text. Processes older
+   * than 0.3.0 send none.
+   */
   readonly code?: string;
   readonly text: string;
   /** The MySQL member that the event is about. */

@@ -16,8 +16,8 @@ export async function postponeForOutsideCause(
 ): Promise<void> {
   const cause = outsideCause(await readApplierErrors(control));
   if (cause === undefined) return;
-  // Only starting the applier clears its error, and the next repair would not start an applier that
-  // has nothing to apply.
+  // Start the applier now to clear its error. The next repair would not start an applier that has
+  // nothing to apply, so the error would stay.
   if (hasAppliedAll(status)) await control.startApplier(status);
   await receive();
   throw new Error(`its replication applier stopped because ${cause}`);

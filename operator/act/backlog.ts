@@ -5,10 +5,16 @@ import { setAcknowledging } from '../mysql/acknowledging.ts';
 import { controlOf, type Context } from './context.ts';
 
 const POLL_MS = 20;
-/** A replica that receives nothing for this long returns to normal replication, ms. */
+/**
+ * The fast backlog transfer ends, and normal replication resumes, when the replica receives nothing
+ * for this long, ms.
+ */
 const NO_PROGRESS_MS = 3000;
 
-/** A replica whose receiver is started, and its source. */
+/**
+ * Names the replica that fetches a backlog and the primary that sends it. The replica's receiver
+ * must be started.
+ */
 export interface Transfer {
   readonly member: string;
   readonly primary: string;
@@ -43,7 +49,10 @@ export async function receiveBacklog(context: Context, transfer: Transfer): Prom
   );
 }
 
-/** Reads the source first, so that commits in between do not count as a backlog. */
+/**
+ * Counts the transactions that the replica has yet to receive. Reads the primary first, so that
+ * commits between the two reads are not counted.
+ */
 async function measure(
   context: Context,
   { member, primary }: Transfer,
@@ -53,7 +62,10 @@ async function measure(
   return { backlog: backlogOf(status, source), status };
 }
 
-/** @returns false when the receiver stopped, or made no progress */
+/**
+ * Waits until the replica's backlog is at most SMALL_BACKLOG transactions.
+ * @returns false when its receiver stopped, or made no progress
+ */
 async function untilClose(context: Context, transfer: Transfer): Promise<boolean> {
   const { clock } = context;
   let least = Infinity;

@@ -15,7 +15,10 @@ export const whyNotClone = async (
   (await whyNoRoom(context, member, donor)) ??
   (await whyCloneFails(controlOf(context, member), controlOf(context, donor).address));
 
-/** CLONE checks the free space only after it has dropped the recipient's data. */
+/**
+ * Explains why the donor's data would not fit on the member's disk; undefined if it fits. CLONE
+ * itself checks this only after it has dropped the member's data.
+ */
 async function whyNoRoom(
   context: Context,
   member: string,

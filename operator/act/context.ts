@@ -27,9 +27,12 @@ export interface Context {
    * promotion does not wait for these tasks to finish.
    */
   readonly followings: Map<string, Promise<void>>;
-  /** N − A: the number of members that must be fenced, hold a promise, or be locked. */
+  /**
+   * The number of members that a failover must lock and fence: all members minus `acknowledgments`,
+   * so 2 of 3.
+   */
   readonly quorum: number;
-  /** A: the number of replicas that must acknowledge each commit. */
+  /** The number of replicas that must acknowledge each commit. */
   readonly acknowledgments: number;
 }
 

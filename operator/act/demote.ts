@@ -42,7 +42,10 @@ export async function demote(context: Context, name: string): Promise<'closed' |
   return behindWriteBarrier(control, context.clock, () => close(context, control));
 }
 
-/** Closes a member, and stops its receiver. It keeps its data and its relay log. */
+/**
+ * Disconnects a member's clients, makes it read-only, and stops its replication receiver. It keeps
+ * its data and its relay log.
+ */
 export async function detach(context: Context, name: string): Promise<void> {
   await context.followings.get(name);
   await context.locks.of(name).take();
@@ -89,7 +92,10 @@ export async function closeQuickly(
   return (await tryReadOnly(control)) ? 'closed' : demote(context, name);
 }
 
-/** @returns false if a commit or a locked table still blocks super_read_only after a second */
+/**
+ * Tries to set super_read_only.
+ * @returns false if a commit or a locked table still blocks it after a second
+ */
 export async function tryReadOnly(control: MemberControl): Promise<boolean> {
   try {
     await becomeReadOnly(control, 1);

@@ -5,7 +5,10 @@ import { controlOf, type Context } from './context.ts';
 
 const POLL_MS = 10;
 
-/** A gateway holds its lock on the primary while its clients may be in a transaction. */
+/**
+ * Checks whether any gateway is busy. Each gateway holds a named lock on the primary while its
+ * clients may be in a transaction.
+ */
 export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
   { length: MAX_GATEWAYS },
   (_, index) => `IS_USED_LOCK('${gatewayLock(index)}')`,
@@ -36,7 +39,8 @@ export async function afterGateways<T>(
       await clock.sleep(POLL_MS);
       isBusy = await isAnyBusy();
     }
-    // A gateway also releases its lock when its open transactions run out of time.
+    // A gateway also releases its lock when its open transactions time out, so after FINISH_MS the
+    // message does not claim that they finished.
     const result =
       clock.now() < began + FINISH_MS
         ? 'open ones have finished'

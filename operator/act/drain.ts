@@ -6,7 +6,7 @@ import { controlOf, type Context } from './context.ts';
 import { closeQuickly, demote } from './demote.ts';
 import { afterGateways } from './drain-gateways.ts';
 
-/** Timeout for the replicas to catch up with the closed primary, ms. */
+/** Timeout for the replicas to catch up once the old primary has stopped accepting writes, ms. */
 const CATCH_UP_MS = 3000;
 /** Interval between polls of the replicas, ms. */
 const POLL_MS = 5;

@@ -19,7 +19,7 @@ export async function catchUpTarget(
   source: MemberStatus,
 ): Promise<GtidSet> {
   if (!mayHaveForgotten(before)) return source.executed;
-  // Session states do not reveal every commit in flight.
+  // Always wait with a no-op commit, because the process list does not show every commit in flight.
   await controlOf(context, primary).inOwnSession(commitNothing);
   return (await readPrimary(context, primary)).executed;
 }

@@ -25,7 +25,10 @@ const LATER_POLL_MS = 25;
 const LATER_MS = 200;
 /** How often a waiting election checks for blocked appliers and a returned old primary, ms. */
 const SLOW_MS = 1000;
-/** During an upgrade: how long writes wait for a member of the wanted MySQL series, ms. */
+/**
+ * During a MySQL upgrade, an election prefers the release series (such as 8.4) of the last primary
+ * or the switchover target. This is how long it waits for such a member to apply its relay log, ms.
+ */
 const HAND_OVER_MS = 3000;
 
 /**
@@ -83,7 +86,12 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   }
 }
 
-/** @throws RefusedError when a guarantor was not fenced, or a member has restarted since step 2 */
+/**
+ * Checks that the fenced members together have every acknowledged write, which is in doubt if a
+ * replica restarted with an unsynced relay log.
+ * @throws RefusedError when such a replica's guarantor (the primary whose commits it acknowledged)
+ * was not fenced, or a member has restarted since the quorum check
+ */
 function requireWitnesses({ quorum }: Context, members: readonly ReachableMember[]): void {
   const doubt = whyNoWitnesses(members.filter(counts), quorum);
   if (doubt !== undefined) throw new RefusedError(doubt.reason, doubt.remedy);
@@ -109,7 +117,10 @@ async function revealHungCommits(
   return pollAgain(context, members);
 }
 
-/** @throws RefusedError when the epoch row would hang, since no member can follow the winner */
+/**
+ * Logs and returns the election's winner, if enough members can replicate from it.
+ * @throws RefusedError otherwise, since its first commit would never be acknowledged
+ */
 function confirm(
   { clock, watch, journal }: Context,
   winner: Promotion,

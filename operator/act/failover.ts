@@ -31,8 +31,8 @@ export async function failover(context: Context, decided: Failover): Promise<str
 }
 
 /**
- * Plans a second failover during a MySQL upgrade. The first winner has passed its transactions on,
- * so a member of the wanted series can now win.
+ * Plans a second failover during a MySQL upgrade. The first winner was promoted only to pass its
+ * transactions to `relayTo`, which runs the preferred MySQL release series and can now win.
  */
 async function afterRelay(context: Context, plan: Failover, relay: Promotion): Promise<Failover> {
   const followers = relay.followers.map(({ name }) => name);

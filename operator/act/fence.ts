@@ -14,7 +14,10 @@ import {
 } from './context.ts';
 import { closeClients } from './demote.ts';
 
-/** Members that are detached from their source and have promised an epoch. */
+/**
+ * The result of fencing: members that are detached from the old primary and have durably recorded
+ * the new epoch number.
+ */
 export interface Fenced {
   readonly epoch: number;
   /** The fenced members, each with its status as read after fencing. */

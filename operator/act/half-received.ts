@@ -37,8 +37,8 @@ export async function dropHalfReceived(
   const control = controlOf(context, name);
   if (!hasAppliedAll(status)) return;
   if (Number((await control.run(HALF_RECEIVED))[0]?.['half']) !== 1) return;
-  // A deposed primary would also send its hung commits, which its status does not list. They could
-  // overwrite newer writes that were acknowledged.
+  // Do not use an old primary as the temporary source. It would also send its unacknowledged
+  // commits, which its status does not list and which could overwrite newer acknowledged writes.
   const other = followers.find(
     (one) => !needsDemotion(one.status) && contains(status.executed, everything(one)),
   );

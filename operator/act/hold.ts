@@ -20,15 +20,17 @@ interface Pair {
 }
 
 /**
- * Inspects a member now, and marks it if it may have unlogged data.
- * @returns its status with that mark
+ * Inspects a member now. If it may have data that is in no binary log, marks it so that a re-seed
+ * does not wipe that data.
+ * @returns its status, including the mark
  */
 export async function holdIfNeeded(context: Context, member: string): Promise<MemberStatus> {
   const control = controlOf(context, member);
   await context.locks.of(member).take();
   const { serverUuid, isGivenUp } = await control.status();
   const inspection = await context.watch.inspect(member, serverUuid).catch((error: unknown) => {
-    // An interrupted CLONE may have removed the tables that an inspection reads.
+    // Ignore the error on a member whose data is already being discarded: an interrupted CLONE may
+    // have removed the tables that the inspection reads.
     if (isGivenUp) return undefined;
     throw error;
   });

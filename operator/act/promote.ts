@@ -25,8 +25,8 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   const began = clock.now();
   const control = controlOf(context, name);
   const isForced = acknowledgments < context.acknowledgments;
-  // A partly promoted member still waits for acknowledgments, but in a forced failover there may be
-  // no replica left to send them.
+  // In a forced failover, demote a partly promoted winner first. It still waits for
+  // acknowledgments, and there may be no replica left to send them.
   if (isForced && needsDemotion(status) && (await demote(context, name)) === 'restarted') {
     throw new Error(`${name} had to be restarted before its promotion`);
   }
@@ -38,7 +38,8 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   try {
     if (status.guarantor !== undefined) await resumeSyncs(control);
     await control.becomeSource(acknowledgments, status);
-    // Wait for the replicas first: they never acknowledge what they receive in a backlog transfer.
+    // Wait for the replicas before the first commit, because a replica that is fetching a large
+    // backlog does not acknowledge what it receives.
     if (!isForced)
       await settleEnough(context.clock, ready, { enough: acknowledgments, graceMs: 0 });
     // Throws if this operator has lost its locks.
@@ -53,10 +54,11 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     );
     // Client writes must require an acknowledgment again after a forced promotion.
     if (isForced) await control.fixSettings('primary', context.acknowledgments);
-    // The new primary's history is now authoritative. A promise with its own UUID clears the errant
-    // mark.
+    // The new primary's transactions are now authoritative, so clear its errant mark. Recording the
+    // epoch with its own UUID overwrites the mark.
     if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
-    // A cluster that was restored from a backup never ran the bootstrap that sets this marker.
+    // Mark the cluster as initialized here too, because a cluster that was restored from a backup
+    // never ran the bootstrap.
     if (!context.platform.initialized()) await context.platform.markInitialized();
     // Remember the epoch now, because the members could lose their data before the next poll.
     context.watch.knowEpoch(epoch);
@@ -81,14 +83,18 @@ interface NewPrimary extends PromotionMember {
 const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
   status.acknowledges && backlogOf(status, primary) <= SMALL_BACKLOG;
 
-/** @returns settles when the follower will acknowledge the next commit, or has failed */
+/**
+ * Starts a background task that makes a member replicate from the new primary.
+ * @returns resolves when that member will acknowledge the next commit, and rejects if it has failed
+ */
 function startFollowing(
   context: Context,
   follower: PromotionMember,
   primary: NewPrimary,
 ): Promise<void> {
   const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
-  // An old primary may be about to stop, so it is not relied on before it follows.
+  // A nearly caught-up replica counts as ready at once. An old primary may be about to stop, so it
+  // counts only once it replicates.
   if (isClose(follower.status, primary.status) && !needsDemotion(follower.status)) resolve();
   const following = follow(context, follower, { ...primary, caughtUp: resolve });
   context.followings.set(follower.name, following);

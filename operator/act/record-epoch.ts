@@ -37,8 +37,8 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
 }
 
 /**
- * Whether a connected replica already has the hung epoch row, which means that it missed the
- * acknowledgment and will never send it.
+ * Whether a connected replica has received the promotion's commit while the primary still waits for
+ * it. The acknowledgment was then lost, and MySQL never resends it.
  */
 const hasMissedRow = (follower: MemberStatus, { executed, serverUuid }: MemberStatus): boolean =>
   follower.acknowledges &&

@@ -35,7 +35,10 @@ import { trySeed } from './seed.ts';
 
 /** Interval between polls of a member that is applying its relay log or catching up, ms. */
 const POLL_MS = 20;
-/** A wait fails after this long without progress, ms. The control loop retries it later. */
+/**
+ * Waiting for a member to apply or catch up fails after this long without progress, ms. The control
+ * loop retries the repair later.
+ */
 const NO_PROGRESS_MS = 15_000;
 /** The maximum number of characters of a replication error to include in a message. */
 const SHOWN = 300;
@@ -54,16 +57,16 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   const { journal } = context;
   const { member, primary, signal } = task;
   const control = controlOf(context, member);
-  // A promotion may still be making this member a replica. Two concurrent source changes could
-  // discard transactions that it has just received.
+  // Wait for any task of the last promotion that is still making this member a replica. Two
+  // concurrent source changes could discard transactions that it has just received.
   await context.followings.get(member);
   await context.locks.of(member).take();
   const before = await control.status();
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  // An interrupted backlog transfer leaves acknowledgments disabled, and the primary may need them
-  // during any of the following steps.
+  // Re-enable semisynchronous acknowledgments, which an interrupted backlog transfer (backlog.ts)
+  // leaves off. The primary may need them during any of the following steps.
   if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
@@ -141,7 +144,8 @@ async function stopAndApply(
   await control.stopReceiver();
   const stopped = await control.status();
   if (await isResetPrimary(context, task, stopped)) return stopped;
-  // Start the applier only if it has work. A start counts as a write, which can cost a restart.
+  // Start the applier only if it has work. Starting it sets `wroteSinceStart`, which can force a
+  // restart of mysqld before a re-seed.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   if (await isOnlyLagging(context, task, stopped)) return stopped;
   if (await isOnlyAwaitingCopy(context, task, stopped)) return stopped;
@@ -188,8 +192,9 @@ const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean 
   receiver.host === host && receiver.port === port;
 
 /**
- * @throws Error while it is unsafe for a wiped member to acknowledge this primary's commits,
- * because the promise that it lost may have been for a later epoch
+ * Checks that a wiped member may replicate from this primary. The wipe erased its record of
+ * failovers, so the other members must confirm that no newer primary exists.
+ * @throws Error until they do
  */
 async function checkNoLaterEpoch(
   { watch }: Context,
@@ -215,7 +220,8 @@ async function followPrimary(
   const { member, primary } = task;
   const began = clock.now();
   if (own.isGivenUp) {
-    // The GTID set cannot be trusted: CLONE removes the tables first, and the GTID set last.
+    // Re-seed again even if the GTID set looks complete: CLONE removes the tables first, and the
+    // GTID set last.
     journal.note(
       'RESEED_INTERRUPTED',
       `The re-seed of ${member} was interrupted, so its data may be incomplete`,
@@ -240,7 +246,9 @@ const reseedOrFollow = (context: Context, task: Reseeding, own: MemberStatus): P
     controlOf(context, task.member).follow(controlOf(context, task.primary).address, own),
   );
 
-/** @param meanwhile the fallback to run if a re-seed is not safe yet */
+/**
+ * Re-seeds the member. If that is not safe yet, runs `meanwhile` and rethrows the MustWaitError.
+ */
 async function reseedOr(
   context: Context,
   task: Reseeding,
@@ -281,8 +289,9 @@ async function replaceBroken(
 }
 
 /**
- * Points a member with a broken applier at the primary, if its relay log is redundant. It then
- * receives everything, which may be what the re-seed of another broken member is waiting for.
+ * Points a member with a broken applier at the primary. That discards its relay log, so it is done
+ * only if other members have those transactions. The member then receives all of the primary's
+ * transactions, which the re-seed of another broken member may be waiting for.
  */
 const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining): Promise<void> =>
   context.wiping.run(async () => {
@@ -325,8 +334,8 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
     };
   });
   if (!contains(status.executed, target)) return replaceBroken(context, task, status);
-  // The member has no errant transactions, so let it count toward the quorum. A promise with its
-  // own UUID also clears the errant mark.
+  // The member has caught up without errant transactions. Record the epoch under its own UUID,
+  // which makes it count toward the quorum and clears any errant mark.
   if (status.promise?.own !== true || status.isMarkedErrant) {
     await control.promise(
       Math.max(status.row?.epoch ?? 1, status.promise?.epoch ?? 1),

@@ -76,7 +76,10 @@ export class Repairs {
     this.#running.set(member, { text: `${action}: ${reason}`, abort, ended });
   }
 
-  /** Resets the backoff of all members, after an administrator has resolved what blocked them. */
+  /**
+   * Resets the repair backoff of all members, after an administrator has resolved what blocked the
+   * repairs.
+   */
   retryNow(): void {
     this.#past.clear();
   }

@@ -43,7 +43,8 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   await killWaitingApplier(controlOf(context, member), clock);
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
-    // A donor serves one clone at a time, and a full backup may occupy this replica for hours.
+    // Fall back to the next donor if this one is busy. A donor serves one clone at a time, and a
+    // full backup may occupy it for hours.
     if (!isDonorBusy(error) || other === undefined) throw error;
     return cloneFrom(context, task, other);
   });
@@ -74,8 +75,8 @@ async function donorsFor(
  */
 async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
   if (task.before.row === undefined && task.before.executed.size === 0) return [];
-  // Fail early: the donor checks can be slow, and the primary may need this member's
-  // acknowledgments.
+  // Check first that wiping the member is safe, to fail early: the donor checks can be slow, and
+  // the primary may be waiting for this member's acknowledgments.
   await checkWipe(context, task);
   const unfit: string[] = [];
   let reason: string | undefined = NO_DONOR;
@@ -89,7 +90,7 @@ async function unfitDonors(context: Context, task: Reseeding): Promise<readonly 
   throw new MustWaitError(reason);
 }
 
-/** @returns the donor */
+/** Replaces the member's data with a clone of the donor, and returns the donor's name. */
 async function cloneFrom(context: Context, task: Reseeding, donor: string): Promise<string> {
   const { clock, journal } = context;
   const { member } = task;
@@ -130,13 +131,14 @@ async function giveUpData(
   const { member, signal, errant, before } = task;
   await checkWipe(context, task);
   signal.throwIfAborted();
-  // At each start the binlogs are hard-linked to a place outside of the data directory.
+  // Errant transactions must survive the wipe. Binary logs are saved outside the data directory
+  // only when mysqld starts, so a member that has written since must restart first.
   const logged = subtract(errant, before.purged);
   const isSaved =
     logged.size === 0 ||
     (!before.wroteSinceStart && !wasWritable(context, member) && contains(before.executed, logged));
-  // After a GTID reset, an old primary's last commits reuse GTIDs that the new primary also has, so
-  // they do not look errant.
+  // After a GTID reset, an old primary's last commits reuse GTIDs that the new primary also has.
+  // They do not look errant, but must be saved by a restart too.
   const hasReusedGtids =
     before.isGivenUp && before.wroteSinceStart && before.row?.serverUuid === before.serverUuid;
   if (!isSaved || hasReusedGtids) {
@@ -175,9 +177,9 @@ export const isOnlyAwaitingCopy = async (
   compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /**
- * Whether a member's GTIDs were reset while it was the primary, and its relay log has nothing to
- * save. Its applier must not be started: that counts as a write, which would cause a restart before
- * every re-seed attempt.
+ * Whether a member's GTIDs were reset while it was the primary, and the new primary has everything
+ * in its relay log. Its applier must not be started: that sets `wroteSinceStart`, so mysqld would
+ * be restarted before every re-seed attempt.
  */
 export const isResetPrimary = async (
   context: Context,
@@ -220,8 +222,8 @@ export async function checkWipe(
 }
 
 /**
- * Copies the member's promised epoch to the other members, because a wipe erases it. Otherwise two
- * promotions might use the same epoch.
+ * Copies the highest epoch (failover number) that the member has promised to the other members,
+ * because a wipe erases it. Otherwise two promotions might use the same epoch.
  */
 async function copyPromise(context: Context, member: string): Promise<void> {
   const known = responding(context.watch.known());

@@ -16,19 +16,26 @@ import { controlOf, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import { holdIfNeeded } from './hold.ts';
 
-/** Timeout for the conversion of one table, ms. */
+/** Timeout for converting one table to InnoDB, ms. */
 const CONVERT_MS = 3_600_000;
 
 const othersOf = ({ platform }: Context, member: string): readonly string[] =>
   platform.members.map(({ name }) => name).filter((name) => name !== member);
 
-/** Marks a replica so that the control loop re-seeds it, even if it has unlogged data. */
+/**
+ * Marks a replica so that the control loop re-seeds it, even if it has data that is in no binary
+ * log.
+ */
 export async function discardData(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
   await writeMark(controlOf(context, member), { ...mark, state: 'discard', origin: serverUuid });
 }
 
-/** @throws Error while a session could write more unlogged data, which no copy would have */
+/**
+ * Checks that no session on the member has `sql_log_bin = 0`, since its later writes would be
+ * missing from the member's clones.
+ * @throws RequestError that names such sessions
+ */
 export async function checkNoUnloggedSession(context: Context, member: string): Promise<void> {
   const control = controlOf(context, member);
   const ids = await unloggedSessions((sql) => control.run(sql));
@@ -41,8 +48,9 @@ export async function checkNoUnloggedSession(context: Context, member: string): 
 }
 
 /**
- * Prepares to copy the primary's data to all members: converts its tables to InnoDB, and starts a
- * new data generation. The control loop then re-seeds the replicas. Safe to retry.
+ * Prepares to copy the primary's data to all members: converts its tables to InnoDB, and labels its
+ * data with a new generation ID. The control loop then re-seeds each replica whose ID differs. Safe
+ * to retry.
  */
 export async function keepData(context: Context, primary: string): Promise<void> {
   const control = controlOf(context, primary);
@@ -53,7 +61,8 @@ export async function keepData(context: Context, primary: string): Promise<void>
       'TABLE_CONVERTING',
       `Converting ${name} on ${primary} from ${engine} to InnoDB`,
     );
-    // InnoDB has no fixed row format.
+    // Set the row format explicitly, because the table may have ROW_FORMAT = FIXED, which InnoDB
+    // lacks.
     const convert = `ALTER TABLE ${name} ENGINE = InnoDB, ROW_FORMAT = DYNAMIC`;
     await control
       .inOwnSession((session) => session.query(convert, CONVERT_MS))
@@ -97,8 +106,8 @@ export async function adoptData(context: Context, primary: string): Promise<void
     await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(missing)}`]);
   };
   const { serverUuid } = await control.status();
-  // Declare one GTID first: while the executed set is empty, a member's status omits the GTIDs that
-  // it received as a replica.
+  // Add one GTID to `gtid_purged` first: while the executed set is empty, a member's status omits
+  // the GTIDs that it received as a replica, and the next step needs those.
   await declare(parseGtidSet(`${serverUuid}:1`));
   await declare(
     union(

@@ -25,7 +25,10 @@ export class ReturningMembers {
     this.#away = new Set(away.map(({ name }) => name));
   }
 
-  /** Begins to demote an old primary that is back without a restart, so that it can take part. */
+  /**
+   * Starts demoting any old primary that responds again without a restart, as after a freeze, so
+   * that it can join the election.
+   */
   closeThawed(): void {
     const context = this.#context;
     for (const { name, status } of responding(context.watch.known())) {

@@ -21,8 +21,8 @@ import { closeClients, tryReadOnly } from './demote.ts';
 const KILL_TIMEOUT_MS = 3000;
 
 /**
- * Requests a SIGKILL of an old primary that has hung commits, so that it can be rewound. A demotion
- * would commit them.
+ * Requests a SIGKILL of an old primary that has unacknowledged commits, so that they can be cut
+ * from its binary log before it restarts (a rewind). A normal demotion would commit them.
  * @returns whether mysqld has exited
  */
 export async function killIfHung(context: Context, member: string): Promise<boolean> {
@@ -36,7 +36,8 @@ export async function killIfHung(context: Context, member: string): Promise<bool
   await lock.take();
   await closeClients(context, control);
   const isHung = async (): Promise<boolean> => (await control.status()).awaitsAcknowledgment;
-  // A commit may still be on its way into the binary log.
+  // A commit may not have reached its acknowledgment wait yet. Setting read-only waits for such
+  // commits, so check again if that times out.
   if (!(await isHung()) && ((await tryReadOnly(control)) || !(await isHung()))) return false;
   context.journal.note(
     'REWIND_RESTART',
@@ -67,7 +68,8 @@ export class Rewinds {
     if (primary === undefined) return;
     this.#isPolling = true;
     void this.#respond(primary.name)
-      // The next poll retries. A member that gets no response starts without a rewind.
+      // Ignore errors, since the next poll retries. A crashed member that gets no response starts
+      // without a rewind.
       .catch(() => undefined)
       .finally(() => (this.#isPolling = false));
   }

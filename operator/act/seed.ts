@@ -4,7 +4,7 @@ import { readPrimary } from './read-primary.ts';
 import { MustWaitError, reseed, type Reseeding } from './reseed.ts';
 
 /**
- * Re-seeds a member that could also catch up by replication.
+ * Re-seeds a member for which a clone is faster than catching up by replication.
  * @returns false if a re-seed is not safe now. The member's receiver is then stopped, and its data
  * is unchanged
  */

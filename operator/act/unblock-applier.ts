@@ -4,7 +4,7 @@ import type { MemberControl } from '../mysql/control.ts';
 import { controlOf, type Context } from './context.ts';
 import { closeClients } from './demote.ts';
 
-/** The warning is not repeated within this many events. */
+/** The CLIENTS_DISCONNECTED warning is not logged again if it is among this many latest events. */
 const RECENT = 4;
 const STATEMENT_MS = 5000;
 
@@ -12,8 +12,8 @@ const WORKERS = `SELECT THREAD_ID FROM performance_schema.replication_applier_st
   WHERE THREAD_ID IS NOT NULL`;
 
 /**
- * Whether the applier waits for a metadata lock, or for a row lock that none of its workers holds;
- * and the seconds for which it still holds back a transaction because of SOURCE_DELAY.
+ * Queries what holds up the applier. `blocked`: it waits for a metadata lock, or for a row lock
+ * that none of its workers holds. `delay`: the remaining seconds of SOURCE_DELAY.
  */
 const IS_BLOCKED = `SELECT (
   EXISTS (SELECT 1 FROM performance_schema.processlist

@@ -1,7 +1,10 @@
 import { count, subtract } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
-/** A replica receives up to this many transactions quickly, even if it syncs each one. */
+/**
+ * A replica that lacks at most this many transactions counts as nearly caught up: it receives them
+ * quickly, even if it syncs each one.
+ */
 export const SMALL_BACKLOG = 50;
 
 /** How many of the source's transactions the replica has not received. */

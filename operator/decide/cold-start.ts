@@ -3,14 +3,15 @@ import { lastPrimary } from './roles.ts';
 import { isOlder } from './series.ts';
 
 /**
- * How long a cold start waits for the last primary. After that, restoring writes matters more than
- * being able to roll back a MySQL upgrade.
+ * After all members have restarted during a MySQL upgrade, how long the election waits for the last
+ * primary. After that, restoring writes matters more than being able to roll back the upgrade.
  */
 export const COLD_START_MS = 60_000;
 
 /**
- * Returns the last primary if an election after a cold start should wait for it. Otherwise an
- * upgraded member could win just by starting first, which would make the upgrade irreversible.
+ * Returns the last primary if it runs an older MySQL than another member, so that an election after
+ * a restart of all members waits for it. Otherwise an upgraded member could win just by starting
+ * first, which would make the upgrade irreversible.
  */
 export function awaitedPrimary({
   members,

@@ -6,7 +6,7 @@ import { gtids, member as replica, primary as source, uuidOf } from './fixtures.
 const compared = (member: string, primary: string, purged = ''): ReturnType<typeof compare> =>
   compare(replica(0, { executed: member }).status, source(1, { executed: primary, purged }).status);
 
-test("a member with a subset of the primary's transactions can follow", () => {
+test("a member with a subset of the primary's transactions can replicate from it", () => {
   assert.deepEqual(compared('0:1-9', '0:1-10,1:1-3'), { kind: 'contained' });
 });
 
@@ -21,28 +21,28 @@ test("a transaction that falls in a gap of the primary's GTID sequence is errant
   assert.equal(compared('0:1-10,1:2', '0:1-10,1:1:3').kind, 'errant');
 });
 
-test('commits that are still hung on the primary are not errant', () => {
+test("a replica's transactions are not errant if they still await acknowledgment on the primary", () => {
   assert.deepEqual(compared('0:1-10,1:1-5', '0:1-10,1:1-3'), { kind: 'contained' });
 });
 
-test('a member that lacks purged transactions cannot follow', () => {
+test('a member cannot replicate from a primary that has purged transactions that the member lacks', () => {
   assert.deepEqual(compared('0:1-5', '0:1-10,1:1', '0:1-7'), {
     kind: 'behind-binlogs',
     missing: gtids('0:6-7'),
   });
 });
 
-test('errant transactions take precedence over purged ones, since they must be saved', () => {
+test('a member that both has errant transactions and lacks purged ones is reported as errant, so that they are saved', () => {
   assert.equal(compared('0:1-5,2:1', '0:1-10', '0:1-7').kind, 'errant');
 });
 
-test('tagged commits that hang on the primary are not errant', () => {
+test("a replica's tagged GTIDs are not errant if their commits still await acknowledgment on the primary", () => {
   assert.deepEqual(compared('1:1-9:a:1-3:b:1', '1:1-9:a:1-2'), { kind: 'contained' });
   assert.equal(compared('1:1-9:a:2', '1:1-9:a:1:3').kind, 'errant');
   assert.equal(compared('0:a:1,1:1-9', '1:1-9').kind, 'errant');
 });
 
-test("detects hung commits under each of the primary's tags", () => {
+test('detects that a replica has commits still pending on the primary, separately for each GTID tag', () => {
   const primary = gtids('1:1-9:a:1-2');
   assert.deepEqual(
     ['1:1-9:a:1-3', '1:1-9:b:1', '1:1-9:a:1-2', '0:a:1-3'].map((member) =>

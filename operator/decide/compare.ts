@@ -42,7 +42,10 @@ export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: s
 
 const lastNumber = (set: GtidSet, key: string): number => set.get(key)?.at(-1)?.last ?? 0;
 
-/** Whether every GTID in `extra`, which the primary has not executed, is a hung commit there. */
+/**
+ * Whether every GTID in `extra`, which the primary has not executed, is a commit that still awaits
+ * acknowledgment there.
+ */
 function areHung(extra: GtidSet, primary: GtidSet, primaryUuid: string): boolean {
   const own = ofServer(extra, primaryUuid);
   return [...extra].every(

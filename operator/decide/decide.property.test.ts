@@ -34,7 +34,10 @@ const ROWS: readonly Sketch['row'][] = [
   [1, 0],
   [2, 1],
 ];
-/** A negative epoch is a promise inherited through CLONE, which does not make a member count. */
+/**
+ * The promised epochs to test. A negative number means a promise inherited through CLONE, with
+ * which a member does not count toward the quorum.
+ */
 const PROMISES: readonly Sketch['promise'][] = [1, 2, -2, null];
 const CONTACTS: readonly Contact[] = [
   { kind: 'refused' },
@@ -182,7 +185,7 @@ function afterFailover(
 }
 
 test(
-  'every combination of three members gets a safe decision, and no failover follows another',
+  'every combination of three member states gets a safe decision, and a completed failover never triggers another',
   {
     timeout: 120_000,
   },
@@ -216,7 +219,7 @@ test(
 );
 
 test(
-  'a primary that works is not replaced, unless a later epoch is promised',
+  'a working primary is not replaced, unless another member has recorded a later epoch',
   {
     timeout: 60_000,
   },

@@ -21,7 +21,7 @@ const purged = primary(0, { purged: '0:1-5' });
 const silent = (forMs: number, sketch: Sketch = {}): ReachableMember =>
   primary(0, { contact: { kind: 'silent', forMs }, ...sketch });
 const HAS_HUNG_COMMIT = { received: '0:1-11', errantMs: 2900 };
-/** A replica that has lost the primary. */
+/** A replica that has lost its connection to the primary. */
 const lost = (index: number): ReachableMember => member(index, { receiver: LOST });
 const refusing = (index: number): ReachableMember =>
   member(index, { contact: { kind: 'refused' } });
@@ -544,7 +544,7 @@ for (const [group, cases] of Object.entries(GROUPS)) {
   }
 }
 
-test('a refusal includes a remedy', () => {
+test('a failover that is refused for lack of a quorum tells the administrator which members to start', () => {
   const decision = decide(cluster([silent(2000), lost(1), refusing(2)]));
   assert.equal(
     decision.kind === 'refuse' && decision.remedy,
@@ -577,7 +577,7 @@ test('a failover prefers a member that is not about to be stopped', () => {
   );
 });
 
-test('suggests killing a silent old primary, but not a silent replica', () => {
+test('advises kill -9 for an unresponsive old primary, but not for an unresponsive replica', () => {
   const contact = { kind: 'silent', forMs: 20_000 } as const;
   const remedyWith = (source: boolean) =>
     Reflect.get(decide(cluster([primary(0), member(1), member(2, { contact, source })])), 'remedy');

@@ -120,7 +120,7 @@ function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number):
   };
 }
 
-/** Decides when the last primary responds. */
+/** Chooses the next action for the case that the last promoted primary responds to polls. */
 function whenResponding(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { members, leaving } = observation;
   const { name: from } = primary;
@@ -177,8 +177,8 @@ function waitIfStalledByLoad(
 }
 
 /**
- * Decides when the primary is neither open nor closed: it is shutting down, or its promotion or
- * demotion was interrupted.
+ * Chooses the next action when the primary neither accepts writes nor is fully demoted: it is
+ * shutting down, or its promotion or demotion was interrupted.
  */
 function whenHalfOpen(
   observation: ClusterObservation,
@@ -212,8 +212,8 @@ const describeStall = ({ name, stalledMs }: MemberObservation): string =>
   `commits on ${name} have been stalled for ${Math.round(stalledMs)} ms`;
 
 /**
- * Suggests killing a silent old primary. An unacknowledged CREATE USER or GRANT holds a lock that
- * blocks every login, including the operator's.
+ * Advises the administrator to kill an old primary that does not respond. It may be stuck in an
+ * unacknowledged CREATE USER or GRANT, whose lock blocks every login, including the operator's.
  */
 function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?: string } {
   const hung = members.find(({ contact, status }) => contact.kind === 'silent' && status?.source);
@@ -223,7 +223,7 @@ function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?:
   };
 }
 
-/** Decides when the primary is open and there is nothing to repair. */
+/** Classifies the cluster when the primary accepts writes and there is no repair to start. */
 function whenWorking(members: readonly MemberObservation[], primary: ReachableMember): Decision {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   if (primary.stalledMs >= STALL_MS) {

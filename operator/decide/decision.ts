@@ -23,7 +23,10 @@ export type Situation =
    * Only the primary has data, so no write can be acknowledged until another member is re-seeded.
    */
   | 'last-copy'
-  /** There is no primary: all members were down, or the last primary is back and closed. */
+  /**
+   * There is no primary: all members were down, or the last primary has restarted and does not
+   * accept clients.
+   */
   | 'no-primary'
   /** An earlier failover was not finished. */
   | 'half-done'
@@ -72,17 +75,23 @@ export interface Failover extends Base {
   readonly from: string | undefined;
   /** The old primary still works, and must be closed gracefully first. */
   readonly drain: boolean;
-  /** The responding members, which are fenced. `look.ts` adds a drained old primary. */
+  /**
+   * The responding members that the failover fences. If the old primary is drained, `act/look.ts`
+   * adds it to them.
+   */
   readonly fence: readonly string[];
   /** The member that wins the election in a tie. */
   readonly prefer: string | undefined;
-  /** A member that must be fenced before the election can start: see `cold-start.ts`. */
+  /**
+   * The last primary, if the election must not start without it, as after a full restart during a
+   * MySQL upgrade. See `cold-start.ts`.
+   */
   readonly awaited?: string;
   /** The member to promote after an administrator has accepted data loss. */
   readonly accept?: string;
   /**
-   * True for the second failover during an upgrade, after a member of another MySQL series has
-   * passed its transactions on: see `series.ts`.
+   * True for a follow-up failover during a MySQL upgrade. The first winner ran the wrong release
+   * series, and was promoted only to pass its transactions on. See `series.ts`.
    */
   readonly isRelayed?: boolean;
 }

@@ -13,7 +13,7 @@ function donorsWith(replica: Sketch, recipient: Sketch = {}): readonly string[] 
   });
 }
 
-test('prefers a replica as the donor, even if it lags slightly', () => {
+test('prefers a replica to the primary as the clone donor, even if the replica lags slightly', () => {
   assert.deepEqual(donorsWith({ executed: '0:1-20000' }), ['mysql-1', 'mysql-0']);
   assert.deepEqual(donorsWith({ executed: '0:1-19000', received: '0:1-19990' }), [
     'mysql-1',
@@ -35,14 +35,14 @@ for (const [name, sketch] of Object.entries<Sketch>({
     assert.deepEqual(donorsWith({ executed: '0:1-19000', ...sketch }), ['mysql-0']);
   });
 
-test('never clones across MySQL series', () => {
+test('never picks a clone donor of another MySQL release series than the recipient', () => {
   const old = { executed: '0:1-20000', version: '8.4.2' };
   assert.deepEqual(donorsWith(old), ['mysql-0']);
   assert.deepEqual(donorsWith(old, old), ['mysql-1']);
   assert.deepEqual(donorsWith({ executed: '0:1-20000' }, old), []);
 });
 
-test('does not clone an errant replica, even if no other member has the series', () => {
+test("does not clone an errant replica, even if no other member runs the recipient's MySQL release series", () => {
   const old = { version: '8.4.2' };
   assert.deepEqual(donorsWith({ ...old, executed: '0:1-20000,1:1' }, old), []);
 });

@@ -19,7 +19,10 @@ export interface DonorInput {
   /** The member whose data is replaced. */
   readonly recipient: string;
   readonly primary: string;
-  /** Must be read after the other members' status, or recent commits would look errant. */
+  /**
+   * The primary's status. It must be read after that of the other members, or recent commits would
+   * look errant on them.
+   */
   readonly primaryStatus: MemberStatus;
 }
 

@@ -11,7 +11,10 @@ const errant = (rest: Parameters<typeof fenced>[1] = {}): ReachableMember =>
 /** An errant old primary whose applier failed on transactions from the new primary. */
 const errantAndBroken = (received: string): ReachableMember =>
   errant({ executed: '0:1-11,1:1-2', received, applier: BROKEN });
-/** A member with the epoch row of mysql-1, and its transactions 1 to `last`. */
+/**
+ * A fenced member that has applied the promotion of mysql-1, and that primary's transactions 1 to
+ * `last`.
+ */
 const follower = (index: number, last: number): ReachableMember =>
   fenced(index, { executed: `0:1-10,1:1-${last}`, row: [2, 1] });
 const BACKLOG = 'mysql-1 still has to apply 1 transactions';
@@ -178,7 +181,7 @@ for (const [title, members, expected, options] of CASES) {
   });
 }
 
-test('a refusal includes a remedy, and a wait lists the awaited members', () => {
+test('a refused election tells the administrator what to do, and a waiting election lists the members it waits for', () => {
   const behind = fenced(1, { received: '0:11' });
   const other = fenced(2);
   const refused = chooseWinner([behind, other], { stuck: ['mysql-1'] });
@@ -190,7 +193,7 @@ test('a refusal includes a remedy, and a wait lists the awaited members', () => 
   assert.deepEqual(waiting.kind === 'wait' && waiting.members, ['mysql-1']);
 });
 
-test('waits for a slow applier instead of refusing', () => {
+test('an election waits for a member that is applying one long transaction, instead of being refused', () => {
   const slow = fenced(1, { received: '0:11', applier: { applyingMs: 95_000 } });
   assert.deepEqual(chooseWinner([slow, fenced(2)], { stuck: ['mysql-1'] }), {
     kind: 'wait',

@@ -44,17 +44,17 @@ const epochOf = ({ status }: ReachableMember): number => status.row?.epoch ?? 0;
 const namesOf = (members: Members): readonly string[] => members.map(({ name }) => name);
 
 /**
- * A member that is marked as errant takes part, but cannot win. The exception is one that wrote its
- * epoch row itself: it has applied nothing of a later primary.
+ * Whether a member may win the election. One that is marked as errant may not, unless the last
+ * promotion that it knows is its own: it has then applied nothing from a later primary.
  */
 const isEligible = ({ status }: ReachableMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
- * Treats a member as errant if the other members' GTID sets show that it is. It may have received
- * its epoch row through an errant source before any operator compared it with the primary. The
- * evidence is a transaction that the row's writer lacks or, if the writer is absent, that the
- * member has the transactions of a member already marked as errant.
+ * Treats a member as errant if the other members' GTID sets show that it is. It may have replicated
+ * from an errant source before any operator checked it. The evidence is a transaction that the
+ * primary of its epoch (`writer`) lacks. If that primary is absent, the evidence is that the member
+ * has the transactions of one already marked as errant.
  */
 function withErrantFound(member: ReachableMember, fenced: Members): ReachableMember {
   const { status } = member;
@@ -107,7 +107,10 @@ const waitFor = (members: Members): Election => ({
   reason: members.map(describeBacklog).join(', '),
 });
 
-/** Elects the member that an administrator accepted, once it has applied its relay log. */
+/**
+ * In a forced failover, elects the member that the administrator confirmed, once it has applied its
+ * relay log.
+ */
 function electAccepted(members: Members, name: string): Election {
   const member = members.find((one) => one.name === name);
   if (member === undefined) {

@@ -5,7 +5,7 @@ import { closed, gone, member, primary } from './fixtures.ts';
 
 const empty = closed(0, { row: null, promise: null });
 
-test('the next epoch is above every row and every promise that was ever seen', () => {
+test('the next epoch is higher than every epoch that any member has recorded or promised', () => {
   const promised = [
     primary(0, { row: [3, 0], promise: 3 }),
     member(1, { promise: 5 }),
@@ -16,7 +16,7 @@ test('the next epoch is above every row and every promise that was ever seen', (
   assert.equal(nextEpoch([empty]), 1);
 });
 
-test('the highest row names the primary', () => {
+test('the latest primary is the one named in the epoch row with the highest number', () => {
   const rows = [
     [1, 0],
     [3, 2],

@@ -11,13 +11,16 @@ export function highestRow(members: Members): EpochRow | undefined {
   return top;
 }
 
-/** The highest epoch that any member has ever promised; 0 when none has. */
+/**
+ * The highest epoch that any member has promised (durably recorded ahead of a promotion); 0 when
+ * none has.
+ */
 export const highestPromise = (members: Members): number =>
   Math.max(0, ...members.map(({ status }) => status?.promise?.epoch ?? 0));
 
 /**
- * The epoch of the next promotion: above every row and every promise, so that no two promotions
- * share one.
+ * The epoch number of the next promotion. It is higher than that of every completed or attempted
+ * failover, so that no two promotions share one.
  */
 export const nextEpoch = (members: Members): number =>
   1 + Math.max(highestRow(members)?.epoch ?? 0, highestPromise(members));

@@ -9,7 +9,7 @@ import {
 } from './observation.ts';
 import { isHeld } from './unlogged.ts';
 
-/** A message names at most this many objects. */
+/** The maximum number of tables or grants that one status message lists by name. */
 const SHOWN = 5;
 
 /**
@@ -49,8 +49,8 @@ const list = (names: readonly string[]): string =>
   (names.length > SHOWN ? ` and ${names.length - SHOWN} more` : '');
 
 /**
- * Tells the administrator how to resolve a member's unlogged data. `data keep` is not offered for
- * an errant member, which cannot become the primary.
+ * Tells the administrator what to do about a member's data that is in no binary log. `data keep` is
+ * not offered for an errant member, because it would have to become the primary.
  */
 export const remedyFor = (
   member: string,
@@ -125,8 +125,8 @@ function describeChannels(member: ReachableMember): readonly string[] {
 }
 
 /**
- * Reports a primary that replicates from outside the cluster. The operator repairs the default
- * channel only on replicas.
+ * Reports a primary that replicates from outside the cluster. An administrator must stop that,
+ * because the operator repairs the default replication channel only on replicas.
  */
 function describeSource(
   { name, status: { receiver } }: ReachableMember,

@@ -29,9 +29,15 @@ export interface Sketch extends Partial<Omit<MemberStatus, Described>> {
   readonly executed?: string;
   readonly received?: string;
   readonly purged?: string;
-  /** Epoch, and the index of the promoted member; null for none. */
+  /**
+   * The last promotion that the member has applied: its epoch, and the index of the promoted
+   * member. Null for none.
+   */
   readonly row?: readonly [epoch: number, index: number] | null;
-  /** The promised epoch, negative when the promise is not the member's own; null for none. */
+  /**
+   * The epoch that the member has promised in a failover. Negative if it only inherited the
+   * promise, as through CLONE; null for none.
+   */
   readonly promise?: number | null;
   /** The member was the last one with data when it made its promise. */
   readonly isLastCopy?: boolean;

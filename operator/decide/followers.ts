@@ -20,14 +20,17 @@ import { isOlder } from './series.ts';
 export const mayChangeSource = (status: MemberStatus): boolean =>
   hasAppliedAll(status) || (status.applier.running && status.receiver.host === FENCED_HOST);
 
-/** Whether the member can follow that source without losing what it received. */
+/**
+ * Whether the member can start replicating from the given endpoint without losing unapplied
+ * transactions in its relay log.
+ */
 export const keepsRelayLog = (status: MemberStatus, { host, port }: Endpoint): boolean =>
   mayChangeSource(status) || (status.receiver.host === host && status.receiver.port === port);
 
 interface Choice {
   /** The member that will be promoted. */
   readonly primary: ReachableMember;
-  /** The number of replicas that must acknowledge the epoch row. */
+  /** The number of replicas that must acknowledge the new primary's first commit. */
   readonly needed: number;
   /** All responding members, fenced or not. */
   readonly known: readonly ReachableMember[];

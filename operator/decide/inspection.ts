@@ -16,7 +16,7 @@ export interface Bypass {
   readonly at: string;
 }
 
-/** A table that CLONE would copy without its rows. */
+/** A non-InnoDB table, which CLONE would copy without its rows. */
 export interface ForeignTable {
   /** The schema-qualified, quoted table name. */
   readonly name: string;

@@ -39,7 +39,7 @@ const giveUp = ({ name, status }: ReachableMember): Repair => ({
   reason: status.gap ?? '',
 });
 
-/** The decision to do these repairs. */
+/** Builds the decision to run the given repairs. */
 export const repairing = (repairs: readonly Repair[]): Decision => ({
   kind: 'repair',
   situation: 'degraded',
@@ -65,8 +65,8 @@ function replacePrimary(observation: ClusterObservation, primary: ReachableMembe
 }
 
 /**
- * Adds the repairs for unlogged data and GTID gaps. Recording a finding takes precedence, because
- * an ordinary repair may erase the evidence.
+ * Adds the repairs for members whose data is not fully described by their binary logs or GTID set.
+ * Marking such a member comes before its other repairs, which could erase the evidence.
  */
 export function withIntegrityRepairs(
   repairs: readonly Repair[],
@@ -87,8 +87,8 @@ function recording(member: ReachableMember): readonly Repair[] {
 }
 
 /**
- * The next step of an administrator's decision to keep or discard unlogged data. Members are
- * re-seeded one at a time, so that another replica acknowledges meanwhile.
+ * Plans the next step of `holdfast data keep` or `holdfast data discard`. Members are re-seeded one
+ * at a time, so that the other replica can acknowledge commits meanwhile.
  */
 function decisionRepairs(
   members: readonly MemberObservation[],

@@ -63,9 +63,9 @@ const needsCopy = (member: ReachableMember, primary: ReachableMember): boolean =
   (everything(member).size === 0 && mustBeCopied(member.status, primary.status));
 
 /**
- * First the primary stops writes. Then one member is re-seeded, preferably an empty one. That
- * member starts replicating as soon as it has restarted. The other member's re-seed can wait until
- * writes have resumed.
+ * Plans the next recovery step when only the primary has data. First the primary stops writes. Then
+ * one member is re-seeded, preferably an empty one, and starts replicating. The other member's
+ * re-seed can wait until writes have resumed.
  */
 function nextStep(
   primary: ReachableMember,

@@ -4,7 +4,7 @@ import { largeGtidSet } from '../../testing/gtids.ts';
 import { closed, fenced, gone, gtids, member } from './fixtures.ts';
 import { planLoss } from './loss.ts';
 
-test('the plan names all transactions that would be lost, as far as they are known', () => {
+test('the plan for a forced failover lists all known transactions that would be lost', () => {
   const plan = planLoss([
     gone(0, { executed: '0:1-14' }),
     member(1, { executed: '0:1-12' }),
@@ -24,7 +24,7 @@ test('the plan names all transactions that would be lost, as far as they are kno
   );
 });
 
-test('the highest epoch matters more than the number of transactions', () => {
+test('a forced failover picks the member with the highest epoch, even if another has more transactions', () => {
   assert.equal(
     planLoss([
       closed(0, { executed: '0:1-99', row: [1, 0] }),
@@ -34,7 +34,7 @@ test('the highest epoch matters more than the number of transactions', () => {
   );
 });
 
-test('within an epoch the most transactions win, received ones included', () => {
+test('within one epoch, a forced failover picks the member with the most transactions, including unapplied ones', () => {
   assert.equal(
     planLoss([
       fenced(1, { executed: '0:1-10' }),
@@ -44,17 +44,17 @@ test('within an epoch the most transactions win, received ones included', () => 
   );
 });
 
-test('an empty member is never promoted', () => {
+test('a forced failover never promotes an empty member', () => {
   assert.equal(planLoss([closed(1, { executed: '', row: null })]), undefined);
 });
 
-test('the plan changes when a member comes back', () => {
+test("the ID of a forced failover's plan changes when an unreachable member comes back", () => {
   const before = planLoss([gone(0), member(1), gone(2, { row: null })]);
   const after = planLoss([gone(0), member(1), member(2)]);
   assert.notEqual(before?.id, after?.id);
 });
 
-test('a plan that loses 25,000 tags has a short ID and text, and the ID covers them all', () => {
+test('a forced failover plan that loses 25,000 GTID tags has a short ID and text, and one more lost GTID changes the ID', () => {
   const [plan, other] = ['', ':9'].map((more) =>
     planLoss([
       gone(0, { executed: `0:1-10,${largeGtidSet('1')}${more}` }),

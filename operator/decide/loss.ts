@@ -29,7 +29,7 @@ export interface LossPlan {
   readonly lost: GtidSet;
   /** Unreachable members, which may have further transactions. */
   readonly away: readonly string[];
-  /** Changes whenever the plan does. */
+  /** Identifies the plan that an administrator confirms. It changes whenever the plan does. */
   readonly id: string;
   /** A human-readable description of the plan. */
   readonly text: string;

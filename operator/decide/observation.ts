@@ -24,8 +24,9 @@ export interface EpochPromise {
    */
   readonly own: boolean;
   /**
-   * The member was the last one with data when it promised. No other member can have been promoted
-   * before its next promise, because the others were empty and get all their data from it.
+   * The member was the only one with data when it recorded this epoch. Until it records another, no
+   * other member can have been promoted, because the others were empty and get all their data from
+   * it.
    */
   readonly isLastCopy: boolean;
 }
@@ -101,8 +102,8 @@ export interface MemberStatus {
   /** The member acknowledges commits before syncing its relay log. A restart resets this. */
   readonly skipsSyncs: boolean;
   /**
-   * The member whose disk has every commit that this member acknowledged without syncing. Survives
-   * a restart.
+   * With `mysql.durability: received`, the primary whose commits this member acknowledged without
+   * syncing them. That primary's disk has them if this member loses them. Survives a restart.
    */
   readonly guarantor: string | undefined;
   readonly receiver: Receiver;
@@ -156,16 +157,19 @@ export interface MemberObservation {
   readonly contact: Contact;
   /** The member's last status, however old; undefined if it has never responded. */
   readonly status: MemberStatus | undefined;
-  /** Its last inspection, however old. */
+  /** The result of the member's last inspection (the slower, less frequent checks), however old. */
   readonly inspection?: Inspection | undefined;
   /**
    * The latest load sample, for the last primary only. The extra time that a slow member is allowed
    * (`graceMs`) is subtracted from its durations.
    */
   readonly load?: (Load & { readonly ageMs: number }) | undefined;
-  /** For how long its commits have hung, ms; 0 when they do not. See `observe/cluster.ts`. */
+  /**
+   * How long the member's commits have made no progress, ms; 0 when none is stalled. See
+   * `observe/cluster.ts`.
+   */
   readonly stalledMs: number;
-  /** For how long it has had transactions that the primary lacks, ms; 0 when it has none. */
+  /** How long the member has had transactions that the primary lacks, ms; 0 when it has none. */
   readonly errantMs: number;
   /** Describes the repair that is running on this member, if any. */
   readonly work: string | undefined;
@@ -173,15 +177,15 @@ export interface MemberObservation {
 
 /** The complete input of a decision. */
 export interface ClusterObservation {
-  /** All N members of the whole cluster, in a stable order. */
+  /** All members of the cluster, reachable or not, in a stable order. */
   readonly members: readonly MemberObservation[];
   /** Members that the platform is about to stop, or has just removed. */
   readonly leaving: readonly string[];
   /** Members that a rollout has yet to replace. */
   readonly outdated: readonly string[];
   /**
-   * Time since a quorum first responded with all its members closed, as after a full restart.
-   * Undefined once a member opens.
+   * Time since a quorum first responded with all its members offline and read-only, as after a full
+   * restart. Undefined once a member accepts clients.
    */
   readonly coldStartMs?: number | undefined;
   /** How many silent or stalled primaries this operator has replaced in the last minutes. */
@@ -216,6 +220,6 @@ export const everything = ({ status }: WithStatus): GtidSet =>
 export const hasAppliedAll = ({ executed, received }: MemberStatus): boolean =>
   contains(executed, received);
 
-/** Whether the member's latest promise records that it was the last member with data. */
+/** Whether the member has durably recorded that it was the only member left with data. */
 export const isLastCopy = ({ status }: Pick<ReachableMember, 'status'>): boolean =>
   status.promise?.isLastCopy === true;

@@ -13,11 +13,11 @@ function repairs(observation: ClusterObservation): readonly string[] {
     : [];
 }
 
-test('detaches a replica that is older than the primary', () => {
+test('detaches a replica that runs an older MySQL release series than the primary', () => {
   assert.deepEqual(repairs(cluster([primary(0), member(1, OLD), member(2)])), ['detach mysql-1']);
 });
 
-test('leaves a detached member alone, and reports the unfinished upgrade', () => {
+test('does not repair a replica that was detached for its older MySQL, and reports the unfinished upgrade', () => {
   assert.deepEqual(decide(cluster([primary(0), closed(1, OLD), member(2)])), {
     kind: 'nothing',
     situation: 'degraded',
@@ -27,18 +27,18 @@ test('leaves a detached member alone, and reports the unfinished upgrade', () =>
   });
 });
 
-test('lets an older member replicate while no other can acknowledge', () => {
+test('lets a member with an older MySQL than the primary replicate while no other replica can acknowledge commits', () => {
   const down = member(2, { contact: { kind: 'refused' } });
   assert.deepEqual(repairs(cluster([primary(0), closed(1, OLD), down])), ['rejoin mysql-1']);
   assert.deepEqual(repairs(cluster([primary(0), member(1, OLD), down])), []);
 });
 
-test('lets an older member replicate before the other replica is stopped', () => {
+test('lets a member with an older MySQL than the primary replicate when the other replica is about to be stopped', () => {
   const members = [primary(0), closed(1, OLD), member(2)];
   assert.deepEqual(repairs(cluster(members, { leaving: ['mysql-2'] })), ['rejoin mysql-1']);
 });
 
-test('newer replicas of an older primary are healthy', () => {
+test('the cluster is healthy when a replica runs a newer MySQL than the primary', () => {
   const { situation, reason } = decide(cluster([primary(0, OLD), member(1, OLD), member(2)]));
   assert.equal(situation, 'healthy');
   assert.match(
@@ -47,7 +47,7 @@ test('newer replicas of an older primary are healthy', () => {
   );
 });
 
-test('a primary that is being deleted hands over within its series', () => {
+test('a primary that is being deleted switches over to a replica of the same MySQL release series', () => {
   const members = [primary(0, OLD), member(1), member(2, OLD)];
   assert.partialDeepStrictEqual(decide(cluster(members, { leaving: ['mysql-0'] })), {
     kind: 'failover',
@@ -55,7 +55,7 @@ test('a primary that is being deleted hands over within its series', () => {
   });
 });
 
-test('different patch versions are not an upgrade', () => {
+test('does not report an unfinished upgrade when members differ only in their MySQL patch version', () => {
   assert.deepEqual(decide(cluster([primary(0), member(1, { version: '9.7.1' }), member(2)])), {
     kind: 'nothing',
     situation: 'healthy',

@@ -37,7 +37,10 @@ function hasOwnReplicas(
   return !leaving.includes(primary.name) && replicas.length >= acknowledgments(members.length);
 }
 
-/** Replaces the repairs that would make an older member replicate. */
+/**
+ * Changes the planned repairs so that members with an older MySQL series than the primary are
+ * detached instead of rejoined, unless they are needed to acknowledge commits.
+ */
 export function withOlderDetached(
   repairs: readonly Repair[],
   observation: ClusterObservation,

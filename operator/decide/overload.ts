@@ -3,11 +3,20 @@ import type { ClusterObservation, Load, MemberObservation } from './observation.
 
 /** The overload threshold. Fewer running sessions cannot starve a commit of CPU for seconds. */
 const MANY_SESSIONS = 32;
-/** A file operation that has lasted this long explains a stall, whatever the load. */
+/**
+ * If a file operation has been pending this long, a stall is blamed on the disk and not on
+ * overload.
+ */
 const DISK_WAIT_MS = 1000;
-/** Sessions also pile up in a deadlocked mysqld, so a busy one must make progress this often. */
+/**
+ * Even an overloaded primary is replaced after this long without progress, because sessions also
+ * pile up in a deadlocked mysqld.
+ */
 const BUSY_MS = 20_000;
-/** The minimum wait for a busy primary after a timeout has recently caused one failover. */
+/**
+ * If a silent or stalled primary was replaced recently, an overloaded one gets at least this long
+ * to recover, so that load does not cause repeated failovers.
+ */
 const DAMPING_MS = 5000;
 const MAX_DOUBLINGS = 4;
 
@@ -27,8 +36,8 @@ interface Timeout {
 
 /**
  * Defers the failover of a primary that is only overloaded: its clients would take the same load to
- * the next member, and add their logins. A sample expires within the timeout, so that it does not
- * delay the first failover after a freeze.
+ * the next member, and add their logins. A load sample older than the normal timeout is ignored, so
+ * that it does not delay the first failover of a frozen primary.
  * @returns undefined if load does not explain the timeout
  */
 export function waitIfBusy(

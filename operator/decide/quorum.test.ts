@@ -11,7 +11,7 @@ function verdictOn(members: readonly MemberObservation[], openPrimary?: string):
   return verdict.fence.map((name) => name.slice(-1)).join('+') + (verdict.drain ? '; drain' : '');
 }
 
-/** A member that lost its data, and with it its promise. */
+/** A member that lost its data, including its record of the current epoch. */
 const empty = (index: number) => closed(index, { executed: '', row: null, promise: null });
 const newcomer = (index: number) => closed(index, { executed: '0:1-4', promise: null });
 const purged = member(1, { executed: '0:1-10', purged: '0:1-9' });
@@ -137,7 +137,7 @@ const CONFIRMATIONS: readonly (readonly [
   ],
 ];
 for (const [title, others, expected] of CONFIRMATIONS) {
-  test(`a member that lost its promise receives ${title}`, () =>
+  test(`a wiped member may replicate ${title}`, () =>
     assert.equal(
       whyNotReceive([holder, ...others, empty(2)], { member: 'mysql-2', primary: holder }),
       expected,

@@ -12,9 +12,9 @@ import {
 import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
- * Whether a member counts toward a quorum, meaning that its acknowledgments are reliable. It needs
- * a promise of its own, which shows that it has caught up since it was last empty, and settings
- * that make acknowledged commits durable.
+ * Whether a member counts toward a quorum, meaning that its acknowledgments are reliable. It must
+ * have caught up since it was last empty (`promise.own`), and have settings that make acknowledged
+ * commits durable.
  */
 export const counts = ({ status }: ReachableMember): boolean =>
   status.promise?.own === true && status.unsafe.length === 0 && status.gap === undefined;

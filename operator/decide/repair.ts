@@ -11,7 +11,10 @@ import {
 } from './observation.ts';
 import { isInItsMode } from './witness.ts';
 
-/** A replica that has appeared errant for this long is compared with the primary, ms. */
+/**
+ * A replica that has appeared to have errant transactions for this long gets a repair, which checks
+ * its GTID set against the primary's, ms.
+ */
 export const ERRANT_MS = 1000;
 /**
  * An acknowledgment is considered lost when a commit hangs for this long although a connected
@@ -45,8 +48,8 @@ export function repairsFor(
       repairs.push(...repairOfPrimary(member, needed));
       continue;
     }
-    // Hung commits make a replica look errant, because they are not yet in the primary's executed
-    // set. That is no reason to stop the replica.
+    // Do not stop a seemingly errant replica while the primary's commits hang: they reach the
+    // replica before they are in the primary's executed set, and so only look errant.
     const mayStop =
       member.errantMs === 0 ||
       (primary.stalledMs < LOST_ACKNOWLEDGMENT_MS &&

@@ -27,35 +27,35 @@ const plan = (tail: Partial<BinlogTail>, successor: Sketch = {}, replica: Sketch
     },
   );
 
-test('truncates the binary log after the last transaction that the primary has', () => {
+test("truncates the old primary's binary log after the last transaction that the new primary has", () => {
   assert.deepEqual(plan({}), { kind: 'cut', offset: 11_000, dropped: gtids('0:11-12') });
   assert.deepEqual(plan({}, { executed: '0:1-10:12' }), { kind: 'keep' });
 });
 
-test('leaves an incomplete transaction to crash recovery', () => {
+test('does not truncate for a partly written last transaction, which crash recovery drops by itself', () => {
   assert.deepEqual(plan({ size: 12_500 }, { executed: '0:1-11' }), { kind: 'keep' });
 });
 
-test('requests earlier transactions unless the tail covers the whole file', () => {
+test("requests more of the old primary's binary log if the part sent so far has no transaction of the new primary", () => {
   const transactions = [11, 12].map(head);
   assert.equal(plan({ transactions }).kind, 'more');
   assert.equal(plan({ transactions, isWhole: true }).kind, 'cut');
 });
 
-test('requests more bytes of a compressed transaction, up to a limit', () => {
+test('requests more bytes to inspect a compressed transaction, and refuses the rewind above a size limit', () => {
   const withHead = (headBytes: number) =>
     plan({ transactions: [head(10), head(11), { ...head(12), headBytes, isTooShort: true }] });
   assert.deepEqual([withHead(900).kind, withHead(9_000_000).kind], ['read', 'refuse']);
 });
 
-test('refuses without a confirmed primary of the latest epoch', () => {
+test('refuses a rewind unless a quorum confirms a writable primary of the latest epoch', () => {
   assert.equal(plan({}, { readOnly: true }).kind, 'refuse');
   assert.equal(plan({}, {}, { promise: 3 }).kind, 'refuse');
   assert.equal(plan({}, {}, { promise: null }).kind, 'refuse');
   assert.equal(plan({}, {}, { contact: { kind: 'refused' } }).kind, 'refuse');
 });
 
-test('refuses a tail with an unknown, replicated or non-atomic transaction', () => {
+test('refuses a rewind if the binary log ends with an unreadable, replicated or non-atomic transaction', () => {
   for (const transactions of [
     [head(10), head(12)],
     [head(10), head(11)],

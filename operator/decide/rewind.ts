@@ -24,13 +24,22 @@ export type RewindOrder =
   | { readonly kind: 'cut'; readonly offset: number; readonly dropped: GtidSet }
   /** Nothing to truncate: the primary has all of the member's transactions. */
   | { readonly kind: 'keep' }
-  /** Send earlier transactions: the tail does not reach back to one that the primary has. */
+  /**
+   * The crashed member must send earlier transactions, because the primary has none of those sent
+   * so far.
+   */
   | { readonly kind: 'more' }
-  /** Send these transactions again, each with its `headBytes`. */
+  /**
+   * The crashed member must send these transactions again, with the first `headBytes` bytes of
+   * each.
+   */
   | { readonly kind: 'read'; readonly transactions: readonly TransactionHead[] }
   | { readonly kind: 'refuse'; readonly reason: string };
 
-/** A crash can tear the last GTID event, which is never longer than this. */
+/**
+ * The maximum size of a GTID event. A crash can leave one partly written, so fewer unreadable bytes
+ * than this are tolerated at the end of the log.
+ */
 const TORN_BYTES = 160;
 /**
  * The most bytes to request from a member, enough for 60 large transactions. Their hex encoding
@@ -39,8 +48,9 @@ const TORN_BYTES = 160;
 const MOST_BYTES = 8_000_000;
 
 /**
- * The primary, if it certainly has every write that this member ever acknowledged. It is open, so
- * its epoch row was acknowledged. Any later epoch would be known to one member of each quorum.
+ * Returns the current primary if it certainly has every write that `member`, an old primary, ever
+ * acknowledged. That holds if it accepts writes, so its promotion was acknowledged, and a quorum
+ * knows of no later failover.
  */
 export function successorOf(
   members: readonly MemberObservation[],
@@ -53,7 +63,9 @@ export function successorOf(
 }
 
 /**
- * @param members their status must have been read after the tail, while the tail's member was
+ * Decides where a crashed old primary truncates its binary log to drop the commits that the new
+ * primary lacks.
+ * @param members their status must have been read after `tail`, while the crashed member was
  * already down
  */
 export function planRewind(members: readonly MemberObservation[], tail: BinlogTail): RewindOrder {
@@ -66,7 +78,7 @@ export function planRewind(members: readonly MemberObservation[], tail: BinlogTa
   const transactions = tail.transactions.slice(Math.max(0, lastKept));
   if (!isContiguous(transactions, tail.size))
     return refuse('the end of its binary log cannot be read');
-  // Crash recovery drops an incomplete transaction by itself.
+  // Leave out a partly written last transaction, because crash recovery drops it by itself.
   const dropped = tail.transactions
     .slice(lastKept + 1)
     .filter(({ offset, length }) => offset + length <= tail.size);
@@ -89,7 +101,10 @@ export function planRewind(members: readonly MemberObservation[], tail: BinlogTa
 const refuse = (reason: string): RewindOrder => ({ kind: 'refuse', reason });
 const uuidIn = (gtid: string): string => gtid.slice(0, 36);
 
-/** Whether no unknown transaction lies between or after these. */
+/**
+ * Whether the given transactions cover the binary log up to its end, without a gap that could hide
+ * another one.
+ */
 const isContiguous = (transactions: readonly TransactionHead[], size: number): boolean =>
   transactions.every(({ offset, length }, index) => {
     const next = transactions[index + 1];
@@ -99,8 +114,9 @@ const isContiguous = (transactions: readonly TransactionHead[], size: number): b
   });
 
 /**
- * Removes the GTIDs that a member wrote before a rewind. If such a transaction is errant and in
- * none of its binary logs, it was truncated after it had been committed, and is in the saved tail.
+ * Removes from a set the GTIDs that a member wrote under its UUIDs from before a rewind. If such a
+ * transaction is in none of its binary logs, the rewind cut it off and saved it, so a re-seed does
+ * not lose it.
  */
 export const withoutRewound = (set: GtidSet, serverUuid: string): GtidSet =>
   new Map(

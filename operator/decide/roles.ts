@@ -42,8 +42,8 @@ export const hears = (
   receiver.port === primary.address.port;
 
 /**
- * The member that the highest epoch row names, in whatever state it is.
- * @returns undefined when there is no row, or when that member has lost its data since
+ * The most recently promoted member, in whatever state it is.
+ * @returns undefined when no promotion is recorded, or when that member has lost its data since
  */
 export function lastPrimary(members: readonly MemberObservation[]): MemberObservation | undefined {
   const row = highestRow(members);

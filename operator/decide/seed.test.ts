@@ -9,7 +9,7 @@ function isCloned(own: Sketch, other: Sketch = {}, executed = '0:1-9000'): boole
   return isCloneFaster(members, { member: 'mysql-2', primary: 'mysql-0' }, emptied.status);
 }
 
-test('clones an emptied member only if it lacks most of a long history', () => {
+test('re-seeds a wiped member instead of replaying binary logs only if it lacks most of a long transaction history', () => {
   assert.equal(isCloned({}), true);
   assert.equal(isCloned({ executed: '', promise: null }), true);
   assert.equal(isCloned({}, {}, '0:1-2000'), false);

@@ -6,8 +6,8 @@ import { whyRejoin } from './repair.ts';
 const LONG_HISTORY = 2000;
 
 /**
- * Whether a member that lost its data is cloned although the binary logs reach back to the start.
- * They are larger than the data, and under load an applier gains on the primary only slowly.
+ * Whether a member that lost its data should be re-seeded, although it could replay all binary
+ * logs. The logs are larger than the data, and under load a replica catches up only slowly.
  */
 export function isCloneFaster(
   members: readonly MemberObservation[],
@@ -16,10 +16,10 @@ export function isCloneFaster(
 ): boolean {
   const others = responding(members).filter(({ name }) => name !== member);
   const source = others.find(({ name }) => name === primary);
-  // A cloned member has purged transactions.
+  // A non-empty `purged` set means that the member was already cloned, so it is not cloned again.
   if (source === undefined || promise?.own === true || isGivenUp || purged.size > 0) return false;
   const missing = count(subtract(source.status.executed, executed));
-  // Another replica must acknowledge meanwhile.
+  // Clone only if another replica is healthy, because it must acknowledge commits during the clone.
   return (
     missing > Math.max(LONG_HISTORY, count(executed)) &&
     others.some((one) => one !== source && whyRejoin(one, source) === undefined)

@@ -41,17 +41,25 @@ export const seriesModel = (
   prefer: string | undefined,
 ): VersionedMember | undefined => known.find(({ name }) => name === prefer) ?? lastPrimary(known);
 
-/** How the winner of an election makes way for a member of the wanted series. */
+/**
+ * How an election's winner that runs the wrong MySQL series passes the primary role to a member of
+ * the preferred one (see {@link seriesModel}).
+ */
 export type HandOver =
   | { readonly kind: 'none' }
   /** `member` has received every transaction, and wins once it has applied them. */
   | { readonly kind: 'wait'; readonly member: string }
-  /** The winner is promoted but stays closed, to send `member` the transactions that it lacks. */
+  /**
+   * The winner is promoted without accepting clients, only to send `member` the transactions that
+   * it lacks.
+   */
   | { readonly kind: 'relay'; readonly member: string };
 
 /**
+ * Decides whether and how the election's winner passes the primary role to a member of the
+ * preferred MySQL series.
  * @param fenced the members that took part in the election
- * @param model see {@link seriesModel}
+ * @param model the member whose series is preferred
  */
 export function planHandOver(
   winner: Pick<ReachableMember, 'name' | 'status'>,
@@ -79,8 +87,9 @@ export function planHandOver(
 }
 
 /**
- * Why the primary should not switch over to this member.
- * @returns undefined when their series allow it
+ * Checks the MySQL series of a switchover's target. It must not be older than the primary, and may
+ * be newer only if another upgraded member can replicate from it.
+ * @returns why the switchover is refused; undefined if it is allowed
  */
 export function whyNotSwitchTo(
   member: VersionedMember,

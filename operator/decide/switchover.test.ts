@@ -5,7 +5,7 @@ import { cluster, gone, member, primary } from './fixtures.ts';
 
 const TO_1 = { switchover: { to: 'mysql-1' } };
 
-test('a switchover waits while its target applies a large transaction', () => {
+test('a switchover waits while the future primary applies a large transaction', () => {
   const target = member(1, { executed: '0:1-10', applier: { applyingMs: 5000 } });
   const whenPrimaryHas = (executed: string) =>
     decide(cluster([primary(0, { executed }), target, member(2, { executed })], TO_1)).kind;
@@ -13,7 +13,7 @@ test('a switchover waits while its target applies a large transaction', () => {
   assert.equal(whenPrimaryHas('0:1-10'), 'failover', 'a target that lacks nothing is ready');
 });
 
-test('a switchover waits until the remaining replica has nearly caught up', () => {
+test('a switchover waits until the replica that is not being promoted has nearly caught up', () => {
   const ahead = { executed: '0:1-900' };
   const withThird = (received: string) =>
     decide(cluster([primary(0, ahead), member(1, ahead), member(2, { received })], TO_1));
@@ -21,13 +21,13 @@ test('a switchover waits until the remaining replica has nearly caught up', () =
   assert.equal(withThird('0:1-899').kind, 'failover');
 });
 
-test('a switchover does not interrupt the transfer of a backlog', () => {
+test('a switchover waits while a rejoining replica is still receiving its backlog', () => {
   const ahead = { executed: '0:1-250' };
   const members = [primary(0, ahead), member(1, ahead), member(2, { work: 'rejoin' })];
   assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
 });
 
-test('a primary that is being deleted waits for a replica that is not back yet', () => {
+test('the switchover of a primary that is being deleted waits while one replica is down', () => {
   const members = [primary(0), member(1), gone(2, { row: null })];
   assert.equal(decide(cluster(members, { leaving: ['mysql-0'] })).kind, 'wait');
 });

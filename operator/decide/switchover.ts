@@ -8,9 +8,12 @@ import { whyRejoin } from './repair.ts';
 import { hears } from './roles.ts';
 import { whyNotSwitchTo } from './series.ts';
 
-/** The maximum lag of the target when a switchover begins, in transactions. */
+/** A switchover begins only when the future primary lags by at most this many transactions. */
 const MAY_LACK = 500;
-/** A switchover waits if its target has been applying one transaction for longer than this, ms. */
+/**
+ * A switchover waits if the future primary has been applying one transaction for longer than this,
+ * ms.
+ */
 const MAY_APPLY_MS = 1000;
 
 /**
@@ -97,8 +100,9 @@ function handOver(
 }
 
 /**
- * The replicas whose MySQL series allows a switchover. If there are none and the primary is about
- * to be stopped, any series is accepted.
+ * The replicas that may become the primary: those with the primary's MySQL release series, or with
+ * a newer one if a second member is upgraded too. If there are none and the primary is about to be
+ * stopped, any series is accepted.
  */
 function candidates(
   { members, leaving }: ClusterObservation,

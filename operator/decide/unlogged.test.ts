@@ -6,11 +6,11 @@ import { markFor } from './unlogged.ts';
 
 const mark = { ...NO_MARK, state: 'discard', origin: uuidOf(0) } as const;
 
-test('a member that is promoted before its data was discarded is held again', () => {
+test('a pending `data discard` is canceled, and the data protected again, if a failover promotes the member', () => {
   assert.equal(markFor(primary(0, { mark }).status, undefined)?.state, 'held');
 });
 
-test('a replica or a drained primary keeps its discard mark', () => {
+test('a pending `data discard` stays in effect on a replica or a read-only primary', () => {
   assert.equal(markFor(member(1, { mark }).status, undefined), undefined);
   assert.equal(markFor(primary(0, { mark, readOnly: true }).status, undefined), undefined);
 });

@@ -8,7 +8,10 @@ import { everything, type MemberStatus } from './observation.ts';
  * show it, so a member that may have some carries a mark. See docs/reference/replication-limits.md.
  */
 
-/** Whether the member may have unlogged data that no administrator has agreed to discard. */
+/**
+ * Whether the member may have data that is in no binary log, and that no administrator has agreed
+ * to discard.
+ */
 export const isHeld = ({ mark }: MemberStatus): boolean =>
   mark.state === 'held' || mark.state === 'keep';
 
@@ -26,7 +29,10 @@ export function mustBeCopied(member: MemberStatus, primary: MemberStatus): boole
   return member.mark.state === 'discard' || (isOtherGeneration && !isProtected(member, primary));
 }
 
-/** Whether a replica's data is equivalent to the primary's with respect to unlogged data. */
+/**
+ * Whether replication alone keeps a replica equal to the primary: neither is marked as having data
+ * outside the binary logs, and the replica's GTID set matches its data.
+ */
 export const isEquivalent = (
   { mark, gap, isGivenUp }: MemberStatus,
   primary: MemberStatus,
@@ -37,13 +43,17 @@ export const isEquivalent = (
   gap === undefined &&
   !isGivenUp;
 
-/** The new mark that an inspection requires; undefined if the current mark is sufficient. */
+/**
+ * Returns the mark to store on a member if its inspection shows that it may have data that is in no
+ * binary log; undefined if its current mark is sufficient.
+ */
 export function markFor(
   { mark, serverUuid, readOnly, row }: MemberStatus,
   inspection: Inspection | undefined,
 ): UnloggedMark | undefined {
   const held = { ...mark, state: 'held', origin: serverUuid } as const;
-  // Clones of this primary would inherit `discard`, and be re-seeded endlessly.
+  // Cancel a pending `data discard` on a member that has become the primary. Its clones would
+  // inherit the mark, and be re-seeded endlessly.
   if (mark.state === 'discard' && !readOnly && row?.serverUuid === serverUuid) {
     return { ...held, cause: 'a failover promoted it before its data was discarded' };
   }
@@ -58,8 +68,9 @@ export function markFor(
 }
 
 /**
- * GTIDs that were added to the primary's `gtid_purged` manually, and that the replica lacks. With
- * the primary's epoch row it has all earlier transactions, and later ones have the primary's UUID.
+ * GTIDs that were added to the primary's `gtid_purged` manually, and that the replica lacks. A
+ * replica that has applied the primary's promotion has all earlier transactions, and later ones
+ * have the primary's UUID, so any other missing GTID was added manually.
  */
 export function declaredOnly(replica: MemberStatus, primary: MemberStatus): GtidSet {
   const isCurrent =

@@ -19,7 +19,9 @@ export interface WipeInput {
   /** The member whose data would be replaced. */
   readonly victim: string;
   readonly primary: string;
-  /** The primary's executed GTID set, read after the victim's receiver had stopped. */
+  /**
+   * The primary's executed GTID set, read after the member to be wiped had stopped its receiver.
+   */
   readonly primarySet: GtidSet;
 }
 
@@ -125,7 +127,9 @@ const areAllGivenUp = (members: readonly MemberObservation[], primary: string): 
 const keepsItsData = ({ status }: ReachableMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;
 
-/** Whether the member accepts writes, or has only suspended them because it is the last copy. */
+/**
+ * Whether the member accepts writes, or has only suspended them because no other member has data.
+ */
 const isPromoted = (member: ReachableMember): boolean => isOpen(member) || isLastCopy(member);
 
 function describeOthers(others: readonly ReachableMember[], primarySet: GtidSet): string {

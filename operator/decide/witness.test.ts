@@ -16,12 +16,12 @@ for (const [what, members, expected] of [
     'too-few',
   ],
 ] as const) {
-  test(`the verdict on a failover with ${what} is ${expected}`, () => {
+  test(`with unsynced relay logs and ${what}, the failover quorum check returns "${expected}"`, () => {
     assert.equal(mayFence(members, undefined).kind, expected);
   });
 }
 
-test('an open primary is drained and fenced if a replica needs it as its guarantor', () => {
+test('a working primary is drained and fenced too if a restarted replica may have lost commits that it acknowledged', () => {
   assert.deepEqual(mayFence([primary(0), closed(1, RESTARTED), member(2, RUNNING)], 'mysql-0'), {
     kind: 'may',
     fence: ['mysql-1', 'mysql-2'],
@@ -29,7 +29,7 @@ test('an open primary is drained and fenced if a replica needs it as its guarant
   });
 });
 
-test('a refusal names the setting, the guarantor and the command', () => {
+test('a failover refused over unsynced writes names mysql.durability, the old primary to start, and --accept-loss', () => {
   assert.match(
     JSON.stringify(mayFence([gone(0), closed(1, RESTARTED), closed(2, RESTARTED)], undefined)),
     /mysql-1 and mysql-2 restarted.*mysql.durability: received.*Start mysql-0 .*failover --accept-loss/,

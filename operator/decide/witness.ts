@@ -17,7 +17,9 @@ export const isInItsMode = (status: MemberStatus): boolean =>
   status.durability === 'received' ? status.skipsSyncs : !mayHaveForgotten(status);
 
 /**
- * The members whose acknowledged writes are all stored somewhere within this group.
+ * Returns the members that can vouch for every write they acknowledged: either they cannot have
+ * lost any in a restart, or the primary that sent those writes (their guarantor) is also in the
+ * list.
  * @param counting members that count toward the quorum
  */
 export const witnessesAmong = (counting: Members): Members =>

@@ -12,7 +12,7 @@ export interface Applying {
   readonly tables: readonly string[];
   /** Rows changed so far. */
   readonly rows: number;
-  /** MySQL's estimate for an ALTER TABLE; null when it has none. */
+  /** MySQL's estimate of how much of an ALTER TABLE is done, in percent; null when it has none. */
   readonly percent: number | null;
   /** A human-readable summary of the other fields. */
   readonly text: string;
@@ -26,7 +26,8 @@ export function applyingIn(sample: Sample): Applying | null {
   const seconds = Math.floor(worker.seconds);
   const statement = statementKind(sample.sessions.find(({ id }) => id === session)?.sql ?? null);
   const tables = tablesWrittenBy(session, sample);
-  // DDL changes a few rows of the data dictionary, which says nothing about its progress.
+  // Report no row count for DDL: it changes a few rows of the data dictionary, which says nothing
+  // about its progress.
   const rows =
     statement !== null
       ? 0

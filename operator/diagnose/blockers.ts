@@ -61,7 +61,10 @@ const NO_SESSION = { session: null, waiting: 0, blocksApplier: false } as const;
 const isGlobalReadLock = ({ scope, type }: MetadataLock): boolean =>
   scope === 'GLOBAL' && type === 'SHARED';
 
-/** The sessions at the head of a queue, and those whose lock would stop the next write. */
+/**
+ * Finds the sessions whose locks make others wait or would block the next write, and that are not
+ * waiting for a lock themselves.
+ */
 function lockHolders(sample: MemberSample): readonly Suspect[] {
   const waits = waitsIn(sample);
   const waiters = new Set(waits.map(({ waiter }) => waiter));
@@ -100,7 +103,8 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
     ({ id, session }) =>
       session === holder && sample.rowLockWaits.some((wait) => wait.holder === id),
   );
-  // A worker that waits for another worker is ordinary lag.
+  // An applier worker that waits for another worker is ordinary lag, so it is not reported as
+  // blocked.
   const workers = sample.workers.map(({ session }) => session);
   const blocksApplier = !workers.includes(holder) && workers.some((worker) => queue.has(worker));
   // Track row locks by transaction, so that a session with many short transactions is not reported
@@ -175,7 +179,10 @@ function describe(id: number, { sessions, transactions }: Sample): string {
   return `session ${id} (${facts.join(', ')})`;
 }
 
-/** Commits are written in order: one that is large or unacknowledged holds up all later ones. */
+/**
+ * Reports slow commits, and names the largest. Commits are written in order, so one that is large
+ * or unacknowledged holds up all later ones.
+ */
 function stuckCommits(sample: MemberSample): readonly Suspect[] {
   const { committing, executed, sessions, transactions } = sample;
   if (committing === 0) return [];
@@ -194,7 +201,8 @@ function stuckCommits(sample: MemberSample): readonly Suspect[] {
         describe(largest.session, sample);
   return [
     {
-      // Any commit that finishes changes the key.
+      // The key includes the executed GTID set, so this is reported as a blocker only while no
+      // commit finishes.
       kind: 'commit',
       key: `commit ${executed}`,
       session: largest?.session ?? null,

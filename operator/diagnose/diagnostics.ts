@@ -146,7 +146,8 @@ export class Diagnostics {
     const own = this.#sampled.get(name);
     const [worker] = own?.sample.workers ?? [];
     if (own === undefined || worker === undefined || contains(executed, received)) return byHistory;
-    // The history begins when this operator starts. Commit timestamps reach back further.
+    // The recorded GTID history begins only when this operator starts, so also measure the lag from
+    // the commit timestamp of the transaction being applied.
     const source = this.#sampled.get(primary?.name ?? '') ?? own;
     const sourceNowMs = source.sample.now * 1000 + own.at - source.at;
     return Math.max(byHistory, sourceNowMs - worker.committedAt * 1000);

@@ -9,8 +9,8 @@ import type { Diagnosis } from './diagnosis.ts';
 const STEPS_SECONDS = 0.3;
 
 /**
- * Estimates how long writes would pause if the primary crashed now. One replica must apply its
- * backlog; the other only has to receive the epoch row.
+ * Estimates how long writes would pause if the primary crashed now. Only the smaller replica lag
+ * counts: the promoted replica must apply its backlog, while the other only has to receive.
  * @returns null without a primary, or if the other members could not replace it
  */
 export function expectedFailoverSeconds(

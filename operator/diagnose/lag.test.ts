@@ -20,7 +20,7 @@ test('the lag is the age of the oldest missing transaction, even after hours', (
   assert.equal(history.lagMs({ executed: new Map(), at: 10_000_000 }), 9_999_000);
 });
 
-test('pruning keeps the entries that the slowest member has not applied', () => {
+test("pruning the primary's GTID history keeps the entries that the slowest member has not applied", () => {
   const history = new PrimaryHistory();
   for (const second of [1, 2, 3]) history.record('mysql-0', position(second, second * 1000));
   history.prune([position(3, 0).executed, position(1, 0).executed]);

@@ -1,6 +1,9 @@
 import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../common/gtid/set.ts';
 
-/** Above this length, the history keeps every second entry. */
+/**
+ * When the history of the primary's positions exceeds this length, every other entry is dropped to
+ * limit memory use.
+ */
 const MOST_ENTRIES = 1000;
 
 /** A member's executed GTID set, and when it was read (ms, on the operator's monotonic clock). */
@@ -32,7 +35,10 @@ export class PrimaryHistory {
     this.#entries = this.#entries.filter((_, index) => index % 2 === 0);
   }
 
-  /** Drops the entries that all of these sets contain. */
+  /**
+   * Drops the history entries that every member has applied.
+   * @param sets the members' executed GTID sets
+   */
   prune(sets: readonly GtidSet[]): void {
     const applied = Math.min(...sets.map((set) => this.#appliedIn(set)));
     const needed = this.#entries.findIndex(({ transactions }) => transactions > applied);

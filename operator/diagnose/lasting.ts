@@ -2,7 +2,7 @@ import { rowLockKey, type Suspect } from './blockers.ts';
 import type { Transaction } from './sample.ts';
 
 /**
- * A suspect that lasts this long is reported as a blocker, ms. Normal locks and commits are
+ * A lock or commit is reported as blocking once it has lasted this long, ms. Normal ones are
  * shorter.
  */
 const LASTING_MS = 900;
@@ -14,8 +14,8 @@ const AT_ONCE: readonly Suspect['kind'][] = [
   'read-only',
 ];
 /**
- * How long a row lock's holder stays a suspect after the last wait, unless its transaction ends,
- * ms. A wait may time out within a second, well before the next one begins.
+ * How long a transaction that holds a row lock is still tracked after its last waiter has gone, ms.
+ * A lock wait may time out within a second, well before the next one begins.
  */
 const ROW_LOCK_MEMORY_MS = 30_000;
 
@@ -30,7 +30,10 @@ export class LastingSuspects {
   #tracked = new Map<string, Tracked>();
   #now = 0;
 
-  /** @param now the time on a monotonic clock, ms */
+  /**
+   * Records the possible blockers that a new sample shows.
+   * @param now the time on a monotonic clock, ms
+   */
   update(suspects: readonly Suspect[], open: readonly Transaction[], now: number): void {
     const before = this.#tracked;
     this.#now = now;
@@ -48,7 +51,7 @@ export class LastingSuspects {
     }
   }
 
-  /** Whether the last sample had any suspect. */
+  /** Whether the last sample showed any possible blocker. */
   get hasAny(): boolean {
     return this.#tracked.size > 0;
   }

@@ -12,7 +12,7 @@ export interface SessionInfo {
   /** Time since the session's statement began, or since the session became idle. */
   readonly seconds: number;
   readonly state: string | null;
-  /** The beginning of its statement. */
+  /** The beginning of the session's current statement. */
   readonly sql: string | null;
 }
 

@@ -67,7 +67,7 @@ afterEach(async () => {
   await healthy();
 });
 
-test('names the holder of the global read lock, and its remedy ends the session', async () => {
+test('the status names the session that holds the global read lock, and the suggested kill command ends it', async () => {
   const { threadId: session } = await root(primary, 'FLUSH TABLES WITH READ LOCK');
   const { decision } = await blockedBy('global-read-lock', session);
   assert.match(
@@ -99,7 +99,7 @@ test('refuses to kill an internal, unknown or invalid session', async () => {
   await own.query('SELECT 1');
 });
 
-test('names the holder of LOCK TABLES, without the control characters in a name', async () => {
+test('the status names the holder of LOCK TABLES, and masks control characters in the table name', async () => {
   const table = '`a\u001b[2Jb`';
   const { threadId } = await app(
     `CREATE TABLE ${table} (id INT PRIMARY KEY)`,
@@ -150,7 +150,7 @@ test('reports the holder of a row lock even after the waiter has timed out', asy
   assert.match(decision?.reason ?? '', /holds row locks in holdfast\.note$/);
 });
 
-test('an open transaction, a slow query and a wait in GET_LOCK block nothing', async () => {
+test('an open transaction, a slow query and a wait in GET_LOCK are not reported as blocking writes', async () => {
   await app('BEGIN', "UPDATE note SET text = 'open'", "SELECT GET_LOCK('job', 0)");
   const waited = inBackground(await app(), "SELECT GET_LOCK('job', 3)");
   await app('SELECT SLEEP(3) FROM note');
@@ -296,7 +296,7 @@ test('reports that read_only is on while the operator is paused', async () => {
 
 test("shows a member's errant mark in the status and metrics", async () => {
   const [errant = ''] = replicas;
-  // A running operator repairs a marked member at once.
+  // Pause the operator, or it would repair the member as soon as it is marked as errant.
   await client.order('/pause');
   const { serverUuid } = memberIn(await client.status(), errant);
   await root(
@@ -311,7 +311,8 @@ test("shows a member's errant mark in the status and metrics", async () => {
 });
 
 test("reports the replicas' progress when the primary fails while they apply a transaction", async () => {
-  // A failover ends no session of this account, so both appliers stop after 900 rows.
+  // Lock a table so that both appliers block after 900 rows. The lock uses the operator's account,
+  // whose sessions a failover does not kill.
   for (const replica of replicas) {
     await kept(cluster.member(replica).connect('operator'), 'LOCK TABLES holdfast.note READ');
   }

@@ -90,7 +90,8 @@ function replicaNotes(
   if (diagnosis === undefined || status === undefined) return [];
   const { lagSeconds, applying } = diagnosis;
   const left = count(subtract(status.received, status.executed));
-  // A transaction of a few seconds is ordinary work, unless something else waits for it.
+  // Mention the transaction being applied only if the replica lags or the cluster is unhealthy.
+  // Otherwise a few seconds are normal.
   const isNotable = left > 0 && (!isHealthy || isBehind(diagnosis));
   const facts = [
     ...(status.isMarkedErrant ? ['is marked errant'] : []),

@@ -9,7 +9,10 @@ import {
   type Worker,
 } from './sample.ts';
 
-/* These statements read no user table, so no user's lock can block them. */
+/*
+ * Queries a member's sessions, locks and applier workers, to diagnose blocked writes. The queries
+ * read no user table, so no user's lock can block them.
+ */
 
 const DEADLINE_MS = 5000;
 /**
@@ -25,7 +28,10 @@ const list = (values: Readonly<Record<string, string>>, from: string): string =>
   `COALESCE((SELECT JSON_ARRAYAGG(${object(values)}) FROM ${from}), JSON_ARRAY())`;
 const oneOf = (texts: readonly string[]): string => `('${texts.join("', '")}')`;
 
-/** The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk. */
+/**
+ * Used instead of INFORMATION_SCHEMA.PROCESSLIST, which needs a temporary table and so fails on a
+ * full disk.
+ */
 const PROCESSES = 'performance_schema.processlist';
 const THREADS = 'performance_schema.threads';
 /** Excludes GET_LOCK and other advisory locks, because applications normally wait for those. */
@@ -95,7 +101,7 @@ const ACTIVITY = `SELECT ${object({
     {
       id: 'CAST(trx_id AS CHAR)',
       session: 'trx_mysql_thread_id',
-      // This table has its times in the time zone of the system.
+      // INNODB_TRX reports times in the system time zone, so NOW() is converted to it.
       seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
       rowsModified: 'trx_rows_modified',
     },

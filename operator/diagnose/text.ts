@@ -1,6 +1,9 @@
 /* Sanitizes text for `/status`, which needs no authentication and is printed in terminals. */
 
-/** A name that a user chose, without control and formatting characters. */
+/**
+ * Makes a user-chosen name safe to print: replaces control and formatting characters with `?`, and
+ * truncates it.
+ */
 export const printable = (text: string, longest = 130): string =>
   text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '?').slice(0, longest);
 
@@ -29,6 +32,9 @@ export function statementKind(sql: string | null): string | null {
 export const counted = (count: number, noun: string): string =>
   `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 
-/** A command line that works on both platforms. */
+/**
+ * Formats a holdfast command for a message to the administrator, with a note on how to run it on
+ * Kubernetes.
+ */
 export const command = (words: string): string =>
   `npx holdfast ${words} (on Kubernetes with --target kubernetes)`;

@@ -35,7 +35,10 @@ export const waitsIn = (activity: Activity): readonly Wait[] => [
   ...rowLockWaits(activity),
 ];
 
-/** A request waits for granted locks, or else in the queue behind a stronger request. */
+/**
+ * Finds the sessions that each pending metadata lock waits for: the holders of conflicting locks,
+ * or else the conflicting requests in the queue.
+ */
 function metadataLockWaits(activity: Activity): readonly Wait[] {
   const { locks } = activity;
   return locks
@@ -68,8 +71,8 @@ function holderOf({ session, type }: MetadataLock, { sessions, transactions }: A
 }
 
 /**
- * After FLUSH TABLES, a table cannot be opened until the older statements on it have ended. That
- * wait is in no lock table, and it lasts even when the FLUSH is killed.
+ * Finds the sessions in "Waiting for table flush", and the older statements that they wait for.
+ * That wait is in no lock table, and it lasts even when the FLUSH TABLES is killed.
  */
 function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
   const waiting = sessions.filter(({ state }) => state === 'Waiting for table flush');
@@ -84,7 +87,8 @@ function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
         .map(({ id }) => id),
     );
     const own = tables.filter(({ session }) => session === waiter.id);
-    // The FLUSH itself has no lock on a table, and waits for all of them.
+    // A waiter without table locks is the FLUSH statement itself, which waits for every table in
+    // use.
     const isInTheWay = (lock: MetadataLock): boolean =>
       own.length === 0 || own.some((one) => areRivals(one, lock));
     return tables

@@ -73,24 +73,38 @@ test('two operators fill an empty Secret with the same passwords', LIMIT, async 
   assert.equal(first.passwords.operator.length, 32);
 });
 
-test('a Secret that kubectl applied exposes no password, and survives pruning', LIMIT, async () => {
-  const data = await readData(secretPath());
-  const { name } = namespace;
-  const metadata = { name: 'holdfast-passwords', labels: { applied: 'yes' } };
-  kubectl(['-n', name, 'apply', '-f', '-'], [{ apiVersion: 'v1', kind: 'Secret', metadata, data }]);
-  const annotations = (): string =>
-    kubectl(['-n', name, 'get', 'secret', metadata.name, '-o', 'jsonpath={.metadata.annotations}'])
-      .out;
-  assert.ok(annotations().includes(data['root'] ?? 'no password'));
-  await hostNamed('operator-a');
-  assert.deepEqual(
-    Object.values(data).filter((value) => annotations().includes(value)),
-    [],
-  );
-  const other = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { ...metadata, name: 'other' } };
-  kubectl(['-n', name, 'apply', '--prune', '-l', 'applied=yes', '-f', '-'], [other]);
-  assert.deepEqual(await readData(secretPath()), data);
-});
+test(
+  'the operator removes passwords from the annotations of a Secret that kubectl applied, and protects it from pruning',
+  LIMIT,
+  async () => {
+    const data = await readData(secretPath());
+    const { name } = namespace;
+    const metadata = { name: 'holdfast-passwords', labels: { applied: 'yes' } };
+    kubectl(
+      ['-n', name, 'apply', '-f', '-'],
+      [{ apiVersion: 'v1', kind: 'Secret', metadata, data }],
+    );
+    const annotations = (): string =>
+      kubectl([
+        '-n',
+        name,
+        'get',
+        'secret',
+        metadata.name,
+        '-o',
+        'jsonpath={.metadata.annotations}',
+      ]).out;
+    assert.ok(annotations().includes(data['root'] ?? 'no password'));
+    await hostNamed('operator-a');
+    assert.deepEqual(
+      Object.values(data).filter((value) => annotations().includes(value)),
+      [],
+    );
+    const other = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { ...metadata, name: 'other' } };
+    kubectl(['-n', name, 'apply', '--prune', '-l', 'applied=yes', '-f', '-'], [other]);
+    assert.deepEqual(await readData(secretPath()), data);
+  },
+);
 
 test(
   'once the cluster has data, a deleted Secret is restored but never regenerated',
@@ -116,20 +130,24 @@ test('a deleted certificate is reissued by the same CA', LIMIT, async () => {
   assert.deepEqual(await keeper.keep(), { ca, changed: true });
 });
 
-test('the initialized marker survives the deletion of its ConfigMap', LIMIT, async () => {
-  const { api, paths } = namespace;
-  await makeClaim('data-mysql-0', 'mysql');
-  const state = new State(account, paths);
-  assert.equal(state.initialized, true);
-  assert.equal(await state.load(), false);
-  await state.markInitialized();
-  assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
-  await api.call({ verb: 'delete', path: paths.configMaps('holdfast-state') });
-  const later = new State(account, paths);
-  assert.equal(await later.load(), true);
-  await later.keepMark();
-  assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
-});
+test(
+  "the cluster is still known to be initialized after the operator's ConfigMap is deleted",
+  LIMIT,
+  async () => {
+    const { api, paths } = namespace;
+    await makeClaim('data-mysql-0', 'mysql');
+    const state = new State(account, paths);
+    assert.equal(state.initialized, true);
+    assert.equal(await state.load(), false);
+    await state.markInitialized();
+    assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
+    await api.call({ verb: 'delete', path: paths.configMaps('holdfast-state') });
+    const later = new State(account, paths);
+    assert.equal(await later.load(), true);
+    await later.keepMark();
+    assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
+  },
+);
 
 test(
   "the operator's Role permits scaling, taking pods out of service and creating Events",
@@ -212,15 +230,23 @@ test('a pause applies to all operators, including one that starts later', LIMIT,
   await waitFor('all to act again', arePaused(false), STRICT);
 });
 
-test('a pod whose node never comes back is replaced with its claim', LIMIT, async () => {
-  await makeClaim('data-redis-9', 'redis');
-  await namespace.pod('redis-9', { 'app.kubernetes.io/component': 'redis' });
-  const pod = await namespace.get('pods', 'redis-9');
-  pod.spec.volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-redis-9' } }];
-  await replacePod(account, namespace.paths, pod);
-  await waitFor('no pod', async () => !(await namespace.find('pods', 'redis-9')), STRICT);
-  await waitFor('no claim', async () => !(await namespace.find('claims', 'data-redis-9')), STRICT);
-});
+test(
+  'replacing a pod on a permanently lost node deletes both the pod and its volume claim',
+  LIMIT,
+  async () => {
+    await makeClaim('data-redis-9', 'redis');
+    await namespace.pod('redis-9', { 'app.kubernetes.io/component': 'redis' });
+    const pod = await namespace.get('pods', 'redis-9');
+    pod.spec.volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-redis-9' } }];
+    await replacePod(account, namespace.paths, pod);
+    await waitFor('no pod', async () => !(await namespace.find('pods', 'redis-9')), STRICT);
+    await waitFor(
+      'no claim',
+      async () => !(await namespace.find('claims', 'data-redis-9')),
+      STRICT,
+    );
+  },
+);
 
 async function makeClaim(name: string, component: string): Promise<void> {
   const labels = { 'app.kubernetes.io/name': 'holdfast', 'app.kubernetes.io/component': component };

@@ -18,7 +18,7 @@ const EARLY_DAYS = 180;
 const DAY_MS = 86_400_000;
 const { ca, caKey } = CERTIFICATE_SECRET;
 
-/** The names that each server's certificate must have. */
+/** The DNS names that each server's certificate must include. */
 export type Names = Partial<Readonly<Record<CertifiedServer, readonly string[]>>>;
 
 /**

@@ -24,26 +24,26 @@ test('a new workload is scaled to its configured replica count', () => {
   });
 });
 
-test('a replica count from kubectl scale is kept until the setting changes', () => {
+test('a replica count set with kubectl scale is kept while the configured count is unchanged', () => {
   assert.deepEqual(planCount(web('3', 5), {}), { entries });
   assert.equal(planCount(web('3', 5), entries), undefined);
   assert.equal(planCount(web('3', 1), entries), undefined);
   assert.equal(changedSetting(web('3', 5), entries), undefined);
 });
 
-test('a changed setting is left to the reconciler, unless it turns the workload on or off', () => {
+test('the operator leaves a changed replica count to the maintenance reconciler, unless it changes from or to 0', () => {
   assert.equal(planCount(web('4', 5), entries), undefined);
   assert.equal(changedSetting(web('4', 5), entries), 4);
   assert.equal(planCount(web('3'), { ...entries, 'web-setting': '0' })?.replicas, 3);
   assert.equal(planCount(web('0', 3), entries)?.replicas, 0);
 });
 
-test('a workload that 0.1.0 or 0.2.0 has scaled keeps its count', () => {
+test('a workload that release 0.1.0 or 0.2.0 has scaled keeps its replica count', () => {
   assert.deepEqual(planCount(web('3', 1, { 'holdfast/scaled': 'yes' }), {}), { entries });
   assert.deepEqual(planCount(web('3'), { 'web-scaled': 'u1' }), { entries });
 });
 
-test('a workload without a valid setting is left alone', () => {
+test('a workload without a valid initial-replicas annotation is not scaled', () => {
   for (const setting of [undefined, '', '-1', 'many'])
     assert.equal(planCount(web(setting), {}), undefined);
 });

@@ -23,7 +23,7 @@ export interface Scalable {
   };
 }
 
-/** The StatefulSets of the cache. */
+/** The Redis and Sentinel StatefulSets. */
 export type RedisSets = Readonly<Record<'redis' | 'sentinel', Scalable>>;
 
 /** The number of pods that a workload is meant to have. */

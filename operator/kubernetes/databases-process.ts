@@ -1,2 +1,3 @@
-// The manifests of release 0.3.0 start this path. The operator does not load it.
+// A compatibility entry point: the manifests of release 0.3.0 start the sidecar by this path. The
+// operator itself does not load it.
 await import('../../platform/kubernetes/sidecar-process.ts');

@@ -4,7 +4,10 @@ import { replicasOf, type RedisSets } from './counts.ts';
 import type { Pods } from './pods.ts';
 import type { Entries, State } from './state.ts';
 
-/** A changed annotation makes kubelet update a pod's volumes at once, not within a minute. */
+/**
+ * An annotation that is updated on the web pods when the Redis addresses change. That makes kubelet
+ * refresh their ConfigMap volume at once, instead of within a minute.
+ */
 const CHANGED_AT = 'holdfast/redis-changed-at';
 
 /**

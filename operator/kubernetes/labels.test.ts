@@ -37,7 +37,7 @@ test('leaves role labels unchanged while no primary is serving', () => {
   });
 });
 
-test('a silent replica keeps its role and is out of service', () => {
+test('an unresponsive replica keeps its role label, but is labeled as out of service', () => {
   const members = [probed('mysql-0'), probed('mysql-1'), probed('mysql-2', { silentMs: 2000 })];
   const labels = memberLabels(
     cluster([primary(0), member(1), member(2, { contact: { kind: 'silent', forMs: 2000 } })]),
@@ -46,7 +46,7 @@ test('a silent replica keeps its role and is out of service', () => {
   assert.deepEqual(labels.get('mysql-2'), { [SERVICE]: 'no' });
 });
 
-test('a terminating web pod is taken out of service, but a terminating edge pod is not', () => {
+test('a terminating web pod is taken out of service, but a terminating edge (nginx) pod is not', () => {
   const layer = [probed('a'), probed('b', { leaving: true })];
   assert.deepEqual(
     [layerLabels(layer, 'are withdrawn').get('b'), layerLabels(layer, 'stay').get('b')],
@@ -139,5 +139,6 @@ const cases: readonly (readonly [
 ];
 
 for (const [title, layer, expected] of cases) {
-  test(`withdrawn pods: ${title}`, () => assert.deepEqual([...withdrawnPods(layer)], expected));
+  test(`taking unresponsive pods out of service: ${title}`, () =>
+    assert.deepEqual([...withdrawnPods(layer)], expected));
 }

@@ -50,7 +50,7 @@ export interface LeaseRenewerOptions {
   /** This operator's unique holder identity. */
   readonly me: string;
   readonly clock: Clock;
-  /** Whether this operator holds the members' locks. */
+  /** Whether this is the active operator, which holds the leader election locks in MySQL. */
   readonly acts: () => boolean;
   /** Called when this operator has taken the lease. */
   readonly taken: () => void;
@@ -141,7 +141,8 @@ export class LeaseRenewer {
       (lease) => lease && recordOf(lease),
       () => undefined,
     );
-    // This operator may have renewed it in the meantime.
+    // Also accept the latest known version, because this operator may have renewed the lease during
+    // the read.
     const isUnchanged = read?.version === before || read?.version === this.#state.record?.version;
     return read?.holder === me && isUnchanged && mayEndSessions(this.#state, clock.now());
   }
@@ -203,7 +204,8 @@ export class LeaseRenewer {
     const { api, clock } = this.#options;
     const sentAt = clock.now();
     const lease = await api.call<Lease>(call);
-    // A fast read does not show that a write, which waits for etcd's disk, will be fast.
+    // Return to the short timeout after a fast response. A fast read counts only on a standby,
+    // because it does not show that a write, which waits for etcd's disk, will be fast.
     if (clock.now() - sentAt < DEADLINE_MS / 2 && (call.verb !== 'get' || this.heldByAnother))
       this.#timeoutMs = DEADLINE_MS;
     return lease;

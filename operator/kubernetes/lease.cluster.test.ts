@@ -69,47 +69,51 @@ test('the active operator takes a free lease before the standby', LIMIT, async (
   assert.equal(held(a, b), 'no,yes');
 });
 
-test('a holder that is cut off gives up before another takes the lease', LIMIT, async (t) => {
-  const proxy = await cuttableApi();
-  const first = candidate('cut-off', 'a', proxy.api);
-  await waitFor('the first to hold it', () => first.keeper.held, STRICT);
-  first.acts = true;
-  const second = candidate('cut-off', 'b');
-  t.after(async () => {
-    proxy.mend();
-    await Promise.all([first.keeper.release(), second.keeper.release()]);
-    await proxy.close();
-  });
-  await waitFor('the second to see it', () => second.keeper.heldByAnother, STRICT);
-  proxy.silence();
-  const from = performance.now();
-  let bothHeld = false;
-  await waitFor(
-    'the second to hold it',
-    () => {
-      bothHeld ||= first.keeper.held && second.keeper.held;
-      return second.keeper.held;
-    },
-    STRICT,
-  );
-  const took = performance.now() - from;
-  assert.equal(bothHeld, false);
-  assert.ok(took > 2400, `${took} ms`);
-  t.diagnostic(`taken after ${Math.round(took)} ms`);
-  assert.deepEqual(
-    [await first.keeper.mayTakeLocks(), await second.keeper.mayTakeLocks()],
-    [false, true],
-  );
-  second.acts = true;
-  await waitFor(
-    'the right to end with the first act',
-    async () => !(await second.keeper.mayTakeLocks()),
-    STRICT,
-  );
-});
+test(
+  'an operator that is cut off from the API server stops using its lease before another operator takes it',
+  LIMIT,
+  async (t) => {
+    const proxy = await cuttableApi();
+    const first = candidate('cut-off', 'a', proxy.api);
+    await waitFor('the first to hold it', () => first.keeper.held, STRICT);
+    first.acts = true;
+    const second = candidate('cut-off', 'b');
+    t.after(async () => {
+      proxy.mend();
+      await Promise.all([first.keeper.release(), second.keeper.release()]);
+      await proxy.close();
+    });
+    await waitFor('the second to see it', () => second.keeper.heldByAnother, STRICT);
+    proxy.silence();
+    const from = performance.now();
+    let bothHeld = false;
+    await waitFor(
+      'the second to hold it',
+      () => {
+        bothHeld ||= first.keeper.held && second.keeper.held;
+        return second.keeper.held;
+      },
+      STRICT,
+    );
+    const took = performance.now() - from;
+    assert.equal(bothHeld, false);
+    assert.ok(took > 2400, `${took} ms`);
+    t.diagnostic(`taken after ${Math.round(took)} ms`);
+    assert.deepEqual(
+      [await first.keeper.mayTakeLocks(), await second.keeper.mayTakeLocks()],
+      [false, true],
+    );
+    second.acts = true;
+    await waitFor(
+      'the right to end with the first act',
+      async () => !(await second.keeper.mayTakeLocks()),
+      STRICT,
+    );
+  },
+);
 
 test(
-  'an operator may not kill sessions after its lease was given to another holder',
+  "an operator may not kill another operator's MySQL sessions once the lease has a different holder",
   LIMIT,
   async (t) => {
     const only = candidate('changed', 'a');

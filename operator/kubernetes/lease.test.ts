@@ -41,7 +41,7 @@ test("another operator's lease expires three seconds after its last change", () 
   );
 });
 
-test('an operator that has just started waits three seconds for another holder', () => {
+test('a newly started operator waits three seconds before it takes a lease that names another holder', () => {
   const state = { ...standing(0), seenAt: 2999 };
   assert.equal(nextStep(state, 2999), 'wait');
   assert.equal(nextStep({ ...state, seenAt: 3000 }, 3000), 'take');
@@ -67,7 +67,7 @@ test('a standby waits briefly before taking a free lease, but the active operato
   assert.equal(nextStep(acting(free, 'acts', 101), 101), 'take');
 });
 
-test('a holder that cannot act gives the lease back after five seconds', () => {
+test('a lease holder that cannot get the leader election locks in MySQL releases the lease after five seconds', () => {
   const idle = acting(holding(0), 'stands by', 0);
   assert.equal(nextStep(renewed(idle, ours('2'), 4900), 5000), 'give back');
   const rested = { ...givenBack(idle, { holder: '', version: '3' }, 5000), seenAt: 6499 };
@@ -85,7 +85,7 @@ test('a holder that was frozen retakes the lease only if no other operator has t
   assert.equal(nextStep(seen(slept, ours('1'), 60_000), 60_001), 'take');
 });
 
-test("only a holder that has not been active yet may kill another operator's sessions", () => {
+test("a lease holder may kill another operator's MySQL sessions only if it has not been the active operator since it took the lease", () => {
   assert.equal(mayEndSessions(holding(0), 100), true);
   assert.equal(mayEndSessions(acting(holding(0), 'acts', 50), 100), false);
   const lostItsLocks = acting(acting(holding(0), 'acts', 50), 'stands by', 60);

@@ -15,7 +15,9 @@ export const LEASE_MS = {
    * How long a standby waits before taking a free lease, so that the active operator gets it first.
    */
   grace: 300,
-  /** A holder that cannot get the members' locks releases the lease after this long. */
+  /**
+   * A holder that cannot get the leader election locks in MySQL releases the lease after this long.
+   */
   idle: 5000,
   /** How long an operator waits after releasing the lease before it takes it again. */
   rest: 1500,
@@ -44,9 +46,12 @@ export interface LeaseState {
   readonly seenAt: number;
   /** When the last successful renewal was sent; undefined when this operator is not the holder. */
   readonly renewedAt: number | undefined;
-  /** Whether this operator has held the members' locks since it took the lease. */
+  /**
+   * Whether this operator has been active (held the leader election locks in MySQL) since it took
+   * the lease.
+   */
   readonly acted: boolean;
-  /** When this operator went on standby; undefined while it holds the members' locks. */
+  /** When this operator went on standby; undefined while it is the active one. */
   readonly idleSince: number | undefined;
   /** Until this time, the operator does not take the lease unless it is the active one. */
   readonly restUntil: number;

@@ -12,7 +12,10 @@ export const USAGE = `Usage: node operator/kubernetes/order.ts COMMAND, in the p
   failover [--accept-loss PLAN]  show what a forced failover would lose; with PLAN, perform it
 `;
 
-/** @returns the API path and the JSON body, or undefined if the arguments are invalid */
+/**
+ * Translates a command line of release 0.1.0 into a request to the operator.
+ * @returns the API path and the JSON body, or undefined if the arguments are invalid
+ */
 export function requestFor(
   args: readonly string[],
 ): readonly [path: string, body?: string] | undefined {

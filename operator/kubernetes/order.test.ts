@@ -44,34 +44,38 @@ test(
   },
 );
 
-test('accepts the commands of 0.1.0, with their output and exit codes', LIMIT, async (t) => {
-  const server = createServer((request, response) => {
-    void text(request).then((body) => {
-      const received = `${request.method} ${request.url} ${body}`.trim();
-      if (body.includes('mysql-9')) response.statusCode = 409;
-      const isOffer = received === 'POST /failover';
-      const json = request.url === '/status' ? { epoch: 3 } : { text: received };
-      response.end(JSON.stringify(isOffer ? { ...json, plan: 'p1' } : json));
+test(
+  'accepts the command syntax of release 0.1.0, with the same output and exit codes',
+  LIMIT,
+  async (t) => {
+    const server = createServer((request, response) => {
+      void text(request).then((body) => {
+        const received = `${request.method} ${request.url} ${body}`.trim();
+        if (body.includes('mysql-9')) response.statusCode = 409;
+        const isOffer = received === 'POST /failover';
+        const json = request.url === '/status' ? { epoch: 3 } : { text: received };
+        response.end(JSON.stringify(isOffer ? { ...json, plan: 'p1' } : json));
+      });
     });
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  const { port } = server.address() as AddressInfo;
-  const env = { MYSQL_OPERATOR_PASSWORD: 'x', OPERATOR_PORT: String(port) };
-  for (const [command, code, stdout] of [
-    ['status', 0, '{\n  "epoch": 3\n}\n'],
-    ['switchover mysql-9', 1, 'POST /switchover {"to":"mysql-9"}\n'],
-    ['failover', 0, 'POST /failover\nPLAN p1\n'],
-    ['pause now', 2, ''],
-  ] as const) {
-    const main = join(import.meta.dirname, 'order.ts');
-    const ended = await startCli(command.split(' '), env, main).ended;
-    assert.deepEqual([ended.code, ended.stdout], [code, stdout], command);
-    assert.match(ended.stderr, code === 2 ? /^Usage: / : /^Warning: .+ is deprecated/);
-  }
-});
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => server.close());
+    const { port } = server.address() as AddressInfo;
+    const env = { MYSQL_OPERATOR_PASSWORD: 'x', OPERATOR_PORT: String(port) };
+    for (const [command, code, stdout] of [
+      ['status', 0, '{\n  "epoch": 3\n}\n'],
+      ['switchover mysql-9', 1, 'POST /switchover {"to":"mysql-9"}\n'],
+      ['failover', 0, 'POST /failover\nPLAN p1\n'],
+      ['pause now', 2, ''],
+    ] as const) {
+      const main = join(import.meta.dirname, 'order.ts');
+      const ended = await startCli(command.split(' '), env, main).ended;
+      assert.deepEqual([ended.code, ended.stdout], [code, stdout], command);
+      assert.match(ended.stderr, code === 2 ? /^Usage: / : /^Warning: .+ is deprecated/);
+    }
+  },
+);
 
-test('translates the commands of 0.1.0 to requests', () => {
+test('translates the command syntax of release 0.1.0 to operator API requests', () => {
   for (const [command, request] of [
     ['switchover', ['/switchover', '{}']],
     ['pause', ['/pause']],

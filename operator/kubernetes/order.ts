@@ -25,7 +25,11 @@ async function password(): Promise<string> {
   return (await readSecret(new Api(defaultKubeConfig()), path))?.values[USERS.operator] ?? '';
 }
 
-/** @param format turns the JSON response into the output */
+/**
+ * Sends a request to the operator in this pod, prints the response, and returns whether it
+ * succeeded.
+ * @param format turns the JSON response into the output
+ */
 async function send(
   path: string,
   body?: string,

@@ -9,7 +9,7 @@ const PROTECTED = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
 };
 
-test('protects a Secret from pruning, once', () => {
+test('patches a Secret so that deployment tools do not prune it, unless it is already protected', () => {
   const labels = { 'applyset.kubernetes.io/part-of': 'applyset-1' };
   assert.deepEqual(planOwnership({ values, annotations: {}, labels }), {
     metadata: { annotations: PROTECTED, labels: { 'applyset.kubernetes.io/part-of': null } },

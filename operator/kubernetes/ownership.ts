@@ -3,12 +3,15 @@ import type { Api, Body, Paths } from '../../common/kubernetes-client/api.ts';
 import { readSecret, type FoundSecret } from './secret.ts';
 
 /*
- * The operator's Secrets are in no manifest. But release 0.2.0 had one of them there, and an
- * administrator may restore a copy with `kubectl apply`. Both leave metadata that exposes the
- * values, or that makes a deployment tool prune the Secret.
+ * Cleans up the metadata of the operator's Secrets. They are in no manifest, but release 0.2.0 had
+ * one there, and an administrator may restore a copy with `kubectl apply`. Both leave metadata that
+ * exposes the values, or that makes a deployment tool prune the Secret.
  */
 
-/** `kubectl apply --prune --applyset` deletes only objects that have this label. */
+/**
+ * This label is removed from the Secrets, because `kubectl apply --prune --applyset` deletes only
+ * objects that have it.
+ */
 const APPLY_SET = 'applyset.kubernetes.io/part-of';
 
 /** Annotations that keep Flux and Argo CD from pruning an object that they once applied. */

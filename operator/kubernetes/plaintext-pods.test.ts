@@ -28,14 +28,14 @@ const web = podOf('web');
 const operator = podOf('operator');
 const ALL = [mysql, mysql, mysql, web, operator, podOf('edge')];
 
-test('only a member without a certificate allows plaintext', () => {
+test('plaintext connections are allowed only if a MySQL pod has no certificate', () => {
   assert.equal(hasPlaintextMember([]), false);
   assert.equal(hasPlaintextMember(ALL), false);
   assert.equal(hasPlaintextMember([old(web)]), false);
   assert.equal(hasPlaintextMember([mysql, old(mysql)]), true);
 });
 
-test('the upgrade ends when all members are ready with TLS, and no old client runs', () => {
+test('the upgrade to TLS is complete when all MySQL pods are ready with certificates, and no client pod without TLS runs', () => {
   assert.equal(allUseTls(ALL), true);
   assert.equal(allUseTls(ALL.slice(1)), false);
   assert.equal(allUseTls([old(mysql), ...ALL.slice(1)]), false);

@@ -30,7 +30,7 @@ const member = (
   },
 });
 
-test('a pod that is being deleted is leaving', () => {
+test('a member is reported as leaving (about to stop) while its pod is being deleted', () => {
   const pods = new Pods();
   pods.apply('ADDED', member('mysql-0', { runs: true }));
   assert.equal(pods.notice('mysql-0').leaving, false);
@@ -49,14 +49,14 @@ test('after a force deletion, a member is leaving until mysqld runs in the repla
   assert.equal(pods.notice('mysql-0').leaving, false);
 });
 
-test('a new list detects a pod deletion that the watch missed', () => {
+test('listing the pods again detects a deletion that the watch missed', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0', { runs: true }), member('mysql-1', { runs: true })]);
   pods.replace([member('mysql-1', { runs: true })]);
   assert.deepEqual([pods.notice('mysql-0').leaving, pods.notice('mysql-1').leaving], [true, false]);
 });
 
-test('a member that starts is not leaving', () => {
+test('a member whose mysqld is starting or restarting is not reported as leaving (about to stop)', () => {
   const pods = new Pods();
   pods.apply('ADDED', member('mysql-0', { phase: 'Pending' }));
   assert.equal(pods.notice('mysql-0').leaving, false);
@@ -65,14 +65,14 @@ test('a member that starts is not leaving', () => {
   assert.equal(pods.notice('mysql-0').leaving, false);
 });
 
-test('an evicted pod is leaving', () => {
+test('a member whose pod was evicted is reported as leaving (about to stop)', () => {
   const pods = new Pods();
   pods.apply('ADDED', member('mysql-0', { runs: true }));
   pods.apply('MODIFIED', member('mysql-0', { phase: 'Failed' }));
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('a member of an older revision is outdated, unless it depends on DNS', () => {
+test('a pod of an older StatefulSet revision is reported as outdated, unless it is from release 0.2.0 and has no hosts file', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0'), member('mysql-2', { revision: 'r2' })]);
   assert.equal(pods.notice('mysql-0').outdated, false);

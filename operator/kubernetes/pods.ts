@@ -8,9 +8,9 @@ export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 const ENDED = new Set(['Failed', 'Succeeded']);
 
 /**
- * Pods of release 0.2.0 have no hosts file, so a DNS cache can hide a replaced member from them.
- * They do not count as outdated, so that a rollout first promotes the lowest ordinal, whose address
- * has not changed yet.
+ * Whether a pod resolves the other members through a hosts file. Pods of release 0.2.0 use DNS,
+ * whose cache can keep a replaced member's old address. They are not reported as outdated, so that
+ * a rollout first promotes the lowest ordinal, whose address has not changed yet.
  */
 const hasHostsFile = (pod: Pod | undefined): boolean =>
   pod?.spec.initContainers?.some(({ name }) => name === 'hosts') === true;

@@ -69,7 +69,10 @@ export class Publisher {
     this.#reconciler.round();
   }
 
-  /** Polls the initialized marker. A standby must know about the bootstrap before it takes over. */
+  /**
+   * Polls the marker that records that the cluster was initialized, so that a standby operator
+   * knows about the bootstrap before it takes over.
+   */
   #readMark(): void {
     const { state, clock } = this.#options;
     if (state.isMarked || clock.now() - this.#markReadAt < MARK_MS) return;

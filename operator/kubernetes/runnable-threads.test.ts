@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { estimateRunnableThreads } from './runnable-threads.ts';
 
-test('assumes that all sessions are runnable for a limited time, and only while the port accepts connections', async () => {
+test('assumes that an unresponsive mysqld is busy with all its sessions, for a limited time and only while its port accepts connections', async () => {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server.unref(), 'listening');
   const { port } = server.address() as AddressInfo;

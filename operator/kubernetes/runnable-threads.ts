@@ -4,7 +4,10 @@ import type { SilentMember } from '../ports.ts';
 
 /** How long one runnable thread can keep another from a CPU, also under a CPU limit. */
 const TIME_SLICE_MS = 10;
-/** Bounds the delay of a failover if mysqld is frozen after all. */
+/**
+ * The longest that an unresponsive mysqld is assumed to be merely busy. This bounds the delay of a
+ * failover if it is actually frozen.
+ */
 const MAX_SILENCE_MS = 6000;
 const CONNECT_MS = 500;
 

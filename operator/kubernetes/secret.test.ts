@@ -7,7 +7,7 @@ const whole = (value: string): Passwords =>
   Object.fromEntries(SECRET_KEYS.map((key) => [key, value]));
 const make = (): string => 'made';
 
-test('there is a password for each account and purpose', () => {
+test('the Secret has a key for each MySQL account, each Redis account, and cookies', () => {
   assert.deepEqual(SECRET_KEYS, [
     'holdfast_operator',
     'holdfast_replication',
@@ -74,7 +74,7 @@ test('generates a password that a newer release has added, even if the cluster h
   });
 });
 
-test('restores known passwords when the cluster has data', () => {
+test('refills an empty Secret with the passwords that the operator remembers, when the cluster has data', () => {
   assert.deepEqual(planSecret({ stored: {}, known: whole('kept'), hasData: true }, make), {
     kind: 'fill',
     add: whole('kept'),

@@ -66,7 +66,8 @@ export class SentinelReconciler {
     if (this.#run?.key === key && (!this.#run.isDone || isRecorded)) return;
     this.#run?.stop.abort();
     this.#run = undefined;
-    // A Sentinel would rediscover a removed peer that still runs.
+    // Wait until scaling has finished, because a Sentinel would rediscover a removed peer that
+    // still runs.
     if (replicasOf(sets.sentinel) === 0 || !both.every(isSettled)) return;
     const run = { key, stop: new AbortController(), isDone: false };
     this.#run = run;
@@ -77,7 +78,7 @@ export class SentinelReconciler {
       })
       .catch((error: unknown) => {
         if (!run.stop.signal.aborted) log.warn((error as Error).message);
-        // The next round retries.
+        // Forget the failed run, so that the next reconciliation round retries it.
         if (this.#run === run) this.#run = undefined;
       });
   }

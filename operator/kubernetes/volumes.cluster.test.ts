@@ -127,7 +127,7 @@ test('reports once that the StorageClass cannot expand a claim', async () => {
   assert.match(requests(), /data-mysql-0=2Gi/);
 });
 
-test('expands the smaller bound claims once the class allows it, and no others', async () => {
+test('expands only the bound volume claims below the configured size, once the StorageClass allows expansion', async () => {
   apply(storageClass(true), statefulSet('backup', '10Gi'));
   // Retry, because the admission plugin reads StorageClasses from a cache.
   for (

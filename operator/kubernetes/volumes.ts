@@ -45,7 +45,10 @@ export class VolumeExpander {
     this.#journal = journal;
   }
 
-  /** @throws ApiError, except for a refusal, which becomes an event */
+  /**
+   * Raises each bound claim that is smaller than `storage.growTo` to that size.
+   * @throws ApiError, unless the API server refuses the expansion, which is logged as an event
+   */
   async expand(): Promise<void> {
     const { api, paths } = this.#parts;
     for (const [workload, names] of Object.entries(EXPANDABLE_CLAIMS)) {

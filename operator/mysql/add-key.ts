@@ -3,7 +3,10 @@ export interface Column {
   /** The quoted column name. */
   readonly name: string;
   readonly isAutoIncrement: boolean;
-  /** MySQL requires the columns of the partitioning expression in every unique key. */
+  /**
+   * The column is in the table's partitioning expression, so MySQL requires it in the new primary
+   * key.
+   */
   readonly isPartitioning: boolean;
 }
 

@@ -19,7 +19,10 @@ export const readApplierErrors = async (
     message: String(message),
   }));
 
-/** The running coordinator of an applier whose relay log ends inside a transaction. */
+/**
+ * Finds the applier's coordinator thread if it is waiting for the rest of a partially received
+ * transaction.
+ */
 export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
   FROM ${APPLIER}_by_coordinator JOIN performance_schema.threads USING (THREAD_ID)
     JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME)
@@ -28,12 +31,16 @@ export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
 const WAIT_MS = 5000;
 const POLL_MS = 20;
 const ER_NO_SUCH_THREAD = 1094;
-/** KILL fails with this error on a member that release 0.1.0 started. */
+/**
+ * KILL of the applier is denied with this error on a member that release 0.1.0 started. The kill is
+ * then skipped.
+ */
 const ER_KILL_DENIED = 1095;
 
 /**
- * STOP REPLICA and a shutdown wait a minute for the rest of a partially received transaction. After
- * a KILL, the applier rolls it back at once, and stops with an error. The relay log stays.
+ * Kills an applier that waits for the rest of a partially received transaction, which would block
+ * STOP REPLICA or a shutdown for a minute. The applier rolls it back at once, and stops with an
+ * error. The relay log is kept.
  */
 export async function killWaitingApplier(control: MemberControl, clock: Clock): Promise<void> {
   const [coordinator] = await control.run(WAITING_APPLIER_STATEMENT);

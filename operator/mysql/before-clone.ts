@@ -17,7 +17,10 @@ export const BACKTICKS_STATEMENT = `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS nam
   UNION ALL SELECT SCHEMA_NAME, NULL FROM information_schema.schemata WHERE INSTR(SCHEMA_NAME, '\`')
   ORDER BY name IS NULL`;
 
-/** CLONE does not escape backticks in the names that it drops (MySQL 9.7.4). */
+/**
+ * Drops the tables and databases whose names contain a backtick. CLONE would fail to drop them,
+ * because it does not escape backticks (MySQL 9.7.4).
+ */
 export async function dropNamesWithBackticks(control: MemberControl): Promise<void> {
   const rows = await control.run(BACKTICKS_STATEMENT, SLOW_MS);
   if (rows.length === 0) return;
@@ -36,8 +39,8 @@ export async function dropNamesWithBackticks(control: MemberControl): Promise<vo
 }
 
 /**
- * Prepared XA transactions keep tables locked, even across restarts. The next attempt copies the
- * same transactions from the donor.
+ * Rolls back prepared XA transactions, whose table locks block CLONE even across restarts. The next
+ * clone attempt copies the same transactions from the donor.
  */
 export const rollBackPrepared = (control: MemberControl): Promise<void> =>
   control.inOwnSession(async (session) => {

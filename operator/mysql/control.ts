@@ -42,13 +42,16 @@ const RETRY_S = 1;
 const HEARTBEAT_S = 0.5;
 
 /**
- * Sets a flag that the member may write from now on. While the flag is unset, all its transactions
- * are in binary logs that existed when mysqld started, which are also saved elsewhere. The flag is
- * a trace level that produces no output, so a restart resets it.
+ * Sets the flag that `MemberStatus.wroteSinceStart` reads. While it is unset, all the member's
+ * transactions are in binary logs that were saved when mysqld started. The flag is stored as a
+ * trace level that produces no output, so a restart resets it.
  */
 const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
 
-/** Keeps the epoch channel's empty relay log. Creating a new one would take 15 ms instead of 3. */
+/**
+ * A clause for CHANGE REPLICATION SOURCE that keeps the empty relay log of the `epoch` channel,
+ * where the operator stores state. Recreating the log would take 15 ms instead of 3.
+ */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
 /** Options for {@link MemberControl}. */
@@ -100,7 +103,10 @@ export class MemberControl {
     });
   }
 
-  /** Runs one statement in the session that holds the member's lock. */
+  /**
+   * Runs one statement in the session that holds this operator's leader election lock on the
+   * member.
+   */
   async run(
     sql: string,
     deadlineMs = QUICK_MS,
@@ -167,7 +173,8 @@ export class MemberControl {
   }
 
   /**
-   * Durably records the member's promise of an epoch.
+   * Durably records an epoch (failover number) on the member, which then takes no part in another
+   * failover with that epoch or a lower one.
    * @param own the member's server_uuid, to make it count toward the quorum; undefined leaves that
    * unchanged
    */
@@ -182,7 +189,10 @@ export class MemberControl {
     await this.writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'${user}`);
   }
 
-  /** Changes settings of the epoch channel. */
+  /**
+   * Stores state in the settings of the `epoch` replication channel, which never runs. Such
+   * settings are durable and not replicated.
+   */
   async writePromise(settings: string): Promise<void> {
     const change = `CHANGE REPLICATION SOURCE TO ${settings}`;
     try {
@@ -201,7 +211,10 @@ export class MemberControl {
     await this.writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
   }
 
-  /** Sets {@link MemberStatus.isMarkedErrant}. A member outside the quorum needs no mark. */
+  /**
+   * Durably marks the member as having errant transactions, so that it is not elected. Does nothing
+   * if it does not count toward the quorum, since it cannot be elected anyway.
+   */
   async markErrant({ promise, serverUuid }: MemberStatus): Promise<void> {
     if (promise?.own) await this.writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
   }

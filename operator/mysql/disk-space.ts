@@ -6,8 +6,9 @@ const QUICK_MS = 5000;
 const SLOW_MS = 120_000;
 
 /**
- * MySQL cannot report free space. A pod's readiness probe stores it in this variable, which is
- * unused without MyISAM. Until then the variable has its default of 8 EiB.
+ * Reads the data directory's path and free space. MySQL cannot report free space, so a pod's
+ * readiness probe stores it in `myisam_max_sort_file_size`, which is unused without MyISAM. Until
+ * then the variable has its default of 8 EiB.
  */
 export const VOLUME_STATEMENT =
   'SELECT @@global.datadir AS directory, @@global.myisam_max_sort_file_size AS free';

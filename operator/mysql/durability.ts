@@ -12,12 +12,18 @@ interface Control {
   readonly writePromise: (setting: string) => Promise<unknown>;
 }
 
-/** Stores {@link MemberStatus.guarantor} in the epoch channel; '' clears it. */
+/**
+ * Durably records which primary's commits this replica acknowledges without syncing; '' clears it.
+ * The name is kept in an unused setting of the `epoch` replication channel.
+ */
 export async function recordGuarantor(control: Control, name: string): Promise<void> {
   await control.writePromise(`SOURCE_SSL_CRLPATH = '${name}'`);
 }
 
-/** Lets a replica acknowledge without syncing. It must still have every commit it acknowledged. */
+/**
+ * Lets a replica acknowledge commits without syncing its relay log. Call it only if the replica
+ * still has every commit that it has acknowledged.
+ */
 export async function skipSyncs(control: Control, primary: string): Promise<void> {
   await recordGuarantor(control, primary);
   await control.run(`SET GLOBAL sync_relay_log = ${RECEIVED_SYNC_PERIOD}`);

@@ -4,7 +4,10 @@ import { errnoOf, type Row } from './session.ts';
 
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** A commit that waits for disk space has no distinct thread state, but mysqld logs the wait. */
+/**
+ * Searches the error log for a recent wait for disk space, because a commit that waits for space
+ * has no distinct thread state.
+ */
 const WAITS_FOR_SPACE = `SELECT 1 FROM performance_schema.error_log
   WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 15 SECOND LIMIT 1`;
 

@@ -4,7 +4,7 @@ import { gtids, primary, uuidOf } from '../decide/fixtures.ts';
 import { gapIn, wasResetBetween } from './gap.ts';
 import type { RawStatus } from './raw-status.ts';
 
-test('detects a GTID reset although tagged transactions followed it', () => {
+test('detects a reset of the GTID set even if transactions with tagged GTIDs were committed afterward', () => {
   const status = { serverUuid: uuidOf(0), row: { serverUuid: uuidOf(0) } } as RawStatus;
   assert.match(gapIn(status, gtids('0:a:1-5')) ?? '', /was reset/);
   assert.equal(gapIn(status, gtids('0:1-3:a:1-5')), undefined);

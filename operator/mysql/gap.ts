@@ -25,7 +25,8 @@ export function gapIn(
   const isReset =
     executed.get(writer)?.[0]?.first !== 1 && ofServer(executed, writer).size === executed.size;
   if (isReset) return WAS_RESET;
-  // A filtered transaction is committed without its rows.
+  // A replication filter commits a transaction's GTID without its rows, so the replica's GTID set
+  // overstates its data.
   return filters > 0 && writer !== serverUuid ? 'it has a replication filter' : undefined;
 }
 

@@ -32,7 +32,7 @@ export async function sendsHeartbeats(primary: AdminSession, process: string): P
   return Number(row?.['isFree']) !== 1;
 }
 
-/** @returns how many sessions the gateway process had on this member */
+/** Kills all sessions of a gateway process on one member, and returns how many there were. */
 export async function killSessionsOf(member: AdminSession, process: string): Promise<number> {
   const rows = await member.query(MARKED_SESSIONS, QUERY_MS, [PROCESS_MARK + process]);
   for (const { id } of rows)

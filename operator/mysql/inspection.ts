@@ -37,9 +37,9 @@ const PROTECTED = [
 ];
 
 /**
- * `variables_info` shows which account last set a variable in any session, even from a stored
- * program or a session that has ended. It needs no instrumentation. The filter on SET_HOST excludes
- * changes by the `init_file`.
+ * Finds out who last set `read_only` or a variable that bypasses replication. `variables_info`
+ * covers all sessions, even ended ones and stored programs, and needs no instrumentation. The
+ * filter on SET_HOST excludes changes by the `init_file`.
  */
 export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_TIME AS CHAR) AS at,
     SET_USER AS user, SET_HOST AS host
@@ -50,7 +50,8 @@ export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_T
 const SYSTEM_SCHEMAS = ['information_schema', 'performance_schema', 'sys'];
 
 /**
- * Selects a finding as a JSON object, because the tables in the UNION have different collations.
+ * Builds one SELECT of the UNION in CATALOG_STATEMENT. It returns a JSON object, because the source
+ * tables have different collations.
  */
 const found = (kind: string, db: string, name: string, engine = "''"): string =>
   `SELECT JSON_OBJECT('kind', '${kind}', 'db', ${db}, 'name', ${name}, 'engine', ${engine}) AS found`;

@@ -32,7 +32,7 @@ export async function readKeylessTables(
   if (candidates.length === 0) return [];
   const names = candidates.map(({ db, name }) => `(${literal(db)}, ${literal(name)})`);
   try {
-    // By default, TABLE_ROWS is cached for a day.
+    // Request fresh statistics, because TABLE_ROWS is cached for a day by default.
     await run('SET SESSION information_schema_stats_expiry = 0');
     const sizes = await run(`${SELECT} TABLE_SCHEMA AS db, TABLE_NAME AS name, TABLE_ROWS AS size
       FROM information_schema.tables WHERE (TABLE_SCHEMA, TABLE_NAME) IN (${names.join(', ')})`);
@@ -59,7 +59,8 @@ async function describe(run: Run, { db, name, size }: Row): Promise<KeylessTable
   const where = `TABLE_SCHEMA = ${literal(db)} AND TABLE_NAME = ${literal(name)}`;
   const rows = await run(`${SELECT} COLUMN_NAME AS field, COLUMN_KEY AS kind, EXTRA AS extra
     FROM information_schema.columns WHERE ${where} ORDER BY ORDINAL_POSITION`);
-  // PRI also marks a unique index on NOT NULL columns, which serves as the primary key.
+  // Skip a table with a PRI column: it has a unique index on NOT NULL columns, which serves as its
+  // primary key.
   if (rows.length === 0 || rows.some(({ kind }) => kind === 'PRI')) return undefined;
   const [partition] = await run(`${SELECT}
     CONCAT_WS(',', PARTITION_EXPRESSION, SUBPARTITION_EXPRESSION) AS expression

@@ -2,8 +2,9 @@ import type { Load } from '../decide/observation.ts';
 import type { Row } from './session.ts';
 
 /**
- * Unlike the status, this needs neither the disk nor a lock that commits take. For a file operation
- * that has not ended, `TIMER_WAIT` is its duration so far, in picoseconds.
+ * Samples a primary's running sessions and disk waits. Unlike the status query, it needs neither
+ * the disk nor a lock that commits take, so it works during a stall. For an unfinished file
+ * operation, `TIMER_WAIT` is its duration so far, in picoseconds.
  */
 export const LOAD_STATEMENT = `SELECT
   COUNT(*) AS sessions,
@@ -18,7 +19,10 @@ export const LOAD_STATEMENT = `SELECT
     WHERE NAME = 'events_waits_current') AS isMeasured
   FROM performance_schema.threads WHERE NAME = 'thread/sql/one_connection'`;
 
-/** @returns undefined if the member does not time file operations (release 0.4.0 and older) */
+/**
+ * Parses the result of {@link LOAD_STATEMENT}.
+ * @returns undefined if the member does not time file operations (release 0.4.0 and older)
+ */
 export const readLoad = ([row]: readonly Row[]): Load | undefined =>
   row?.['isMeasured'] === 'YES'
     ? {

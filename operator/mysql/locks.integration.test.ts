@@ -20,7 +20,10 @@ afterEach(() => {
 });
 after(() => servers.stop(), LIMIT);
 
-/** @param platform simulates the lease; by default there is none, as on a single machine */
+/**
+ * Creates one operator's leader election locks on the test members.
+ * @param platform simulates the Kubernetes Lease; by default there is none, as on a single machine
+ */
 function operatorLocks(
   platform: LockAccess['platform'] = {
     mayTakeLocks: () => Promise.resolve(false),
@@ -66,50 +69,69 @@ const leadAll = (locks: Locks): Promise<void> =>
     STRICT,
   );
 
-test('only one of two operators leads, and the other keeps no lock', LIMIT, async () => {
-  const first = operatorLocks();
-  const second = operatorLocks();
-  await leadAll(first);
-  await second.maintain();
-  assert.deepEqual([first.leads, second.leads], [true, false]);
-  assert.ok(second.all.every(({ held }) => !held));
-  assert.throws(() => second.of('mysql-0'), NotLeadingError);
-  first.release();
-  await lead(second);
-});
-
-test('an operator with the lease can take the locks of one that is gone', LIMIT, async () => {
-  const first = operatorLocks();
-  const second = operatorLocks({ mayTakeLocks: () => Promise.resolve(true), yields: () => false });
-  await leadAll(first);
-  await lead(second);
-  await waitFor('the first to notice', () => !first.leads, STRICT);
-});
-
-test('an operator without the lease lets another take free locks first', LIMIT, async () => {
-  let now = 0;
-  const platform = { mayTakeLocks: () => Promise.resolve(false), yields: () => true };
-  const locks = operatorLocks(platform, { ...CLOCK, now: () => now });
-  for (const lock of locks.all) await waitFor('a free lock', () => lock.free(), STRICT);
-  for (now of [0, 399]) await locks.maintain();
-  assert.equal(locks.leads, false);
-  now = 400;
-  await lead(locks);
-});
-
-test('an operator releases its locks if it has fewer than a quorum', LIMIT, async () => {
-  const first = operatorLocks();
-  const second = operatorLocks();
-  const taken = async (index: number): Promise<boolean> =>
-    (await first.all[index]?.take()) === true;
-  await waitFor('two locks of the first', async () => (await taken(0)) && taken(1), STRICT);
-  await second.maintain();
-  assert.ok(second.all.every(({ held }) => !held));
-  await leadAll(first);
-});
+test(
+  "only one of two operators becomes the leader, and the other holds no member's lock",
+  LIMIT,
+  async () => {
+    const first = operatorLocks();
+    const second = operatorLocks();
+    await leadAll(first);
+    await second.maintain();
+    assert.deepEqual([first.leads, second.leads], [true, false]);
+    assert.ok(second.all.every(({ held }) => !held));
+    assert.throws(() => second.of('mysql-0'), NotLeadingError);
+    first.release();
+    await lead(second);
+  },
+);
 
 test(
-  "a task's statements are rejected after the locks were lost, even if they are reacquired",
+  'the operator with the Kubernetes Lease can take the leader election locks away from another operator',
+  LIMIT,
+  async () => {
+    const first = operatorLocks();
+    const second = operatorLocks({
+      mayTakeLocks: () => Promise.resolve(true),
+      yields: () => false,
+    });
+    await leadAll(first);
+    await lead(second);
+    await waitFor('the first to notice', () => !first.leads, STRICT);
+  },
+);
+
+test(
+  'an operator without the Kubernetes Lease waits 400 ms before it takes free leader election locks',
+  LIMIT,
+  async () => {
+    let now = 0;
+    const platform = { mayTakeLocks: () => Promise.resolve(false), yields: () => true };
+    const locks = operatorLocks(platform, { ...CLOCK, now: () => now });
+    for (const lock of locks.all) await waitFor('a free lock', () => lock.free(), STRICT);
+    for (now of [0, 399]) await locks.maintain();
+    assert.equal(locks.leads, false);
+    now = 400;
+    await lead(locks);
+  },
+);
+
+test(
+  'an operator releases its leader election locks if it holds them on fewer members than a quorum',
+  LIMIT,
+  async () => {
+    const first = operatorLocks();
+    const second = operatorLocks();
+    const taken = async (index: number): Promise<boolean> =>
+      (await first.all[index]?.take()) === true;
+    await waitFor('two locks of the first', async () => (await taken(0)) && taken(1), STRICT);
+    await second.maintain();
+    assert.ok(second.all.every(({ held }) => !held));
+    await leadAll(first);
+  },
+);
+
+test(
+  "a running task's statements are rejected once the operator has lost leadership, even if it regains it",
   LIMIT,
   async () => {
     const locks = operatorLocks();
@@ -141,7 +163,7 @@ test(
 );
 
 test(
-  'a statement that times out is killed with its session, which frees the lock',
+  "a statement that times out is killed with its session, which frees the member's leader election lock",
   LIMIT,
   async () => {
     const locks = operatorLocks();
@@ -151,13 +173,17 @@ test(
   },
 );
 
-test('rejects statements during a CLONE, because their timeout would abort it', LIMIT, async () => {
-  const locks = operatorLocks();
-  await leadAll(locks);
-  const lock = locks.of('mysql-1');
-  // The long timeout makes the lock treat this statement like a CLONE.
-  const clone = lock.run('SELECT SLEEP(0.5) AS interrupted', 3_600_000);
-  await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
-  assert.deepEqual(await clone, [{ interrupted: 0 }]);
-  assert.equal(lock.held, true);
-});
+test(
+  'rejects other statements on the session that runs a CLONE, because their timeout would abort the clone',
+  LIMIT,
+  async () => {
+    const locks = operatorLocks();
+    await leadAll(locks);
+    const lock = locks.of('mysql-1');
+    // The long timeout makes the lock treat this statement like a CLONE.
+    const clone = lock.run('SELECT SLEEP(0.5) AS interrupted', 3_600_000);
+    await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
+    assert.deepEqual(await clone, [{ interrupted: 0 }]);
+    assert.equal(lock.held, true);
+  },
+);

@@ -2,8 +2,8 @@ import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
 import { MemberLock, NotLeadingError, type LockAccess } from './member-lock.ts';
 
 /**
- * How long to wait for the remaining members once the outcome is certain, ms. A dead member must
- * not delay the operator.
+ * How long to wait for the remaining members once it is certain whether a quorum of locks is
+ * available, ms. It is short, so that a dead member does not delay the operator.
  */
 const GRACE_MS = 30;
 /** How long an operator without the lease leaves free locks for the lease holder to take, ms. */
@@ -39,7 +39,7 @@ export class Locks {
     return this.#term;
   }
 
-  /** Whether this operator may act. */
+  /** Whether this is the active operator: it holds the locks of enough members to act. */
   get leads(): boolean {
     return this.all.filter(({ held }) => held).length >= this.#needed;
   }

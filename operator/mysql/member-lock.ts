@@ -12,7 +12,10 @@ const IDLE_SECONDS = 20;
 /** Interval between keepalive statements on an idle session, ms. */
 const KEEP_ALIVE_MS = 5000;
 const CONNECT_MS = 1000;
-/** A statement with a longer timeout than this marks the session as occupied, ms. */
+/**
+ * A statement with a longer timeout than this, such as CLONE, makes the session reject other
+ * statements while it runs, ms.
+ */
 const LONG_MS = 60_000;
 /** How long to wait for a killed session to release its lock, and the retry interval, ms. */
 const ENDED_MS = 500;
@@ -39,8 +42,8 @@ export interface LockAccess {
 }
 
 /**
- * One member's lock, with the session that holds it. All statements that change the
- * member run in that session.
+ * The operator's leader election lock (GET_LOCK) on one member, with the session that holds it. All
+ * statements that change the member run in that session.
  */
 export class MemberLock {
   readonly member: MemberAddress;
@@ -57,7 +60,10 @@ export class MemberLock {
   #running = 0;
   #long = 0;
   #usedAt = 0;
-  /** The random name of the second lock, which identifies the session. */
+  /**
+   * The random name of an extra lock that the session takes, which identifies it even if mysqld
+   * reuses connection IDs.
+   */
   #mark = '';
 
   /** @param lost called when a lock that was held is gone, for whatever reason */
@@ -143,7 +149,8 @@ export class MemberLock {
     const { name } = this.member;
     if (session?.alive !== true)
       throw new NotLeadingError(`this operator does not hold the lock of ${name}`);
-    // A statement queued behind a CLONE would time out, which would kill the session and the CLONE.
+    // Reject the statement during a CLONE. It would queue behind the CLONE and time out, which
+    // would kill the session and the CLONE.
     if (this.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
     const long = Number(deadlineMs > LONG_MS);
     this.#running += 1;
@@ -228,7 +235,8 @@ export class MemberLock {
         return true;
       }
     } catch {
-      // The member is going away. The next round tries again.
+      // Ignore the error, which usually means that mysqld is stopping. The next round tries the
+      // lock again.
     }
     session.end();
     return false;

@@ -15,7 +15,7 @@ export interface Access {
 
 /** The callbacks and abort signal for {@link pollMember}. */
 export interface PollTask {
-  /** @returns the delay until the next poll, ms */
+  /** Runs one poll, and returns the delay until the next, ms. */
   readonly poll: (session: AdminSession) => Promise<number>;
   /** Called when connecting or polling failed. The next poll gets a new session. */
   readonly failed: (error: Error) => void;

@@ -32,7 +32,10 @@ export interface RawStatus {
     readonly unacknowledged: number;
     readonly sending: number;
   } | null;
-  /** The values are null on a member that version 0.2.0 or older has started. */
+  /**
+   * A primary's disk activity counters. They are null on a member that holdfast 0.2.0 or older has
+   * started.
+   */
   readonly disk: { readonly binlogBytes: number | null; readonly syncs: number | null } | null;
   readonly receiver: RawReceiver | null;
   readonly applier: {

@@ -8,7 +8,10 @@ const IS_OPEN = 'SELECT 1 FROM DUAL WHERE NOT @@global.read_only AND NOT @@globa
 
 const UNRESTRICTED = "SELECT 1 FROM mysql.user WHERE User IN (?) AND Host = '%' AND ssl_type = ''";
 
-/** Backups stream binlogs with the same account, but do not register as replicas. */
+/**
+ * Lists the connected replicas. Counting binlog dump threads would also include backups, which use
+ * the same account but do not register as replicas.
+ */
 const REPLICAS = 'SHOW REPLICAS';
 
 const PLAINTEXT_DUMPS = `SELECT processlist_id AS id FROM performance_schema.threads
@@ -34,7 +37,7 @@ export async function requireTls({ query }: AdminSession, replicas: number): Pro
   const [plaintext] = await rows(PLAINTEXT_DUMPS, USERS.replication);
   const hasAll = (await rows(REPLICAS)).length >= replicas;
   if (plaintext !== undefined && hasAll) await rows('KILL ?', plaintext['id']);
-  // Check again that the primary is open: during a demotion, it can report success for a commit
-  // that no replica has.
+  // Check again that the primary is writable: during a demotion, the account change could have
+  // reported success although no replica has it.
   return plaintext === undefined && hasAll && isOpen();
 }

@@ -5,9 +5,10 @@ import type { BinlogTail, RewindOrder } from '../decide/rewind.ts';
 import type { MemberControl } from './control.ts';
 
 /*
- * The operator's side of the protocol with servers/mysql/rewind.sh. Both can reach the primary, so
- * they exchange messages in user variables there. A session's variables can be set only by that
- * session, and disappear when it ends.
+ * The operator's side of the protocol with servers/mysql/rewind.sh, by which a crashed old primary
+ * learns where to truncate its binary log. Both can reach the new primary, so they exchange
+ * messages in user variables there. A session's variables can be set only by that session, and
+ * disappear when it ends.
  */
 
 export interface RewindRequest extends BinlogTail {
@@ -38,7 +39,11 @@ function bytesOf(hex: string): Uint8Array {
   return bytes;
 }
 
-/** @param text `ID MEMBER UUID SIZE MOST OFFSET:HEX,OFFSET:HEX,…` */
+/**
+ * Parses the request in which a crashed member sends the end of its binary log.
+ * @param text `ID MEMBER UUID SIZE MOST OFFSET:HEX,OFFSET:HEX,…`, where SIZE is the file size, MOST
+ * the maximum number of pairs, and each pair a transaction's offset and first bytes
+ */
 export function parseRequest(text: string): RewindRequest {
   const [id = '', member = '', serverUuid = '', size, most, list = ''] = text.split(' ');
   const matches = [...list.matchAll(/(\d+):([\da-f]*),/g)];

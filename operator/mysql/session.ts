@@ -52,7 +52,8 @@ export class SessionError extends Error {
   readonly code: string;
   constructor(message: string, cause: FailedQuery) {
     super(message, { cause });
-    // Socket and DNS errors have an errno too, which is negative.
+    // Keep only MySQL's error numbers, which are positive. Socket and DNS errors have a negative
+    // errno.
     this.errno = (cause.errno ?? 0) > 0 ? cause.errno : undefined;
     this.code = cause.code;
   }
@@ -104,7 +105,7 @@ export type OpenSession = (options: SessionOptions) => Promise<AdminSession>;
 /** {@link OpenSession} over the network, without encryption. */
 export const openSession: OpenSession = (options) => attempt(options, undefined);
 
-/** {@link OpenSession} over the network. */
+/** Returns a function that opens sessions with the given TLS settings. */
 export const sessionsWith =
   (encryption: Encryption | undefined): OpenSession =>
   (options) =>
@@ -221,8 +222,8 @@ function wrap(
         });
         return Array.isArray(rows) ? (rows as Row[]) : [];
       } catch (error) {
-        // If the connection is lost during a statement, the driver reports that only to its
-        // callback.
+        // Mark the session as lost here: if the connection drops during a statement, the driver
+        // reports that only to the statement's callback.
         if ((error as Partial<QueryError>).fatal === true) loss.report(error as Error);
         throw named(error, what);
       }

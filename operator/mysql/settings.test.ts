@@ -26,7 +26,7 @@ test('reports no violations for safe settings', () => {
   );
 });
 
-test('a replica that acknowledges nothing need not sync its relay log', () => {
+test("sync_relay_log = 0 is not reported as unsafe while a replica's semisynchronous acknowledgments are off", () => {
   const catchingUp = { ...GOOD, rpl_semi_sync_replica_enabled: 0, sync_relay_log: 0 };
   assert.deepEqual(unsafeSettings(catchingUp, 3), []);
 });

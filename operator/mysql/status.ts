@@ -37,7 +37,8 @@ const RECEIVER = `(SELECT ${object({
   heartbeat: age('s.LAST_HEARTBEAT_TIMESTAMP'),
   queued: age('s.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP'),
   queueing: age('s.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP'),
-  // The timestamp above is not set while the first or the last event is synced.
+  // Also check the receiver's thread state, because the `queueing` timestamp is not set while a
+  // transaction's first or last event is synced.
   writing: `EXISTS (SELECT 1 FROM performance_schema.threads t WHERE t.THREAD_ID = s.THREAD_ID
     AND (t.PROCESSLIST_STATE LIKE 'Queueing%' OR t.PROCESSLIST_STATE LIKE 'Flushing relay log%'))`,
 })} FROM ${STATUS} s JOIN ${CONFIGURATION} c USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '')`;
@@ -164,7 +165,10 @@ const NO_RECEIVER: RawReceiver = {
 };
 const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
 
-/** SOURCE_USER of an errant member. Seven UUID digits are dropped to stay within 32 characters. */
+/**
+ * The value that marks a member as errant, stored as SOURCE_USER of its `epoch` replication
+ * channel. Seven UUID digits are dropped to stay within 32 characters.
+ */
 export const errantPromiserOf = (serverUuid: string): string => ERRANT + lineageOf(serverUuid);
 
 const ERRANT = 'errant-';
@@ -172,13 +176,17 @@ const ERRANT = 'errant-';
 const isMarkedErrant = ({ promise, serverUuid }: RawStatus): boolean =>
   promise?.user.startsWith(ERRANT) === true && promise.user === errantPromiserOf(serverUuid);
 
-/** SOURCE_USER of the epoch channel once the member is marked for a re-seed. */
+/**
+ * The value that marks a member for a re-seed, stored as SOURCE_USER of its `epoch` replication
+ * channel.
+ */
 export const GIVEN_UP = 'wiped';
 
 function readStatus(raw: RawStatus, members: number): MemberStatus {
   const receiver = raw.receiver ?? NO_RECEIVER;
   const isGivenUp = raw.promise?.user === GIVEN_UP;
-  // After a failed CLONE the data is gone, but mysqld still reports its old received GTID set.
+  // After a failed CLONE the data is gone, but mysqld still reports its old received GTID set, so
+  // ignore that set.
   const hasNothing = isGivenUp && raw.executed === '';
   const executed = parseGtidSet(raw.executed);
   const { durability, guarantor, skipsSyncs } = readDurability(raw);

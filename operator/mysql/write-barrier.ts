@@ -2,7 +2,9 @@ import type { Clock } from '../ports.ts';
 import type { MemberControl } from './control.ts';
 import type { AdminSession } from './session.ts';
 
-/** If the operator hangs, mysqld removes the barrier after this many seconds. */
+/**
+ * If the operator hangs, mysqld drops its request for the global read lock after this many seconds.
+ */
 const LIFETIME_S = 10;
 const QUICK_MS = 2000;
 const POLL_MS = 5;
@@ -25,7 +27,10 @@ export const behindWriteBarrier = <T>(
     return task();
   });
 
-/** Returns once the lock is granted or queued. */
+/**
+ * Requests the global read lock, and returns once it is granted or queued. Either state blocks new
+ * writes.
+ */
 async function requestReadLock(
   control: MemberControl,
   clock: Clock,

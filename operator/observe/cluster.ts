@@ -25,7 +25,10 @@ const ROUND_MS = 250;
 const SUSPICIOUS_ROUND_MS = 50;
 /** Polling speeds up once the primary has not responded for this long, ms. */
 const SUSPICION_MS = 300;
-/** How long a failover that a timeout caused extends the timeouts for a busy primary, ms. */
+/**
+ * How long the failover of a silent or stalled primary counts as recent, ms. During that time, an
+ * overloaded primary gets longer timeouts.
+ */
 const RECENT_MS = 300_000;
 
 /** Options for {@link ClusterWatch}. */
@@ -269,8 +272,8 @@ export class ClusterWatch {
     const lateMs = this.#standstill.check(now);
     if (lateMs === 0) return;
     this.#options.stoodStill(lateMs);
-    // Keep the observations if the grace periods cover the delay. An operator that is always late
-    // must still detect failures.
+    // Keep the observations if the members' timeouts are already extended by more than twice this
+    // stall. Otherwise an operator that is always late would never detect a failure.
     if (this.watchers.every(({ latency }) => 2 * lateMs < latency.graceMs)) return;
     for (const watcher of this.watchers) watcher.discard();
     this.#errant.forgetAll();
@@ -294,8 +297,8 @@ export class ClusterWatch {
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
     const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
-    // A successful load sample counts as a login. A busy member's poll has a long timeout, so there
-    // is no reconnect to show that it is reachable.
+    // HungDisk needs a recent login as proof that the primary is reachable. Accept a successful
+    // load sample too, because a busy member's poll has a long timeout and so causes no reconnect.
     const sampledAt = this.#sampler?.name === name ? (this.#sampler.last?.at ?? 0) : 0;
     const isSampled = sampledAt > Math.max(respondedAt + SILENCE_MS, watcher.openedAt ?? 0);
     const hungMs = this.#hungDisk.lastingMs({

@@ -26,7 +26,7 @@ function lasting(...polls: readonly PollResult[]): readonly number[] {
   );
 }
 
-test('transactions are errant once a later poll of the primary still lacks them', () => {
+test("a replica's extra transactions count as errant only once a later poll shows that the primary still lacks them", () => {
   assert.deepEqual(
     lasting(
       ['0:1-5,1:1', 100, '0:1-5', 90, 110],

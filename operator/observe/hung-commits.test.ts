@@ -7,7 +7,7 @@ const hung = (executed: string, waiting = 1) => member(0, { executed, waiting })
 const at = (now: number, replica = member(1)) => ({ now, replicas: [replica.status] });
 const DISCONNECTED = member(1, { receiver: { state: 'connecting' } });
 
-test('commits hang while sessions wait and no transaction is finished', () => {
+test('commits count as hung while sessions wait in a commit and no transaction finishes', () => {
   const commits = new HungCommits();
   assert.equal(commits.lastingMs(hung('0:1-5'), at(1000)), 0);
   assert.equal(commits.lastingMs(hung('0:1-5'), at(1400)), 400);
@@ -32,7 +32,7 @@ test('a large transaction that is being sent to a replica is not a hung commit',
   assert.equal(commits.lastingMs(sending, at(9900, DISCONNECTED)), 900, 'no replica receives it');
 });
 
-test('a commit does not hang while a replica syncs it to its relay log', () => {
+test('a commit does not count as hung while a replica syncs it to its relay log', () => {
   const commits = new HungCommits();
   const waiting = member(0, { waiting: 1, awaitsAcknowledgment: true });
   const syncing = (queueingMs: number) => member(1, { receiver: { queueingMs } });
@@ -41,7 +41,7 @@ test('a commit does not hang while a replica syncs it to its relay log', () => {
   assert.equal(commits.lastingMs(waiting, at(70_000, syncing(69_000))), 61_000, 'it is stuck');
 });
 
-test('later transactions on their way to a replica do not hide a lost acknowledgment', () => {
+test('a commit whose acknowledgment was lost counts as hung, even while the replica receives later transactions', () => {
   const commits = new HungCommits();
   const primary = (waiting: number) =>
     member(0, { executed: '0:1-10', waiting, awaitsAcknowledgment: true });
@@ -54,7 +54,7 @@ test('later transactions on their way to a replica do not hide a lost acknowledg
 const writing = (binlogBytes: number, syncs = 0, awaitsAcknowledgment = false) =>
   member(0, { waiting: 1, disk: { binlogBytes, syncs }, awaitsAcknowledgment });
 
-test('a commit of 200 MB gets 20 s to sync the binary log', () => {
+test('a commit of 200 MB gets 20 s to sync the binary log before it counts as hung', () => {
   const commits = new HungCommits();
   assert.equal(commits.lastingMs(writing(5e9), at(1000)), 0);
   assert.equal(commits.lastingMs(writing(5.1e9), at(1500)), 0);
@@ -63,7 +63,7 @@ test('a commit of 200 MB gets 20 s to sync the binary log', () => {
   assert.equal(commits.lastingMs(writing(5.2e9), at(24_000)), 3000);
 });
 
-test('bytes written by earlier commits do not extend the allowance for a later stall', () => {
+test('a stalled commit gets no extra sync time for the bytes that earlier commits wrote', () => {
   const commits = new HungCommits();
   const idle = (binlogBytes: number) => member(0, { disk: { binlogBytes, syncs: 0 } });
   commits.lastingMs(idle(0), at(1000));
@@ -71,7 +71,7 @@ test('bytes written by earlier commits do not extend the allowance for a later s
   assert.equal(commits.lastingMs(writing(2e8), at(6000)), 2000);
 });
 
-test('completed syncs count as progress, unless an acknowledgment is missing or the disk is full', () => {
+test('a waiting commit does not count as hung while InnoDB completes disk syncs, unless it awaits a replica or the disk is full', () => {
   const commits = new HungCommits();
   commits.lastingMs(writing(0, 1), at(1000));
   assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);

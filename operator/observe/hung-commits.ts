@@ -4,11 +4,14 @@ import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 
 /** The assumed sync throughput of a slow disk, in bytes per ms (10 MB/s). */
 const SLOWEST_SYNC = 10_000;
-/** Bytes written this long before the last commit may belong to the next one, ms. */
+/**
+ * Binary log bytes written up to this long before the last finished commit may belong to the next
+ * one, so they count toward its allowed sync time, ms.
+ */
 const OVERLAP_MS = 1000;
 /**
- * Receiving one transaction for this long counts as progress, even if it is not in the commit group
- * that is waiting, ms.
+ * A replica that has been receiving one transaction for this long, ms, is taken to be busy with a
+ * large one. The primary's commits then do not count as hung.
  */
 const LARGE_MS = 1000;
 
@@ -69,7 +72,8 @@ export class HungCommits {
     if (isNewGroup || replicas.some(isAwaited)) this.#progressAt = now;
     while ((this.#samples[1]?.at ?? Infinity) < this.#progressAt - OVERLAP_MS)
       this.#samples.shift();
-    // Only the first and the last sample matter during a stall, however long it lasts.
+    // Drop the intermediate sample to bound memory use: only the first and the last matter during a
+    // stall.
     if ((this.#samples.at(-2)?.at ?? 0) > this.#progressAt) this.#samples.splice(-2, 1);
     return Math.max(0, now - this.#progressAt - this.allowanceMs);
   }

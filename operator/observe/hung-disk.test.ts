@@ -22,7 +22,7 @@ function lastOf(...polls: readonly PrimaryView[]): number | undefined {
   return polls.map((one) => disk.lastingMs(one)).at(-1);
 }
 
-test("measures a hung disk from the primary's last response or last replicated transaction", () => {
+test("counts how long the disk has hung from the primary's last response or last replicated transaction", () => {
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000)), 4000);
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000, { respondedAt: 1000 })), 3000);
   assert.equal(
@@ -37,7 +37,7 @@ test("measures a hung disk from the primary's last response or last replicated t
   );
 });
 
-test('measures from the start of the stall if commits already hung in the last response', () => {
+test("counts a hung disk from when commits first stalled, if that was before the primary's last response", () => {
   assert.equal(lastOf(view(0), view(4000, { respondedAt: 2000, hungAt: 700 })), 3300);
 });
 
@@ -46,10 +46,10 @@ test('reports no hung disk if the primary has accepted no recent login', () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: 1000 })), 0);
 });
 
-test('reports no hung disk if the primary responded after the login', () => {
+test("reports no hung disk if the primary has responded to a status poll since the operator's last login", () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: 2000, respondedAt: 2001 })), 0);
 });
 
-test('resets the duration when the primary changes', () => {
+test('resets the duration of a hung disk when the primary changes', () => {
   assert.equal(lastOf(view(0), view(4000, { primary: 'mysql-1' })), 0);
 });

@@ -3,7 +3,10 @@ import { readCatalog, readVariables } from '../mysql/inspection.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import type { WatcherOptions } from './watcher.ts';
 
-/** Intervals between reads of the variables and of the catalog, ms. */
+/**
+ * Intervals between the two parts of an inspection, ms: the quick check of server variables, and
+ * the slow scan of tables and grants (the catalog).
+ */
 const VARIABLES_MS = 1000;
 const CATALOG_MS = 10_000;
 /** Timeouts of the login and of each statement, ms. A catalog may have many thousand tables. */
@@ -11,8 +14,8 @@ const CONNECT_MS = 2000;
 const STATEMENT_MS = 20_000;
 
 /**
- * Looks for unlogged data on one member. It has a connection of its own, so that a slow inspection
- * never delays the detection of a failure.
+ * Checks one member for data that may be in no binary log. It has a connection of its own, so that
+ * a slow inspection never delays the detection of a failure.
  */
 export class Inspector {
   readonly #options: Omit<WatcherOptions, 'members'>;
@@ -86,8 +89,8 @@ export class Inspector {
       session.query(sql, STATEMENT_MS);
     const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
     const { bypass, wasWritable } = await readVariables(run);
-    // Keep an earlier replication bypass. mysqld forgets it in a restart, possibly before a paused
-    // operator has recorded it.
+    // Keep an earlier finding that someone set a variable such as `sql_log_bin`. mysqld forgets
+    // that in a restart, possibly before a paused operator has recorded it.
     const variables = { serverUuid, wasWritable, bypass: bypass ?? before?.bypass };
     if (before !== undefined) this.#inspection = { ...before, ...variables };
     if (before !== undefined && !withCatalog) return { ...before, ...variables };

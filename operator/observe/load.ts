@@ -12,9 +12,15 @@ const CALM_MS = 900;
 const SUSPECT_MS = 200;
 /** The sample's timeout is long, because a new login would be delayed by the same overload. */
 const TIMEOUT_MS = 10_000;
-/** How long a load peak is remembered. The commits and polls that queued up need time to finish. */
+/**
+ * How long a peak in running sessions still counts as the current load, because the commits and
+ * polls that queued up need time to finish.
+ */
 const PEAK_MS = 2000;
-/** A wait counts only if it persists this long, because a preempted thread also seems to wait. */
+/**
+ * A wait for the disk or an acknowledgment counts only if all samples of this period show it,
+ * because a preempted thread also seems to wait.
+ */
 const PERSISTS_MS = 1000;
 
 interface Sample {
@@ -90,13 +96,13 @@ export class LoadSampler {
       this.#silentSince = undefined;
       this.#sessions = Number(rows[0]?.['sessions'] ?? 0);
       const load = readLoad(rows);
-      // Subtract this query's delay, because a file operation may have waited just as long for a
-      // CPU.
+      // Subtract this query's duration from the disk wait, because a file operation may have waited
+      // just as long for a CPU.
       const delayMs = clock.now() - since;
       if (load === undefined) this.#samples = [];
       else this.#record({ ...load, diskWaitMs: load.diskWaitMs - delayMs }, since);
     } catch {
-      // The status poll reports what is wrong with the member.
+      // Only close the session. The status poll (watcher.ts) reports what is wrong with the member.
       this.#session?.end();
     }
     this.#isQuerying = false;

@@ -45,7 +45,7 @@ for (const [code, errno] of Object.entries({
   });
 }
 
-test('an error from MySQL shows that the member is running', async () => {
+test("a member that denies the operator's login is reported as running but unusable, not as down", async () => {
   assert.equal((await fail('ER_ACCESS_DENIED_ERROR', 1045)).contact.kind, 'unusable');
 });
 
@@ -53,7 +53,7 @@ test('retries a refused connection after 20 ms', async () => {
   assert.deepEqual(await pausesAfter('ECONNREFUSED', -111), [20]);
 });
 
-test('retries a reset connection at once, and then at the usual pace', async () => {
+test('retries a reset connection four times within milliseconds, and then every 20 ms', async () => {
   assert.deepEqual(await pausesAfter('ECONNRESET', -104, 6), [1, 2, 3, 4, 20, 20]);
 });
 

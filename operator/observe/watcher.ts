@@ -16,7 +16,10 @@ import type { Clock } from '../ports.ts';
 
 /** Timeout for a status poll, after which the connection is closed, ms. */
 const RESPONSE_MS = 1000;
-/** Timeout for retrying a poll on an overloaded member. Abandoned polls would add to its load. */
+/**
+ * The longer timeout for retrying a poll on an overloaded member, because abandoned polls would add
+ * to its load.
+ */
 const BUSY_RESPONSE_MS = 8000;
 /** A member is silent if its last response is older than this, ms. Polls run every 250 ms. */
 const FRESH_MS = 600;
@@ -245,7 +248,8 @@ export class MemberWatcher {
     try {
       const sleeper = await this.#open().finally(() => (this.#sleepsSince = now));
       this.#sleeper = sleeper;
-      // An interrupted SLEEP can succeed. In a shutdown, the next one fails at once.
+      // Repeat the SLEEP until one fails. A SLEEP that a shutdown interrupts can report success,
+      // but the next one fails at once.
       do await sleeper.query(SLEEP, SLEEP_TIMEOUT_MS);
       while (this.#sleeper === sleeper);
       sleeper.end();

@@ -45,7 +45,8 @@ async function readFile(
       const statement = isCandidate ? parseEventStatement(String(info)) : undefined;
       if (statement !== undefined) statements.push(statement);
     }
-    // This skips the rest of a compressed transaction. DDL is never compressed.
+    // If the page ended inside a compressed transaction, the next page starts after it. That loses
+    // nothing, because only DDL is of interest, and DDL is never compressed.
     const next = Number(rows.at(-1)?.['End_log_pos'] ?? size);
     position = next > position ? next : size;
   }

@@ -46,7 +46,8 @@ class Tokens {
     this.next();
     this.take('(', ')');
     if (this.#rest[0]?.kind !== 'userVariable') return;
-    // A host without quotes is several tokens if it has a hyphen.
+    // Skip all parts of the account's host, because an unquoted host with a hyphen is several
+    // tokens.
     do this.next();
     while (this.take('.') || this.take('-'));
   }
@@ -67,7 +68,7 @@ class Tokens {
 }
 
 /**
- * Reads the `Info` of a `Query` row of SHOW BINLOG EVENTS. Pure.
+ * Parses a CREATE, ALTER or DROP EVENT from the `Info` column of SHOW BINLOG EVENTS. Pure.
  * @returns undefined for any other statement
  */
 export function parseEventStatement(info: string): EventStatement | undefined {

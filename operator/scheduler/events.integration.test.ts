@@ -76,7 +76,7 @@ await on(
   'CREATE TABLE shop.run (id INT AUTO_INCREMENT PRIMARY KEY, event VARCHAR(20))',
 );
 
-test('enabled events run on the primary, and disabled ones do not', async () => {
+test('enabled scheduled events run on the primary, and disabled ones do not', async () => {
   await on(
     primary,
     `CREATE ${every('tick')}`,
@@ -88,7 +88,7 @@ test('enabled events run on the primary, and disabled ones do not', async () => 
   await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
 });
 
-test('events follow a switchover and back, and keep their definers and character sets', async () => {
+test('scheduled events run on the new primary after each switchover, and keep their definers and character sets', async () => {
   const first = primary;
   for (const to of [others()[0], first]) {
     await switchover(to);
@@ -106,7 +106,7 @@ test('events follow a switchover and back, and keep their definers and character
   assert.doesNotMatch(textsOf(operator), /never had|may not run/);
 });
 
-test('a scheduler that was started on a replica is stopped', async () => {
+test('the operator turns event_scheduler off again if it is enabled on a replica', async () => {
   const [replica = ''] = others();
   await on(replica, 'SET GLOBAL event_scheduler = ON');
   await waitFor(
@@ -130,7 +130,7 @@ test('a finished one-time event does not run again on the next primary', async (
   await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
 });
 
-test('events run on a re-seeded member whose binary logs do not contain them', async () => {
+test('scheduled events run on a promoted member that was re-seeded, although its binary logs do not contain them', async () => {
   const member = cluster.member(others()[0] ?? '');
   await takeDown(cluster, member);
   rmSync(member.dataDir, { recursive: true });
@@ -144,7 +144,7 @@ test('events run on a re-seeded member whose binary logs do not contain them', a
   await run('tick', 'zähler');
 });
 
-test('event changes just before a crash survive, although the operator had not recorded them', async () => {
+test('changes to scheduled events just before the primary crashes survive, although the operator had not recorded them', async () => {
   await client.order('/pause');
   await on(
     primary,
@@ -170,7 +170,7 @@ test('event changes just before a crash survive, although the operator had not r
   await run('new', 'off', 'zähler');
 });
 
-test('events run after a restart of all members', async () => {
+test('scheduled events run after a restart of all members', async () => {
   cluster.down.clear();
   await waitUntilHealthy(operator, PATIENCE_MS);
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));

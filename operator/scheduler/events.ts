@@ -22,7 +22,10 @@ export interface ScheduledEvent extends EventName {
 
 /** The replicated record of whether an event is enabled. */
 export interface EventRecord extends EventName {
-  /** The record is valid for this {@link ScheduledEvent.alteredAt} only. */
+  /**
+   * The event's last change when the record was written, in Unix seconds. The record is stale once
+   * the event is altered again.
+   */
   readonly alteredAt: number;
   readonly enabled: boolean;
 }

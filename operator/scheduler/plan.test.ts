@@ -16,18 +16,18 @@ const EVENT: ScheduledEvent = {
 const NOTHING = { restore: [], lookUp: [], record: [], forget: [] };
 const DISABLED = { schema: 'shop', name: 'job', alteredAt: 100, enabled: false };
 
-test('records no event that could change again within the same second', () => {
+test('does not record the status of a just-altered event, since another change in the same second would go unnoticed', () => {
   assert.deepEqual(planFor([{ ...EVENT, age: 1 }], []), NOTHING);
 });
 
-test('disables a one-time event that has finished elsewhere since this member was cloned', () => {
+test('disables a one-time event that is enabled on this member but has already run on an earlier primary', () => {
   assert.deepEqual(planFor([EVENT], [DISABLED]), {
     ...NOTHING,
     restore: [{ event: EVENT, enabled: false }],
   });
 });
 
-test('records an event that a user has enabled since its record', () => {
+test('updates the recorded status of an event that a user has enabled since it was recorded', () => {
   assert.deepEqual(planFor([{ ...EVENT, alteredAt: 105 }], [DISABLED]), {
     ...NOTHING,
     record: [{ schema: 'shop', name: 'job', alteredAt: 105, enabled: true }],

@@ -7,17 +7,26 @@ import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
  */
 const SETTLED_SECONDS = 2;
 
-/** The changes that bring the primary's scheduled events and their records into agreement. */
+/**
+ * The changes that bring the primary's scheduled events and their recorded enabled status into
+ * agreement.
+ */
 export interface Plan {
-  /** Events whose status differs from a valid record. */
+  /** Events to enable or disable, because their status differs from the recorded one. */
   readonly restore: readonly { readonly event: ScheduledEvent; readonly enabled: boolean }[];
-  /** Replicated events that changed after their last record. */
+  /**
+   * Replicated events without an up-to-date record, whose status must be looked up in the binary
+   * logs.
+   */
   readonly lookUp: readonly ScheduledEvent[];
   readonly record: readonly EventRecord[];
   readonly forget: readonly EventRecord[];
 }
 
-/** Compares the primary's events with the records. Pure. */
+/**
+ * Compares the primary's scheduled events with their recorded status, and plans the changes to
+ * both. Pure.
+ */
 export function planFor(events: readonly ScheduledEvent[], records: readonly EventRecord[]): Plan {
   const recordOf = new Map(records.map((record) => [keyOf(record), record]));
   const recorded = (event: ScheduledEvent): boolean | undefined => {
@@ -25,7 +34,8 @@ export function planFor(events: readonly ScheduledEvent[], records: readonly Eve
     return record?.alteredAt === event.alteredAt ? record.enabled : undefined;
   };
   const replicated = events.filter(({ status }) => status === 'REPLICA_SIDE_DISABLED');
-  // A one-time event disables itself outside of the binlog. An older clone would run it again.
+  // Find one-time events that have already run elsewhere. Such an event disables itself without a
+  // binlog entry, so a member that was cloned earlier would run it again.
   const finished = events.filter(
     (event) => event.status === 'ENABLED' && recorded(event) === false,
   );
@@ -47,7 +57,8 @@ export function planFor(events: readonly ScheduledEvent[], records: readonly Eve
         alteredAt,
         enabled: status === 'ENABLED',
       })),
-    // The record of a renamed event is needed until the new name has one.
+    // Delete obsolete records only when no event has just changed: a renamed event needs its old
+    // record until the new name has one.
     forget: events.every(isSettled) ? records.filter((record) => !existing.has(keyOf(record))) : [],
   };
 }

@@ -59,7 +59,10 @@ class EventKeeper {
   /** Event versions whose status was not found in the binary logs, and is not looked up again. */
   readonly #unknown = new Set<string>();
   readonly #reported = new Set<string>();
-  /** Whether there may be records. While there are none and no events, the table is not read. */
+  /**
+   * Whether the table of recorded event statuses may have rows. While it is empty and there are no
+   * events, it is not read.
+   */
   #hasRecords = true;
 
   constructor(context: Context, loop: ControlLoop, member: string) {
@@ -72,7 +75,10 @@ class EventKeeper {
     return this.#context.locks.leads && !this.#context.platform.paused();
   }
 
-  /** Checked before every write, because this account may write in spite of `read_only`. */
+  /**
+   * Whether this member is the serving primary and this operator may act. Checked before every
+   * write, because the operator's account can write in spite of `read_only`.
+   */
   get #mayWrite(): boolean {
     return (
       this.#mayAct &&

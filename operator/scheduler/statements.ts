@@ -3,12 +3,18 @@ import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
 
-/** Longer than {@link LOCK_WAIT_SECONDS}, so that MySQL ends a wait for a lock itself, ms. */
+/**
+ * The client-side statement timeout, ms. It is longer than {@link LOCK_WAIT_SECONDS}, so that MySQL
+ * ends a lock wait first.
+ */
 const DEADLINE_MS = 10_000;
 const LOCK_WAIT_SECONDS = 2;
 const ER_NO_SUCH_TABLE = 1146;
 
-/** Exists only in clusters that have had a scheduled event. */
+/**
+ * The replicated table that records whether each scheduled event is enabled. It is created when the
+ * first event is recorded.
+ */
 const RECORDS = `${OPERATOR_DATABASE}.scheduled_event`;
 
 const CREATE_RECORDS = `CREATE TABLE ${RECORDS} (
@@ -18,7 +24,10 @@ const CREATE_RECORDS = `CREATE TABLE ${RECORDS} (
   enabled BOOLEAN NOT NULL,
   PRIMARY KEY (event_schema, event_name))`;
 
-/** Also checks the scheduler thread, which stops after some errors while the variable stays ON. */
+/**
+ * Reads the event scheduler's state. It also checks the scheduler thread, which stops after some
+ * errors while the variable stays ON.
+ */
 const SCHEDULER = `SELECT @@global.event_scheduler AS setting,
   NOT (@@global.read_only OR @@global.offline_mode) AS isOpen,
   EXISTS (SELECT 1 FROM performance_schema.threads

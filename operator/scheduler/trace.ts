@@ -20,7 +20,8 @@ export function trace(
   records: readonly EventRecord[],
 ): Trace {
   let key = keyOf(event);
-  // CREATE EVENT IF NOT EXISTS is logged even when it does nothing.
+  // The status from a CREATE EVENT IF NOT EXISTS. It applies only if the event did not exist
+  // before, because the statement is logged even when it does nothing.
   let ifAbsent: boolean | undefined;
   for (const { verb, event: subject, renamedTo, enabled } of statements.toReversed()) {
     const isGone = keyOf(subject) === key && (verb === 'DROP' || renamedTo !== undefined);
@@ -30,7 +31,8 @@ export function trace(
     else if (enabled !== undefined) return { enabled, isFinal: true };
     key = keyOf(subject);
   }
-  // Without a statement that explains the change, an older record proves nothing.
+  // Use the recorded status only if a statement that altered the event was found. Otherwise the
+  // unseen change may have enabled or disabled it.
   const isExplained = statements.some(
     ({ event: subject, renamedTo }) => keyOf(renamedTo ?? subject) === keyOf(event),
   );

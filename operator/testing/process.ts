@@ -41,8 +41,8 @@ export async function spawnOperator(
   });
   const leave = (): void => void child.kill('SIGKILL');
   process.once('exit', leave);
-  // A failed test can leave the operator running or frozen, which would keep the test process
-  // alive.
+  // Kill the operator when the cluster stops. A failed test can leave it running or frozen, which
+  // would keep the test process alive.
   over.addEventListener('abort', leave);
   const ended = once(child, 'exit').then(() => process.removeListener('exit', leave));
   const status = async (): Promise<OperatorView | undefined> => {

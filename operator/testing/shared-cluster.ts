@@ -35,7 +35,7 @@ export const within = (timeoutMs: number, what: string, holds: () => boolean | P
 export const observed = ({ name }: TestMember) =>
   operator.loop.observe().members.find((one) => one.name === name) ?? assert.fail(name);
 
-/** @returns the text of the operator's events since this call */
+/** Returns a function that gives the text of the operator's events since this call. */
 export function watchEvents(): () => string {
   const since = new Date().toISOString();
   return () =>

@@ -7,7 +7,7 @@ export interface ForwardedPort {
   readonly target: number;
 }
 
-/** The settings that the manifests pass to every agent. */
+/** The settings that the manifests pass to the virtual IP agent on every node. */
 export interface AgentSettings extends VirtualIpSettings {
   /** The namespace of the edge pods. */
   readonly namespace: string;
@@ -21,7 +21,10 @@ export interface AgentConfig extends AgentSettings {
   readonly node: string;
 }
 
-/** @throws ConfigError */
+/**
+ * Reads the virtual IP agent's settings from the environment.
+ * @throws ConfigError
+ */
 export function agentConfig(env: Variables): AgentConfig {
   const { settings, node } = readConfig(
     {

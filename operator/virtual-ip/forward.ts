@@ -21,7 +21,7 @@ function forwardRules({ routerId, address, ports }: Forwarding, pod: string | un
   const rules = ports.map(
     ({ port, target }) => `    ip daddr ${address} tcp dport ${port} dnat to ${pod}:${target}\n`,
   );
-  // `output` is for clients on the node itself.
+  // `prerouting` handles traffic from other hosts, and `output` that of clients on the node itself.
   const chains = ['prerouting', 'output'].map(
     (hook) =>
       `  chain ${hook} {\n    type nat hook ${hook} priority ${PRIORITY};\n${rules.join('')}  }\n`,
@@ -33,8 +33,8 @@ function forwardRules({ routerId, address, ports }: Forwarding, pod: string | un
 export class Forwarder {
   readonly #forwarding: Forwarding;
   /**
-   * The IP address of the current target. Null (unknown) until the first update, since a killed
-   * agent leaves its table behind.
+   * The IP address of the pod that traffic is forwarded to. Null (unknown) until the first update,
+   * since a killed agent leaves its nftables rules behind.
    */
   #pod: string | undefined | null = null;
   #updating: Promise<void> | undefined;

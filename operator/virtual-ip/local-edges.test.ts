@@ -9,7 +9,7 @@ const pod = (name: string, podIP: string, ready = 'True', phase = 'Running') => 
 });
 const only = (ip: string) => (url: string) => url === `http://${ip}:8081/healthz`;
 
-test('a rollout switches to the new pod when it is ready and the old one drains', () => {
+test('in a rollout, traffic moves to the new nginx pod only once it is ready and the old one fails its health check', () => {
   const edges = new LocalEdges();
   edges.update([pod('new', '10.0.0.2', 'False'), pod('old', '10.0.0.1')]);
   assert.equal(edges.choose(only('10.0.0.2'))?.name, 'old');
@@ -18,7 +18,7 @@ test('a rollout switches to the new pod when it is ready and the old one drains'
   assert.equal(edges.choose(only('10.0.0.2'))?.name, 'new');
 });
 
-test('keeps a pod that is no longer ready, and drops one that has ended', () => {
+test("keeps forwarding to the node's only nginx pod when it becomes unready, but not once it has exited", () => {
   const edges = new LocalEdges();
   edges.update([pod('a', '10.0.0.1')]);
   edges.update([pod('a', '10.0.0.1', 'False')]);

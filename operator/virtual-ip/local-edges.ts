@@ -37,8 +37,9 @@ export class LocalEdges {
   }
 
   /**
-   * Keeps the previous choice until another pod is healthy, since a draining pod must serve until
-   * the address has moved. A pod that has ended is never chosen: another one may get its IP.
+   * Chooses the nginx pod that gets new connections. Keeps the previous choice until another pod is
+   * healthy, since a draining pod must serve until the virtual IP has moved. A pod that has exited
+   * is never chosen: another pod may get its IP.
    */
   choose(isHealthy: (url: string) => boolean): Edge | undefined {
     const previous = this.#edges.filter((edge) => edge === this.#target);

@@ -53,8 +53,8 @@ async function main(config: AgentConfig): Promise<void> {
       serve: false,
       realtime: true,
       healthUrls: forwarder.isForwarding ? discovery.edges.all.map((one) => one.healthUrl) : [],
-      // Probe the peer's agent, because network policies hide its edge pods. Connections to those
-      // pods survive a restart of that agent.
+      // Probe the agent on each peer node, because network policies block access to its nginx pods.
+      // `outlivesServer` is set because connections to those pods survive a restart of that agent.
       peers: discovery.peers.map(({ address }) => ({
         address,
         healthUrl: `http://${address}:${config.statusPort}/healthz`,

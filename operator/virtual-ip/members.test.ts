@@ -13,7 +13,7 @@ const node = (name: string, address: string, priority?: string) => ({
   },
 });
 
-test('assigns priorities in the natural order of the node names', () => {
+test('assigns VRRP priorities in the natural sort order of the node names', () => {
   const nodes = [node('n10', '192.0.2.10'), node('n2', '192.0.2.2'), node('n1', '192.0.2.1')];
   assert.deepEqual(membersOf(nodes, [200, 150]), [
     { node: 'n1', address: '192.0.2.1', priority: 200 },
@@ -22,7 +22,7 @@ test('assigns priorities in the natural order of the node names', () => {
   ]);
 });
 
-test("a node's label overrides its priority, unless it is invalid", () => {
+test("a node's edge-priority label overrides its VRRP priority, unless the label is invalid", () => {
   assert.equal(membersOf([node('a', '192.0.2.1', '250')], [200])[0]?.priority, 250);
   for (const label of ['255', '1', 'high', '', '1e2']) {
     const [member] = membersOf([node('a', '192.0.2.1', label)], [200]);
@@ -47,7 +47,7 @@ test("chooses the interface with the node's address, or the configured one", () 
   assert.equal(choose('203.0.113.200', 'ens5'), 'ens5');
 });
 
-test('refuses a virtual IP or an interface that cannot work', () => {
+test('refuses a virtual IP that belongs to a node or is outside its subnet, and an interface that is not up', () => {
   assert.throws(() => choose('192.0.2.1'), /belongs to the node a/);
   assert.throws(() => choose('192.0.2.2', 'ens5'), /belongs to the node b/);
   assert.throws(() => choose('192.0.3.200'), /outside the subnet of the node a \(192.0.2.1\/24/);

@@ -34,7 +34,10 @@ export const EDGE_NODES_PATH = `/api/v1/nodes?${String(
   }),
 )}`;
 
-/** Gives the nodes their priorities in the order of their names. A node's label takes precedence. */
+/**
+ * Assigns the VRRP priorities to the nodes in the order of their names. A node's priority label
+ * takes precedence.
+ */
 export function membersOf(
   nodes: readonly EdgeNode[],
   priorities: readonly number[],
