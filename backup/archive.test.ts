@@ -63,7 +63,7 @@ test('discards the binlogs that follow one that a power failure truncated', () =
   assert.equal(covered(again), `${UUID}:1-38`);
 });
 
-test('ends the archive and its restorable range at a binlog that lost whole transactions', () => {
+test('when a binlog has lost whole transactions, reopening ends the restorable range there', () => {
   const archive = archiveWithBinlog('mysql-2');
   archive.wasComplete(Date.parse('2100-01-01'));
   archive.save();
@@ -110,13 +110,13 @@ test('keeps a transaction that an earlier release archived directly from its ori
   assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-39`);
 });
 
-test('persists a new section immediately, so that it survives a killed process', () => {
+test('saves the catalog as soon as archiving restarts after a gap in the binlogs', () => {
   const archive = archiveWithBinlog();
   archive.begin(parseGtidSet(`${UUID}:1-50`));
   assert.equal(Archive.open(directory, '9.7.4').catalog.sections.length, 2);
 });
 
-test('an idle period before a gap stays restorable', () => {
+test('a period without writes stays restorable when a gap in the binlogs follows it', () => {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-5`));
   archive.wasComplete(9);
@@ -136,7 +136,7 @@ test('does not retain a binlog for transactions that a failover discarded', () =
   assert.equal(archive.catalog.sections[0]?.before, copy.executed, 'the copy leads to it');
 });
 
-test('splits a section in two at a binlog that was deleted externally', () => {
+test('records a gap in the catalog where an archived binlog was deleted externally', () => {
   const archive = archiveWithBinlog('mysql-2', 'mysql-0');
   assert.deepEqual(archive.splitAtLost(), []);
   const gone = '000002-mysql-2-binlog.000001';
@@ -156,7 +156,7 @@ test('splits a section in two at a binlog that was deleted externally', () => {
   assert.equal(covered(archive), `${UUID}:1-39`);
 });
 
-test('reports a hole for missing transactions between archived ones, but not after them', () => {
+test('hasHole is true for transactions missing between archived ones, but not after them', () => {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18`));
   receive(archive, 'mysql-1');

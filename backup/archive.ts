@@ -78,13 +78,14 @@ export class Archive {
   #unsure: readonly string[];
   #isBehind = false;
   /**
-   * The transactions that an earlier process listed in the catalog. Releases up to 0.3.0 also
-   * listed transactions that originated on the sending member.
+   * The transactions that were already in the catalog when it was opened. They stay archived even
+   * if they were streamed from their originating member, which releases up to 0.3.0 allowed.
    */
   readonly #inherited: GtidSet;
   /**
-   * A transaction that originated on the sending member. Parsing stops there until {@link cutAtOwn}
-   * is called.
+   * A transaction that was streamed from the member where it originated. The archive accepts only
+   * transactions that a replica has applied, so parsing stops here until {@link cutAtOwn} removes
+   * it.
    */
   #own: { readonly name: string; readonly transaction: Transaction } | undefined;
 
@@ -163,7 +164,9 @@ export class Archive {
     return this.#unsure.length > 0;
   }
 
-  /** All transactions that are in the binlogs of the last section or that precede them. */
+  /**
+   * All transactions in or before the archive's last section (its latest gapless run of binlogs).
+   */
   get covered(): GtidSet {
     return this.#covered.set;
   }
@@ -187,7 +190,7 @@ export class Archive {
       .map(({ name }) => this.#pathOf(name));
   }
 
-  /** Starts a new section: at the first backup, or after a gap in the binlogs. */
+  /** Starts a new section (a gapless run of binlogs): at the first backup, or after a gap. */
   begin(before: GtidSet, variant = ''): void {
     const { sections } = this.#catalog;
     const section: Section = { before: formatGtidSet(before), files: [], until: 0, variant };
@@ -199,8 +202,8 @@ export class Archive {
   }
 
   /**
-   * Splits sections at binlogs that no longer exist, for example because an administrator deleted
-   * them to free disk space.
+   * Records a gap in the catalog for each binlog that no longer exists, for example because an
+   * administrator deleted it to free disk space.
    * @returns the names of the missing files
    */
   splitAtLost(): readonly string[] {
@@ -255,7 +258,8 @@ export class Archive {
         budget = this.#growing?.reader.hasMore ? 0 : budget - (file.bytes - known);
         [isNew, this.#isBehind] = [true, budget <= 0];
       }
-      // Empty and deleted files are never parsed, so they would otherwise stay in this list.
+      // All files are checked for corruption now. Clear the list of unchecked files explicitly,
+      // because empty and deleted files are never parsed and would stay in it.
       if (!this.#isBehind) this.#unsure = [];
     } finally {
       this.#noteSection({ files: [...files.values()] });
@@ -389,15 +393,17 @@ export class Archive {
   /** Replaces the list of full backups, and expires the binlogs that no daily backup needs. */
   setCopies(copies: readonly Copy[]): void {
     const [first] = dailyOf(copies);
-    // No full backup contains or needs the transactions that a failover discarded.
+    // Count the transactions that a failover discarded as backed up, so that their binlogs can
+    // expire.
     const undone = parseGtidSet(this.#catalog.undone);
     const oldest: GtidSet =
       first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
     const isLast = (section: Section): boolean => section === this.#catalog.sections.at(-1);
-    // Even a section without files records until when its full backup was current.
+    // Keep the section (gapless run of binlogs) of each daily backup even if it has no files,
+    // because it records the latest time to which that backup can be restored.
     const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalog, copy)));
     const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
-      // The newest file may still be appended to.
+      // Never expire the newest binlog, because the stream may still append to it.
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
       const needed = old.findIndex(({ gtids }) => !contains(oldest, parseGtidSet(gtids)));
       const gone = needed < 0 ? old : old.slice(0, needed);

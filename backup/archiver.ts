@@ -233,7 +233,8 @@ export class Archiver {
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
-    // An incorrect clock may have dated the last backup far in the future.
+    // Use the absolute age, because an incorrect clock may have dated the last backup in the
+    // future.
     const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
     if (isFresh && !this.#problems.has('copy')) return;
     await this.copy().catch(() => undefined);
@@ -264,7 +265,7 @@ export class Archiver {
     const problem = failure?.message;
     const isNew = problem !== undefined && !this.#problems.has('check');
     this.#settle('check', problem);
-    // A new full backup uploads the missing data again.
+    // When the integrity check first fails, take a full backup, which uploads any lost data again.
     if (isNew) await this.copy().catch(() => undefined);
   }
 

@@ -65,13 +65,13 @@ test('the restorable range ends at a gap and resumes at the next full backup', (
   ]);
 });
 
-test('a gap stays open until the next full backup', () => {
+test('a gap in the binlogs has no end time until the next full backup is taken', () => {
   assert.deepEqual([gapsOf(CATALOG), needsCopy(CATALOG)], [[{ from: at(4), to: at(7) }], false]);
   const open = { ...CATALOG, copies: CATALOG.copies.slice(0, 1) };
   assert.deepEqual([gapsOf(open), needsCopy(open)], [[{ from: at(4), to: null }], true]);
 });
 
-test('applies no binlogs to a backup that has discarded transactions or another variant', () => {
+test('applies no binlogs to a full backup with unlogged changes or transactions lost in a failover', () => {
   const undone = { ...CATALOG, undone: `${UUID}:450` };
   const other = { ...CATALOG, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
   for (const catalog of [undone, other]) {
@@ -79,7 +79,7 @@ test('applies no binlogs to a backup that has discarded transactions or another 
   }
 });
 
-test('a restore uses the last full backup before the target and the binlogs up to it', () => {
+test('a restore uses the last full backup before the recovery target, plus binlogs up to the target', () => {
   assert.deepEqual(ways('newest'), [['second', 'c']]);
   assert.deepEqual(ways({ at: at(8.5) }), [['second', 'c']]);
   assert.deepEqual(ways({ at: at(3) }), [['first', 'a', 'b']]);
@@ -88,7 +88,7 @@ test('a restore uses the last full backup before the target and the binlogs up t
   assert.deepEqual(ways({ before: `${UUID}:150` }), [['first', 'a']]);
 });
 
-test('finds no plan for a target in a gap, before the first backup or after the end', () => {
+test('finds no restore plan for a point in a binlog gap, before the first backup or after the last binlog', () => {
   const hours = [0.5, 5, 6.5, 10].map((hour) => ({ at: at(hour) }));
   const numbers = [60, 420, 999].map((number) => ({ before: `${UUID}:${number}` }));
   for (const target of [...hours, ...numbers]) assert.deepEqual(ways(target), []);
@@ -101,7 +101,7 @@ test('stateBefore normalizes a single GTID and rejects any other text', () => {
     assert.throws(() => stateBefore(text), /^UsageError: Expected a GTID in the form/);
 });
 
-test('offers earlier full backups as fallback plans, but not across a gap', () => {
+test('a restore can fall back to earlier full backups, but not to one before a gap in the binlogs', () => {
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, copy('third', 460, 7.5)] };
   assert.deepEqual(ways('newest', catalog), [
     ['third', 'c'],
@@ -134,7 +134,7 @@ test('retains the last full backup of each of seven days and each of four weeks'
   );
 });
 
-test('retains the first full backup of each section, so earlier hours stay restorable', () => {
+test('retains the first full backup of each gapless run of binlogs, so its early hours stay restorable', () => {
   const later = [copy('third', 460, 7.5), copy('fourth', 470, 8)];
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, ...later] };
   assert.deepEqual(kept(catalog), ['first', 'second', 'fourth']);

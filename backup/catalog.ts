@@ -23,7 +23,10 @@ export interface Section {
   readonly files: readonly BinlogFile[];
   /** Every transaction committed up to this time is in `files` or in `before`. */
   readonly until: number;
-  /** The data variant (see variant.ts) of the members that sent these binlogs. Default: empty. */
+  /**
+   * Identifies the changes made outside the binlog on the members that sent these files (see
+   * variant.ts). Empty or absent if there are none.
+   */
   readonly variant?: string;
 }
 
@@ -35,7 +38,10 @@ export interface Copy {
   readonly takenAt: number;
   readonly provenAt: number;
   readonly executed: string;
-  /** The data variant (see variant.ts) of the member that was cloned. Default: empty. */
+  /**
+   * Identifies the changes made outside the binlog on the cloned member (see variant.ts). Empty or
+   * absent if there are none.
+   */
   readonly variant?: string;
   readonly bytes: number;
 }
@@ -47,7 +53,10 @@ export interface Catalog {
   readonly cluster: string;
   /** The MySQL version of the cluster. */
   readonly mysql: string;
-  /** The highest epoch that the cluster has reached. */
+  /**
+   * The highest epoch (a counter that increases with each new primary) that the cluster has
+   * reached.
+   */
   readonly epoch: number;
   /** Archived transactions that a failover with data loss discarded. A restore skips them. */
   readonly undone: string;
@@ -81,7 +90,7 @@ export function stateBefore(text: string): Target {
 /** A restore plan: a full backup and the binlogs to apply to it. */
 export interface Plan {
   readonly copy: Copy;
-  /** The binlogs to apply, in order. The last file is applied only up to the target. */
+  /** The binlogs to apply, in order. The last file is applied only up to the recovery target. */
   readonly files: readonly BinlogFile[];
   readonly undone: GtidSet;
 }
@@ -100,11 +109,14 @@ export const gtidsOf = (section: Section): GtidSet =>
 export const lastCommitOf = (files: readonly BinlogFile[]): number =>
   files.findLast(({ to }) => to > 0)?.to ?? 0;
 
-/** Returns the section whose binlogs continue a full backup, or undefined if they have expired. */
+/**
+ * Returns the gapless run of binlogs that can be applied to a full backup, or undefined if there is
+ * none.
+ */
 export function sectionOf({ sections, undone }: Catalog, copy: Copy): Section | undefined {
   const executed = parseGtidSet(copy.executed);
-  // A restore cannot remove discarded transactions from a full backup, and later transactions may
-  // conflict with them.
+  // Apply no binlogs to a backup that contains transactions that a failover discarded. A restore
+  // cannot remove those, and later transactions may conflict with them.
   if (intersection(parseGtidSet(undone), executed).size > 0) return undefined;
   return sections.findLast(
     ({ before, variant = '' }) =>
@@ -141,8 +153,8 @@ export interface Gap {
 }
 
 /**
- * Returns the gaps, oldest first. The periods after weekly backups, whose binlogs have expired, do
- * not count as gaps.
+ * Returns the periods that cannot be restored, oldest first. Periods between old weekly backups are
+ * omitted, because their binlogs expired as intended.
  */
 export function gapsOf(catalog: Catalog): readonly Gap[] {
   const ranges = rangesOf(catalog);
@@ -159,7 +171,9 @@ export function gapsOf(catalog: Catalog): readonly Gap[] {
 export const gapText = ({ from, to }: Gap): string =>
   `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
-/** Plans a restore from one full backup. Returns undefined if its binlogs miss the target. */
+/**
+ * Plans a restore from one full backup. Returns undefined if it cannot reach the recovery target.
+ */
 function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefined {
   const executed = parseGtidSet(copy.executed);
   const files = (sectionOf(catalog, copy)?.files ?? []).filter(
@@ -183,7 +197,9 @@ function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefine
   return last < 0 || contains(executed, gtid) ? undefined : upTo(last);
 }
 
-/** Returns all restore plans for a target, starting with the one that has the least to replay. */
+/**
+ * Returns all restore plans for a recovery target, starting with the one that replays the least.
+ */
 export const plansFor = (catalog: Catalog, target: Target): readonly Plan[] =>
   catalog.copies
     .toReversed()
@@ -209,7 +225,8 @@ export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
 
 /**
  * Returns the full backups to retain: the last of each day and each week, and the first of each
- * section. Without the latter, a new backup would make the preceding hours unrestorable.
+ * gapless run of binlogs. Without the latter, a new backup would make the preceding hours
+ * unrestorable.
  */
 export function copiesToKeep(catalog: Catalog): readonly Copy[] {
   const { copies } = catalog;

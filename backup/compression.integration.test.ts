@@ -75,7 +75,7 @@ function copyOfBinlog(name: string): string {
   return join(directory, name);
 }
 
-test('finds the end of every transaction, including XA', () => {
+test('the binlog reader finds the end of every compressed, uncompressed and XA transaction', () => {
   assert.equal(transactions.length, 18);
   assert.deepEqual(
     transactions.slice(1).map(({ from }) => from),
@@ -84,7 +84,7 @@ test('finds the end of every transaction, including XA', () => {
   assert.equal(transactions.at(-1)?.to, statSync(path).size);
 });
 
-test('does not archive transactions that originated on the sending member', () => {
+test('does not archive transactions streamed from their originating member instead of a replica', () => {
   archive.look();
   assert.deepEqual([archive.hasOwn, archive.covered.size], [true, 0]);
 });
@@ -129,31 +129,35 @@ test('detects a zeroed block inside a compressed transaction', () => {
   assert.equal(reader.whole, from);
 });
 
-test('replays plain and compressed transactions up to a compressed one', LIMIT, async (t) => {
-  const own = memberDirectory(join(directory, 'restored'));
-  await makeData(own.data, { mysqld });
-  const { signal } = t;
-  const server = await startPrivateMysqld({ mysqld, directory: own, signal });
-  t.after(server.kill);
-  // Two files that overlap, as after the stream has moved to another member.
-  const { paths: earlier } = await cutBinlogs(
-    [copyOfBinlog('earlier')],
-    ({ number }) => number === 12,
-  );
-  const restored = await replay({
-    server,
-    directory: own,
-    undone: new Map(),
-    signal,
-    report: () => undefined,
-    binlogs: await cutBinlogs([...earlier, copyOfBinlog('cut')], ({ number }) => number === 15),
-  });
-  assert.match(formatGtidSet(restored), /^[\w-]+:1-14$/);
-  const [counts] = await server.query(`SELECT (SELECT COUNT(*) FROM shop.plain) AS plain,
+test(
+  'replays a partly compressed binlog up to a recovery target that is a compressed transaction',
+  LIMIT,
+  async (t) => {
+    const own = memberDirectory(join(directory, 'restored'));
+    await makeData(own.data, { mysqld });
+    const { signal } = t;
+    const server = await startPrivateMysqld({ mysqld, directory: own, signal });
+    t.after(server.kill);
+    // Two files that overlap, as after the stream has moved to another member.
+    const { paths: earlier } = await cutBinlogs(
+      [copyOfBinlog('earlier')],
+      ({ number }) => number === 12,
+    );
+    const restored = await replay({
+      server,
+      directory: own,
+      undone: new Map(),
+      signal,
+      report: () => undefined,
+      binlogs: await cutBinlogs([...earlier, copyOfBinlog('cut')], ({ number }) => number === 15),
+    });
+    assert.match(formatGtidSet(restored), /^[\w-]+:1-14$/);
+    const [counts] = await server.query(`SELECT (SELECT COUNT(*) FROM shop.plain) AS plain,
     (SELECT COUNT(*) FROM shop.packed) AS packed`);
-  assert.deepEqual({ ...counts }, { plain: 401, packed: 501 });
-  assert.deepEqual(
-    readdirSync(own.data).filter((name) => name.startsWith('archived')),
-    [],
-  );
-});
+    assert.deepEqual({ ...counts }, { plain: 401, packed: 501 });
+    assert.deepEqual(
+      readdirSync(own.data).filter((name) => name.startsWith('archived')),
+      [],
+    );
+  },
+);

@@ -58,7 +58,8 @@ const SETTINGS = {
 
 const POLL_MS = 1000;
 /**
- * The delay before retrying a failed restore. Exiting would incur the Kubernetes restart backoff.
+ * The delay before retrying a failed restore. The retry is in-process, to avoid the growing backoff
+ * of Kubernetes container restarts.
  */
 const AGAIN_MS = 10_000;
 
@@ -168,6 +169,6 @@ async function main(): Promise<void> {
   }
 }
 
-// PID 1 in a container ignores signals for which it has no handler.
+// Handle SIGTERM explicitly, because PID 1 in a container ignores signals without a handler.
 process.once('SIGTERM', () => process.exit(1));
 await main();

@@ -134,7 +134,10 @@ export class Follower {
     );
   }
 
-  /** The members may share this disk, so the threshold leaves enough space for them to restart. */
+  /**
+   * Whether archiving must pause for lack of disk space. The MySQL members may share this disk, so
+   * the threshold leaves enough space for them to restart.
+   */
   get #isDiskFull(): boolean {
     return freeBytes(this.#options.archive.directory) < LEAST_FREE_BYTES.later;
   }
@@ -221,7 +224,8 @@ export class Follower {
         `a failover discarded the archived transactions ${shown}; restores will skip them`,
       );
     }
-    // Transactions that originated on this primary may just be awaiting their semi-sync ACK.
+    // An archived transaction that the primary lacks may have been discarded by a failover. Exclude
+    // the primary's own transactions, which may just be awaiting their semi-sync ACK.
     this.#isInDoubt = !contains(union(parseGtidSet(undone), ofServer(surplus, uuid)), surplus);
     archive.note({ epoch: Math.max(epoch, catalog.epoch), undone });
   }
@@ -250,8 +254,8 @@ export class Follower {
     const isSource = (one: OpenMember): boolean => one.member.name === name;
     const source = this.#open.find(isSource);
     if (source !== undefined && source.variant !== this.#position.variant) return true;
-    // Leave a primary that is no longer a valid source: it was promoted during the stream, or it
-    // has now supplied the binlogs that the replicas lacked.
+    // Stop streaming from a primary that is no longer a valid binlog source: it was promoted during
+    // the stream, or it has now supplied the binlogs that the replicas lacked.
     return source?.role === 'primary' && !this.#sources.some(isSource);
   }
 
@@ -272,7 +276,10 @@ export class Follower {
     );
   }
 
-  /** @param last the member whose stream has just ended; any other source is preferred */
+  /**
+   * Starts a binlog stream, if any member can supply the next transactions.
+   * @param last the member whose stream has just ended; any other member is preferred
+   */
   #start(last: string | undefined): Stream | undefined {
     const { archive, mysqlbinlog, access } = this.#options;
     const primary = this.#open.find(({ role }) => role === 'primary');

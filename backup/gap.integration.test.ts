@@ -43,7 +43,8 @@ async function restorableNow(stack: TestStack): Promise<BackupView> {
   const now = new Date().toISOString();
   let backup: BackupView | null | undefined;
   const isUploaded = async (): Promise<boolean> => {
-    // An idle archive is uploaded only once a minute, so log a statement that changes no data.
+    // Force an upload by logging a no-op statement. Without writes, binlogs are uploaded only once
+    // a minute.
     await stack.query('DROP TABLE IF EXISTS shop.absent');
     ({ backup } = await stack.status());
     return (backup?.restorableUntil ?? '') > now;
@@ -105,39 +106,51 @@ async function assertGap(stack: TestStack, after: string, signal: AbortSignal): 
   assert.equal(await restored(stack, from, signal), '1,2');
 }
 
-test('a transaction that stops the appliers leaves a gap', OPTIONS, async (t) => {
-  const stack = await startStack(t);
-  await breakAppliers(stack);
-  await assertGap(stack, '2', t.signal);
-});
+test(
+  'a transaction that replicas cannot apply leaves a gap in the restorable range',
+  OPTIONS,
+  async (t) => {
+    const stack = await startStack(t);
+    await breakAppliers(stack);
+    await assertGap(stack, '2', t.signal);
+  },
+);
 
-slowTest('detects the gap after backup downtime and a switchover', OPTIONS, async (t) => {
-  const stack = await startStack(t);
-  // The supervisor replaces a frozen process, so each replacement is frozen too.
-  const signal = (name: NodeJS.Signals): void => {
-    const backup = requireRunning(stack.dataDir).processes.find((one) => one.name === 'backup');
-    if (backup !== undefined) signalGroup(backup.pid, name);
-  };
-  signal('SIGSTOP');
-  using freezing = setInterval(signal, 100, 'SIGSTOP');
-  await breakAppliers(stack);
-  await stack.primary();
-  await stack.output('switchover');
-  clearInterval(freezing);
-  signal('SIGKILL');
-  await assertGap(stack, '2', t.signal);
-});
+slowTest(
+  'reports a backup gap if replication broke and the primary changed while backups were down',
+  OPTIONS,
+  async (t) => {
+    const stack = await startStack(t);
+    // The supervisor replaces a frozen backup process, so look up the current one for each signal.
+    const signal = (name: NodeJS.Signals): void => {
+      const backup = requireRunning(stack.dataDir).processes.find((one) => one.name === 'backup');
+      if (backup !== undefined) signalGroup(backup.pid, name);
+    };
+    signal('SIGSTOP');
+    using freezing = setInterval(signal, 100, 'SIGSTOP');
+    await breakAppliers(stack);
+    await stack.primary();
+    await stack.output('switchover');
+    clearInterval(freezing);
+    signal('SIGKILL');
+    await assertGap(stack, '2', t.signal);
+  },
+);
 
-slowTest('`data keep` with unlogged changes leaves a gap', OPTIONS, async (t) => {
-  const stack = await startStack(t);
-  const primary = await stack.primary();
-  {
-    using root = await stack.connect();
-    await root.query('SET sql_log_bin = 0');
-    await root.query('INSERT INTO shop.parent VALUES (3)');
-    await root.query('SET sql_log_bin = 1');
-  }
-  await reseedBy(stack, () => stack.output('data', 'keep', primary, '--yes'));
-  await stack.query('UPDATE shop.parent SET id = 4 WHERE id = 3');
-  await assertGap(stack, '1,2,4', t.signal);
-});
+slowTest(
+  'adopting unlogged changes with `data keep` leaves a gap in the restorable range',
+  OPTIONS,
+  async (t) => {
+    const stack = await startStack(t);
+    const primary = await stack.primary();
+    {
+      using root = await stack.connect();
+      await root.query('SET sql_log_bin = 0');
+      await root.query('INSERT INTO shop.parent VALUES (3)');
+      await root.query('SET sql_log_bin = 1');
+    }
+    await reseedBy(stack, () => stack.output('data', 'keep', primary, '--yes'));
+    await stack.query('UPDATE shop.parent SET id = 4 WHERE id = 3');
+    await assertGap(stack, '1,2,4', t.signal);
+  },
+);

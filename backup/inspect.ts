@@ -26,7 +26,10 @@ export interface Inspection {
 
 const KILL_MS = 2000;
 
-/** Runs `work` in a session of the replication account, which can read all data by CLONE anyway. */
+/**
+ * Runs `work` in a session of the replication account. Using this account to read tables exposes
+ * nothing new, because it can already copy all data with CLONE.
+ */
 async function inspect<T>(
   { member, access: { replication: password, encryption }, signal }: Inspection,
   work: (query: Query, id: number) => Promise<T>,
@@ -40,7 +43,8 @@ async function inspect<T>(
       return work(query, Number(id));
     });
   } catch (error) {
-    // mysqld continues a CHECKSUM TABLE after its client disconnects, and keeps the metadata lock.
+    // Kill the session, because mysqld would continue a CHECKSUM TABLE after the disconnect and
+    // keep its metadata lock.
     if (signal.aborted && id !== undefined) {
       await pool.run('KILL ?', [id], { deadlineMs: KILL_MS }).catch(() => undefined);
     }
@@ -55,7 +59,7 @@ const SIZE = 'SELECT SUM(DATA_LENGTH + INDEX_LENGTH) AS bytes FROM information_s
 /** Estimates the total size of all tables, in bytes. */
 export const sizeOf = (inspection: Inspection): Promise<number> =>
   inspect(inspection, async (query) => {
-    // By default the sizes are cached for a day.
+    // Bypass the statistics cache, which by default keeps table sizes for a day.
     await query('SET information_schema_stats_expiry = 0');
     return Number((await query(SIZE))[0]?.['bytes'] ?? 0);
   });
@@ -107,7 +111,8 @@ export interface SnapshotOptions {
 }
 
 /**
- * A snapshot starts no further table after this long, because it blocks InnoDB's undo log purge.
+ * After this long, no further table is checksummed in the same consistent snapshot, because an open
+ * snapshot blocks InnoDB's undo log purge.
  */
 const SNAPSHOT_MS = 300_000;
 const WATCH_EVERY_MS = 250;
@@ -143,7 +148,8 @@ export async function snapshotOf(
     const all = await tablesOf(query);
     const tables = all.filter((table) => !skipped.has(describe(table)));
     begun = { executed, tables: tables.map(describe) };
-    // Also abort if the watcher fails, because the snapshot could then block replication unnoticed.
+    // End the snapshot when it blocks replication. Also end it if that check fails, because
+    // blocking would then go unnoticed.
     void untilInTheWay(watched, id, mustGiveWay)
       .catch(() => undefined)
       .then(() => over.abort());

@@ -25,7 +25,10 @@ export interface OpenMember {
   readonly executed: GtidSet;
   /** `gtid_purged`: the transactions that are no longer in the member's binlogs. */
   readonly purged: GtidSet;
-  /** See {@link variantOf}. */
+  /**
+   * Identifies the changes that the member may have received outside the binlog. See {@link
+   * variantOf}.
+   */
   readonly variant: string;
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupMetrics } from './metrics.ts';
 
-test('a gauge has a sample only while it has a value', async (t) => {
+test('omits each backup age metric until the event that it measures has happened', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 11, 25, 8, 1) });
   const status = { provenAt: null, restorableUntil: null, problem: null };
   const registry = backupMetrics(() => status);

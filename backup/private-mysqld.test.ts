@@ -15,7 +15,8 @@ test('kills a leftover temporary mysqld, but not a process that reused its PID',
     const script = 'console.log(); setTimeout(() => {}, 60_000)';
     const child = spawn(process.execPath, ['-e', script, '--', argument]);
     t.after(() => child.kill('SIGKILL'));
-    // The 'spawn' event can fire during the exec, while /proc still shows no command line.
+    // Wait for output instead of the 'spawn' event, which can fire before /proc shows the command
+    // line.
     await once(child.stdout, 'data');
     writeFileSync(join(directory.root, 'private-mysqld.pid'), String(child.pid));
     endLeftMysqld(directory);

@@ -52,9 +52,11 @@ const OPTIONS = [
   '--replica-parallel-workers=8',
   '--innodb-buffer-pool-size=256M',
   '--innodb-redo-log-capacity=512M',
-  // Binlogs of earlier releases may create tables with any engine.
+  // Allow all storage engines, because binlogs of earlier holdfast releases may create non-InnoDB
+  // tables.
   '--disabled-storage-engines=',
-  // This server lacks the user's `mysql.config`, which may have let the members accept more DDL.
+  // Replay DDL leniently: the user's `mysql.config`, which this server does not load, may have let
+  // the members accept DDL that strict mode rejects.
   '--innodb-strict-mode=OFF',
   // Needed to clone from a member that uses TLS.
   '--tls-version=TLSv1.2,TLSv1.3',
@@ -132,7 +134,7 @@ const pidFile = ({ root }: MemberDirectory): string => join(root, PID);
 export function endLeftMysqld(directory: MemberDirectory): void {
   const file = pidFile(directory);
   const pid = existsSync(file) ? Number(readFileSync(file, 'utf8')) : 0;
-  // Another process may have reused the PID.
+  // Check the command line before killing, because another process may have reused the PID.
   if (pid > 1 && commandLine(pid).includes(directory.settings)) signalProcess(pid, 'SIGKILL');
 }
 
@@ -150,7 +152,8 @@ function prepare(directory: MemberDirectory, password: string): readonly string[
   writeFileSync(statements, `${rootWith(password)}${LOAD_FOREIGN_KEYS}\n`, { mode: 0o600 });
   for (const left of [directory.socket, `${directory.socket}.lock`]) rmSync(left, { force: true });
   const files = [`--defaults-file=${directory.settings}`, `--datadir=${directory.data}`];
-  // Replayed index builds write their sort files to tmpdir, and a pod's /tmp is small.
+  // Put tmpdir on the data disk: replayed index builds write sort files there, and a pod's /tmp is
+  // small.
   const tmp = join(directory.root, TMP);
   mkdirSync(tmp, { recursive: true, mode: 0o700 });
   const names = hasLowerCaseNames(directory.data) ? [LOWER_CASE_ARGUMENT] : [];

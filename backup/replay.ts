@@ -115,8 +115,9 @@ export async function replay(task: Replay): Promise<GtidSet> {
 }
 
 /**
- * Each file gets a new applier. The logical clocks of two members' logs are unrelated, and an applier
- * that continues from one into the other can ignore dependencies, or wait for one forever.
+ * Applies one binlog with a newly started replication applier. Files from different members have
+ * unrelated logical clocks, so an applier that continued across files could ignore transaction
+ * dependencies or wait forever.
  */
 async function replayFile(task: Replay, path: string, gtids: GtidSet): Promise<void> {
   const { server, directory } = task;

@@ -73,7 +73,10 @@ const REPACK_MOST = '64M';
 const FORGET_MOST = 250;
 /** The number of binlog snapshots to keep. Each one contains all retained binlogs. */
 const UPLOADS_KEPT = 2;
-/** restic aims at 5 % of unused data. More than this means that a prune stopped at its limit. */
+/**
+ * restic prunes until 5 % of the data is unused. More than this percentage means that the prune
+ * stopped at `REPACK_MOST` and must run again.
+ */
 const UNUSED_MOST_PERCENT = 6;
 /** A lock that is held for longer than this is assumed to be left by a machine that is gone. */
 const LOCK_WAIT_MS = 120_000;
@@ -157,7 +160,8 @@ export class Repository {
   ): Promise<{ readonly id: string; readonly bytes: number }> {
     let last: unknown;
     const onLine = (line: string): void => {
-      // restic repeats its status while the repository does not respond.
+      // Report progress only if the byte count changed, because restic repeats its status while
+      // stalled.
       const { percent_done: share, bytes_done: done } = parsed(line);
       if (typeof share === 'number' && done !== last) report(share);
       last = done;
@@ -165,12 +169,14 @@ export class Repository {
     const args = ['backup', '--json', '--host', cluster, '--tag', kind, ...names];
     const send = (): Promise<string> => this.#restic(args, { cwd: directory, signal, onLine });
     const output = await send().catch((error: unknown) => {
-      // The unreadable data may belong to the previous snapshot, which a retry does not read again.
+      // Retry once after a corruption error: the unreadable data may belong to the previous
+      // snapshot, which the retry does not read.
       if (error instanceof DamagedError) return send();
       throw error;
     });
     const { location } = this;
-    // If the disk is unmounted during the upload, restic recreates the directory and succeeds.
+    // Check that the repository still exists: if its disk is unmounted during the upload, restic
+    // recreates the directory and reports success.
     const isGone = isAbsolute(location) && !existsSync(join(location, 'config'));
     if (isGone) throw new MissingError(location);
     const summary = parsed(output.trim().split('\n').at(-1) ?? '');
@@ -201,7 +207,8 @@ export class Repository {
       return await this.#run([...args, '--no-lock']);
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
-      // A prune may have moved the data meanwhile.
+      // Retry with a lock, because a concurrent prune may have moved the data during the unlocked
+      // read.
       return await this.#underLock(args, {});
     }
   }
@@ -237,7 +244,8 @@ export class Repository {
         return await this.#restic(args, options);
       } catch (error) {
         if (options.signal?.aborted || error instanceof DamagedError) throw error;
-        // The lock may be impossible to create, because the disk is full or read-only.
+        // Retry without a lock, because the lock file cannot be created on a full or read-only
+        // disk.
         if (!(error instanceof LockedError)) return this.#restic([...args, '--no-lock'], options);
         if (performance.now() >= endMs) return this.#despite(error, args, options);
       }

@@ -28,7 +28,7 @@ async function chosen(all: readonly Catalog[], target: Target, cluster?: string)
   return archived.catalog.cluster;
 }
 
-test('selects the named cluster, or the only one whose backups cover the target', async () => {
+test('a restore selects the named cluster, or the only one whose backups cover the recovery target', async () => {
   assert.equal(await chosen([SHOP, BANK], 'newest', 'shop'), 'shop');
   assert.equal(await chosen([SHOP, BANK], { at: 2 * DAY }), 'bank');
   assert.equal(await chosen([SHOP], 'newest'), 'shop');

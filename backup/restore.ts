@@ -70,7 +70,7 @@ export async function findRestore(
   );
 }
 
-/** Describes the gaps in the binlogs that may contain the target. */
+/** Describes the gaps in the archived binlogs in which the recovery target may fall. */
 function gapNote({ catalog }: Archived, target: Target): string {
   const gaps = gapsOf(catalog).filter(({ from, to }) => {
     if (target === 'newest') return to === null;
@@ -80,7 +80,8 @@ function gapNote({ catalog }: Archived, target: Target): string {
 }
 
 /**
- * Whether a shard had a full backup by the time of the target, and so may have had rows.
+ * Whether a shard has a full backup from before the recovery target. If not, it is restored as
+ * empty.
  * @param cluster if given, the result is always true: a named cluster must be restored
  * @throws Problem when the repository cannot be read
  */
@@ -109,7 +110,8 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
     );
   }
   const named = all.filter(({ catalog }) => [undefined, catalog.cluster].includes(cluster));
-  // Select a single candidate even if it lacks the target. The caller then reports its ranges.
+  // If only one cluster matches, select it even if its backups do not cover the recovery target, so
+  // that the caller can report its restorable ranges.
   const able =
     named.length === 1
       ? named
@@ -245,7 +247,8 @@ async function fetchBinlogs(
   const paths = names.map((name) => join(directory, name));
   if (paths.length > 0) {
     report(`downloading ${paths.length} binary log${paths.length === 1 ? '' : 's'}`);
-    // Use the latest snapshot, which has the same files. The planned one may have been pruned.
+    // Download from the latest restic snapshot, which has the same binlogs. The snapshot that the
+    // restore was planned from may have been pruned since.
     await repository
       .restore({ binlogsOf: archived.catalog.cluster }, { directory, names, report }, signal)
       .catch((error: unknown) => {
@@ -258,8 +261,9 @@ async function fetchBinlogs(
     report(`checking binary logs: ${index + 1} of ${paths.length}`);
     if (!(await has(paths[index] ?? '', gtids))) throw gapAt(plan, index);
   }
-  // An uploaded file may still contain transactions that originated on the sending member, which
-  // the archive had not truncated yet. Stop at the first one that the catalog does not list.
+  // An uploaded binlog may end with transactions that were streamed from their originating member,
+  // and so are not known to apply on a replica. Stop at the first of these that the catalog does
+  // not list.
   const listed = union(...plan.files.map(({ gtids }) => parseGtidSet(gtids)));
   const isLate = isBehind(target);
   return cutBinlogs(paths, (one) => isLate(one) || (one.isOwn && !holds(listed, one)));
@@ -283,11 +287,18 @@ function gapAt({ files, copy }: Plan, index: number): Problem {
   );
 }
 
-/** The number of epochs to skip, because the archive may lack the old cluster's latest epochs. */
+/**
+ * A restored cluster's epoch (the counter of primary changes) starts this far above the backup's,
+ * because the old cluster may have failed over after its last upload.
+ */
 const EPOCHS_LEFT_OUT = 1000;
 const EPOCH_ROW = `REPLACE INTO ${EPOCH_TABLE}
   (id, epoch, member, server_uuid, promoted_at) VALUES (1, ?, ?, @@global.server_uuid, NOW(6))`;
-/** Stores the epoch promise, and clears the guarantor that the backup inherited from a replica. */
+/**
+ * Records the new epoch in the unused replication channel where a member stores its failover state.
+ * It also clears the guarantor field (`SOURCE_SSL_CRLPATH`), which was cloned from a replica of the
+ * old cluster.
+ */
 const PROMISE = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_USER = ?,
   SOURCE_SSL_CRLPATH = '' FOR CHANNEL '${EPOCH_CHANNEL}'`;
 

@@ -23,20 +23,20 @@ function sources(covered: string, ...members: readonly OpenMember[]): readonly s
   return sourcesFor(position, members).map(({ member }) => member.name);
 }
 
-test("finds no source for a transaction that is only in its originating member's binlog", () => {
+test('streams from no member if the next transaction is only in the binlog of its originating member', () => {
   const members = [open('origin'), open('clone', { purged: gtids('0:1-11') })];
   assert.deepEqual(sources('0:1-10', ...members), []);
   assert.deepEqual(sources('0:1-10', ...members, open('next', { role: 'primary' })), ['next']);
   assert.deepEqual(sources('0:1-11', ...members), ['origin', 'clone']);
 });
 
-test('a member becomes a source again once it lacks the transaction that ended its stream', () => {
+test('a member excluded for streaming its own transaction is used again once it no longer has it', () => {
   assert.deepEqual(sources('0:1-10', open('origin', { executed: gtids('0:1-10,1:1') })), [
     'origin',
   ]);
 });
 
-test('does not stream from a member with unlogged changes', () => {
+test('does not stream binlogs from a member whose data was changed with binary logging off', () => {
   const marks = { plain: '', held: 'held|a|||root set sql_log_bin', kept: 'none|a||new|' };
   const members = Object.entries(marks).map(([name, mark]) =>
     open(name, { variant: variantOf(mark, 'a') }),

@@ -21,7 +21,8 @@ export function sourcesFor(
     return !isCut && one.variant === variant && contains(covered, one.purged);
   });
   const replicas = able.filter(({ role }) => role === 'replica');
-  // A primary can supply only what it applied before its promotion.
+  // Fall back to the primary if it has unarchived transactions. The archive will accept only those
+  // that it applied as a replica, before its promotion.
   return replicas.length > 0 ? replicas : able.filter((one) => !contains(covered, one.executed));
 }
 
@@ -38,7 +39,7 @@ export function whyNoSource(
     : 'all members have purged binary logs that were not archived yet';
 }
 
-/** Returns a replica, preferably one with the given data variant (see variant.ts). */
+/** Returns a replica, preferably one whose unlogged changes match `variant` (see variant.ts). */
 export function replicaOf(open: readonly OpenMember[], variant = ''): OpenMember | undefined {
   const replicas = open.filter(({ role }) => role === 'replica');
   return replicas.find((one) => one.variant === variant) ?? replicas[0];

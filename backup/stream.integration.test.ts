@@ -72,9 +72,13 @@ async function endingOf(stream: Stream): Promise<string> {
   return stream.ending ?? '';
 }
 
-test('writes the same files for 25,000 tags as mysqlbinlog does for one', LIMIT, async () => {
-  assert.deepEqual(await download(LARGE), await download(`${UUID}:1-2,${TAGGED}:1-2`));
-});
+test(
+  'the built-in binlog client, used for huge GTID sets, writes the same files as mysqlbinlog',
+  LIMIT,
+  async () => {
+    assert.deepEqual(await download(LARGE), await download(`${UUID}:1-2,${TAGGED}:1-2`));
+  },
+);
 
 test('a stream can be stopped while it is connecting', LIMIT, async () => {
   const stream = start(LARGE);
@@ -82,10 +86,14 @@ test('a stream can be stopped while it is connecting', LIMIT, async () => {
   assert.equal(stream.ending, '');
 });
 
-test('fails when the member has purged a missing transaction', LIMIT, async () => {
-  await root.query(`SET GLOBAL gtid_purged = '+${TAGGED}:4'`);
-  assert.match(await endingOf(start(LARGE)), /purged required binary logs/);
-});
+test(
+  'a binlog stream fails when the member has purged a transaction that is not archived yet',
+  LIMIT,
+  async () => {
+    await root.query(`SET GLOBAL gtid_purged = '+${TAGGED}:4'`);
+    assert.match(await endingOf(start(LARGE)), /purged required binary logs/);
+  },
+);
 
 test('a stream ends with an error when the member stops', LIMIT, async () => {
   const target = mkdtempSync(join(directory, 'files-'));

@@ -7,11 +7,17 @@ import type { Member } from '../mysql-client/connections.ts';
 import { dumpBinlogs } from './binlog-dump.ts';
 import type { Access } from './members.ts';
 
-/** Must differ from every member's server_id: a source disconnects a replica whose ID is reused. */
+/**
+ * The server ID of the binlog client. It must differ from every member's, because a source
+ * disconnects a replica whose ID is reused.
+ */
 const SERVER_ID = 4000;
 /** The number of trailing characters to keep from mysqlbinlog's stderr. */
 const STDERR_TAIL = 2000;
-/** The interval between disk space checks. A stream that is catching up writes at full speed. */
+/**
+ * The interval between disk space checks. It is short because a stream that is catching up fills
+ * the disk quickly.
+ */
 const GUARD_EVERY_MS = 200;
 /**
  * The longest GTID set that is passed to mysqlbinlog, in characters. Linux limits an argument to
@@ -27,7 +33,7 @@ export interface StreamOptions {
   readonly without: GtidSet;
   /** The path prefix of the output files. It must be unique to this stream. */
   readonly prefix: string;
-  /** Polled during the stream, even if nothing parses its files. Returning true stops it. */
+  /** Polled on a timer while the stream runs. Returning true stops the stream. */
   readonly isDiskFull?: () => boolean;
 }
 

@@ -53,47 +53,59 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
   return () => (child.kill('SIGINT') ? ended : Promise.resolve());
 }
 
-test('the upload age grows while the repository is locked, not while idle', LIMIT, async (t) => {
-  const { directory, location, repository, archive, uploader } = await setUp('age');
-  const copiesAfterRestart = (): number =>
-    new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalog.copies.length;
-  const uploadedAt = uploader.currentAt;
-  const unlock = await lock(location);
-  await uploader.uploadNew(SIGNAL);
-  const idleAt = uploader.currentAt;
-  assert.ok(idleAt > uploadedAt);
+test(
+  'the reported age of the last upload grows when a lock blocks uploads, not when nothing is new',
+  LIMIT,
+  async (t) => {
+    const { directory, location, repository, archive, uploader } = await setUp('age');
+    const copiesAfterRestart = (): number =>
+      new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalog.copies.length;
+    const uploadedAt = uploader.currentAt;
+    const unlock = await lock(location);
+    await uploader.uploadNew(SIGNAL);
+    const idleAt = uploader.currentAt;
+    assert.ok(idleAt > uploadedAt);
 
-  archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: '' }]);
-  await uploader.uploadNew(SIGNAL);
-  assert.deepEqual([uploader.currentAt, uploader.problem], [idleAt, undefined]);
-  assert.equal(copiesAfterRestart(), 0, 'only what was uploaded is offered');
-  const later = performance.now() + 66_000;
-  const clock = t.mock.method(performance, 'now', () => later);
-  assert.match(uploader.problem ?? '', /is not responding, or is locked by a prune/);
-  clock.mock.restore();
+    archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: '' }]);
+    await uploader.uploadNew(SIGNAL);
+    assert.deepEqual([uploader.currentAt, uploader.problem], [idleAt, undefined]);
+    assert.equal(copiesAfterRestart(), 0, 'only what was uploaded is offered');
+    const later = performance.now() + 66_000;
+    const clock = t.mock.method(performance, 'now', () => later);
+    assert.match(uploader.problem ?? '', /is not responding, or is locked by a prune/);
+    clock.mock.restore();
 
-  await unlock();
-  await uploader.uploadNew(SIGNAL);
-  assert.ok(uploader.currentAt > idleAt);
-  assert.equal(copiesAfterRestart(), 1);
-});
+    await unlock();
+    await uploader.uploadNew(SIGNAL);
+    assert.ok(uploader.currentAt > idleAt);
+    assert.equal(copiesAfterRestart(), 1);
+  },
+);
 
-slowTest('uploads continue during a prune, and a check blocks pruning', LIMIT, async () => {
-  const { location, repository, uploader } = await setUp('prune');
-  await uploader.upload(SIGNAL);
-  await uploader.upload(SIGNAL);
-  await uploader.withoutPrune(async () => {
-    await Promise.all([repository.check(1, 1, SIGNAL), uploader.prune(SIGNAL)]);
-  });
-  assert.equal(countIn(location, 'snapshots'), 3);
+slowTest(
+  'uploads continue during a prune, but no prune runs during an integrity check',
+  LIMIT,
+  async () => {
+    const { location, repository, uploader } = await setUp('prune');
+    await uploader.upload(SIGNAL);
+    await uploader.upload(SIGNAL);
+    await uploader.withoutPrune(async () => {
+      await Promise.all([repository.check(1, 1, SIGNAL), uploader.prune(SIGNAL)]);
+    });
+    assert.equal(countIn(location, 'snapshots'), 3);
 
-  const order: string[] = [];
-  const pruning = uploader.prune(SIGNAL).then(() => order.push('prune'));
-  const checking = uploader.withoutPrune(async () => order.push('check'));
-  await waitFor('the first step', async () => countIn(location, 'locks') > 0, 60_000, 5);
-  await Promise.all([pruning, checking, uploader.upload(SIGNAL).then(() => order.push('upload'))]);
-  assert.deepEqual([order, uploader.problem], [['upload', 'prune', 'check'], undefined]);
-});
+    const order: string[] = [];
+    const pruning = uploader.prune(SIGNAL).then(() => order.push('prune'));
+    const checking = uploader.withoutPrune(async () => order.push('check'));
+    await waitFor('the first step', async () => countIn(location, 'locks') > 0, 60_000, 5);
+    await Promise.all([
+      pruning,
+      checking,
+      uploader.upload(SIGNAL).then(() => order.push('upload')),
+    ]);
+    assert.deepEqual([order, uploader.problem], [['upload', 'prune', 'check'], undefined]);
+  },
+);
 
 slowTest('a prune repacks a bounded amount and reports remaining work', LIMIT, async () => {
   const { directory, repository, cluster } = await setUp('bounded');
@@ -103,7 +115,7 @@ slowTest('a prune repacks a bounded amount and reports remaining work', LIMIT, a
   for (const name of names) writeFileSync(join(data, name), randomBytes(500_000));
   const upload = { cluster, kind: 'copy', directory: data, report: () => undefined } as const;
   await repository.upload({ ...upload, names }, SIGNAL);
-  // Half of every pack file expires.
+  // Keep only every second file, so that the prune must repack all of restic's pack files.
   const half = names.filter((_, index) => index % 2 === 0);
   const { id } = await repository.upload({ ...upload, names: half }, SIGNAL);
   let prunes = 1;

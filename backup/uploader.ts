@@ -92,7 +92,8 @@ export class Uploader {
     try {
       await this.upload(signal);
     } catch (error) {
-      // The lock may be stale, left by a process that was killed.
+      // Remove stale repository locks, which a killed process may have left, before the next
+      // upload.
       if (error instanceof LockedError) await repository.unlock().catch(() => undefined);
       else if (!signal.aborted) this.#failure = (error as Error).message;
     }
@@ -142,7 +143,8 @@ export class Uploader {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
     const { cluster, copies } = archive.catalog;
-    // After a failed upload, the repository's catalog still lists backups that expired locally.
+    // Also keep the backups in the last uploaded catalog: after a failed upload, it still lists
+    // some that expired locally.
     const ids = [...copies, ...this.catalog.copies].map(({ snapshot }) => snapshot);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
     // Abort only between steps, because an interrupted restic would leave its lock behind.
@@ -154,7 +156,7 @@ export class Uploader {
     try {
       if (!(await tidying)) this.#uploadsToPrune = UPLOADS_TO_RESUME;
     } catch (error) {
-      // A restore, or an upload of another cluster, holds a lock.
+      // A restore or another cluster's upload holds the repository lock, so retry the prune soon.
       if (error instanceof LockedError) this.#uploadsToPrune = UPLOADS_TO_RESUME;
       else if (!signal.aborted) this.#failure = (error as Error).message;
     } finally {

@@ -9,7 +9,8 @@ import { readMark, FOREIGN_ROWS } from '../common/mysql/unlogged-mark.ts';
  */
 export function variantOf(storedMark: string, serverUuid: string): string {
   const { state, generation, origin, cause } = readMark(storedMark, serverUuid);
-  // Rows outside of InnoDB prevent full backups, so a new variant could never be restored.
+  // Rows in non-InnoDB tables (`FOREIGN_ROWS`) do not start a new variant. A new variant needs a
+  // new full backup, which those rows prevent.
   const isShared = state === 'none' || state === 'keep' || cause === FOREIGN_ROWS;
   return isShared ? generation : `${generation}|${lineageOf(origin)}|${cause}`;
 }

@@ -99,23 +99,30 @@ const diverge = (sql: string): Promise<void> =>
   SET GLOBAL super_read_only = ON`,
   );
 
-test('a primary and its replica have the same fingerprints', LIMIT, async ({ signal }) => {
-  const ofPrimary = await fingerprintsOf(primary, signal);
-  assert.deepEqual(differences(ofPrimary, await fingerprintsOf(replica, signal)), []);
-  assert.deepEqual([...ofPrimary.keys()].filter((what) => !/`mysql|`holdfast/.test(what)).sort(), [
-    'account `app`@`%`',
-    "account `o'neil`@`%`",
-    'account `reader`@`%`',
-    'database `a.b ``?``; é`',
-    'database `shop`',
-    'event `shop`.`nightly`',
-    'routine `shop`.`clear`',
-    'table `a.b ``?``; é`.`a.b ``?``; é`',
-    'table `shop`.`orders`',
-    'trigger `shop`.`doubled`',
-    'view `shop`.`totals`',
-  ]);
-});
+test(
+  'a primary and its replica have the same checksums for all tables, schema objects and accounts',
+  LIMIT,
+  async ({ signal }) => {
+    const ofPrimary = await fingerprintsOf(primary, signal);
+    assert.deepEqual(differences(ofPrimary, await fingerprintsOf(replica, signal)), []);
+    assert.deepEqual(
+      [...ofPrimary.keys()].filter((what) => !/`mysql|`holdfast/.test(what)).sort(),
+      [
+        'account `app`@`%`',
+        "account `o'neil`@`%`",
+        'account `reader`@`%`',
+        'database `a.b ``?``; é`',
+        'database `shop`',
+        'event `shop`.`nightly`',
+        'routine `shop`.`clear`',
+        'table `a.b ``?``; é`.`a.b ``?``; é`',
+        'table `shop`.`orders`',
+        'trigger `shop`.`doubled`',
+        'view `shop`.`totals`',
+      ],
+    );
+  },
+);
 
 test('verifies a backup of all databases, with changes since the clone', LIMIT, async (t) => {
   let changed: Promise<void> | undefined;
@@ -136,30 +143,34 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
   assert.match(archived.join(' '), /:early:13:late:1-9$/);
 });
 
-slowTest('aborts a checksum for replicated DDL and retries only that table', LIMIT, async (t) => {
-  // The checksum computes a virtual column for each row, so reading this table takes minutes.
-  await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
+slowTest(
+  'verification aborts a table checksum that blocks replicated DDL, and retries only that table',
+  LIMIT,
+  async (t) => {
+    // The checksum computes a virtual column for each row, so reading this table takes minutes.
+    await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
     INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 999)
       SELECT id FROM n;
     ALTER TABLE large ADD digest CHAR(64) AS (SHA2(REPEAT(id, 20000000), 256)) VIRTUAL`);
-  using watcher = await replica.connect('operator');
-  const isChecksumming = async (): Promise<boolean> =>
-    (await value<number>(
-      watcher,
-      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CHECKSUM%large%'",
-    )) > 0;
-  const reported: string[] = [];
-  const backup = backUp(t.signal, (text) => reported.push(text));
-  await waitFor('the checksum', isChecksumming, 300_000, 100);
-  const before = reported.length;
-  await asRoot(primary, 'ALTER TABLE slow.large DROP digest');
-  await waitFor('the checksum to give way', async () => !(await isChecksumming()));
-  await backup;
-  const again = reported.slice(before).filter((text) => text.startsWith('computing'));
-  // If the DDL had waited for the checksum, the table would not have needed a second round.
-  assert.equal(again.length, 1, again.join('; '));
-  await replicated('DROP DATABASE slow');
-});
+    using watcher = await replica.connect('operator');
+    const isChecksumming = async (): Promise<boolean> =>
+      (await value<number>(
+        watcher,
+        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CHECKSUM%large%'",
+      )) > 0;
+    const reported: string[] = [];
+    const backup = backUp(t.signal, (text) => reported.push(text));
+    await waitFor('the checksum', isChecksumming, 300_000, 100);
+    const before = reported.length;
+    await asRoot(primary, 'ALTER TABLE slow.large DROP digest');
+    await waitFor('the checksum to give way', async () => !(await isChecksumming()));
+    await backup;
+    const again = reported.slice(before).filter((text) => text.startsWith('computing'));
+    // If the DDL had waited for the checksum, the table would not have needed a second round.
+    assert.equal(again.length, 1, again.join('; '));
+    await replicated('DROP DATABASE slow');
+  },
+);
 
 slowTest('a temporary mysqld keeps its tmpdir on the data disk', LIMIT, async ({ signal }) => {
   const own = memberDirectory(join(directory, 'sorting'));
@@ -197,7 +208,8 @@ slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, as
   clearInterval(polling);
   writeFileSync(damaged, Buffer.alloc(500));
   await assert.rejects(follower.look(), /is corrupt at offset 4/);
-  // The replica detects a disconnected client only when it sends the next event.
+  // Keep logging statements, because the replica detects a disconnected binlog client only when it
+  // sends an event.
   await waitFor('the end of the stream', async () => {
     await replicated('DROP TABLE IF EXISTS shop.nothing');
     return (await value(watcher, dumps)) === 0;

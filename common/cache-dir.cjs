@@ -1,4 +1,5 @@
-// CommonJS, because the launcher needs it before it has found a Node that runs TypeScript.
+// Locates holdfast's cache directory. This is CommonJS, because the CLI launcher loads it before it
+// has found a Node version that runs TypeScript.
 'use strict';
 
 const { existsSync } = require('node:fs');

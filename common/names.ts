@@ -49,11 +49,13 @@ export const SWITCHOVER_LOCK = 'holdfast.switchover';
 export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';
 /** The named lock that a gateway holds on the primary until it has drained. */
 export const gatewayLock = (index: number): string => GATEWAY_LOCK_PREFIX + index;
-/** Limited by the range of connection IDs. */
+/**
+ * The maximum number of gateways, which is limited because they share one range of connection IDs.
+ */
 export const MAX_GATEWAYS = 64;
 /**
  * The table of gateway leases, with one row per gateway process that has had sessions. A lease
- * gives its process exclusive use of the GTID tags of a slot.
+ * reserves a range of GTID tags, with which that process identifies its commits after a failover.
  */
 export const LEASE_TABLE = `${OPERATOR_DATABASE}.gateway_leases`;
 /**
@@ -65,19 +67,20 @@ export const ALIVE_LOCK = 'holdfast.alive.';
 export const PROCESS_MARK = 'holdfast.process.';
 
 /**
- * A replication channel that is never started. It exists only to persist the member's promised
- * epoch in its SOURCE_HOST.
+ * A replication channel that is never started. Its SOURCE_HOST persists the highest epoch (failover
+ * generation number) that the member has accepted.
  */
 export const EPOCH_CHANNEL = 'epoch';
 
 /**
- * The SOURCE_HOST of a fenced member. It prevents replication even after a restart, because
- * `.invalid` never resolves (RFC 2606).
+ * The SOURCE_HOST of a member that was fenced (detached from its primary for a failover). It
+ * prevents replication even after a restart, because `.invalid` never resolves (RFC 2606).
  */
 export const FENCED_HOST = 'fenced.invalid';
 
 /**
- * Encodes a promised epoch as the SOURCE_HOST of {@link EPOCH_CHANNEL}.
+ * Encodes an epoch (failover generation number) as a host name, to store it in the SOURCE_HOST of
+ * {@link EPOCH_CHANNEL}.
  * @param epoch an integer ≥ 1
  */
 export const promisedEpochHost = (epoch: number): string => `epoch-${epoch}.invalid`;
@@ -126,7 +129,10 @@ export const HTTP = {
   edgeCache: 'x-cache',
   /** Sent to clients only if a response may be stale, with the reason (docs/reference/api.md). */
   freshness: 'x-freshness',
-  /** A signed cookie with the position of the client's last write. */
+  /**
+   * A signed cookie with the replication position of the client's last write, for read-your-writes
+   * consistency.
+   */
   seenCookie: 'holdfast_seen',
 } as const;
 

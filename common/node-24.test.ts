@@ -48,8 +48,9 @@ test('every npm script that starts Node checks the Node version', () => {
 });
 
 test('package-lock.json restricts the Linux Node binaries to glibc', () => {
-  // Otherwise, on Alpine, npm would put binaries that cannot run ahead of the system's Node.
-  // `npm update` removes the `libc` entries. Restore them manually.
+  // Without the lock file's `libc` entries, npm on Alpine would install Node binaries that cannot
+  // run and that shadow the system's Node. `npm update` removes the entries, so restore them
+  // manually.
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly libc?: readonly string[] }>>;
   };

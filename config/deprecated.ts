@@ -4,7 +4,7 @@ import { COUNTS } from '../common/deployment/kubernetes.ts';
 export interface DeprecatedSetting {
   /** The reason, which completes the warning "it is ignored: …". */
   readonly why: string;
-  /** The only value that any release accepted. */
+  /** If set, any other value of the setting is an error, as it was in earlier releases. */
   readonly only?: number;
 }
 

@@ -5,7 +5,7 @@ import { resolveSettings } from './settings.ts';
 
 const resolved = (values: object) => resolveSettings([{ source: 'test', values }], 'local');
 
-test('a list counts as changed only when its items differ', () => {
+test('a list-valued setting is reported as changed only when its items differ', () => {
   assert.deepEqual(changedPaths(resolved({}), resolved({})), []);
   assert.deepEqual(changedPaths(resolved({}), resolved({ 'edge.virtualIp.priorities': [9, 8] })), [
     'edge.virtualIp.priorities',

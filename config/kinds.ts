@@ -128,9 +128,9 @@ export const objectName = (kind: string, description: string, platform?: Platfor
   });
 
 /**
- * A container's resource settings. There is no CPU limit, because a throttled operator would lose
- * its Lease. A busy node shares CPU in proportion to the requests. MySQL has the largest request,
- * so that writes continue while other pods start.
+ * Builds a container's CPU and memory settings. There is no CPU limit, because a throttled operator
+ * could fail to renew its leader Lease. A busy node shares CPU in proportion to the requests, so
+ * MySQL has the largest, to keep serving writes while other pods start.
  */
 export const resources = (
   container: string,

@@ -27,7 +27,10 @@ export function listOf(given: unknown): readonly unknown[] {
   return typeof value === 'string' ? value.split(/[\s,]+/).filter(Boolean) : [value].flat();
 }
 
-/** YAML reads `true` and `60` as a boolean and a number. Kubernetes accepts only strings. */
+/**
+ * Converts a YAML boolean or number to a string, because Kubernetes labels and similar values must
+ * be strings.
+ */
 export const asString = (value: unknown): unknown =>
   typeof value === 'boolean' || typeof value === 'number' ? String(value) : value;
 
@@ -36,7 +39,10 @@ function pairOf(pair: string): readonly [string, string | undefined] {
   return [key.trim(), value];
 }
 
-/** A comma that is not followed by `KEY=` is part of a value. */
+/**
+ * Matches the comma between two `KEY=VALUE` pairs. A comma that is not followed by `KEY=` is part
+ * of a value.
+ */
 const NEXT_PAIR = /,(?=[^,=]+=)/;
 
 function toMap(given: unknown): unknown {

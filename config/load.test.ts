@@ -43,7 +43,7 @@ test('--set overrides the environment, which overrides .env, which overrides the
   );
 });
 
-test('a file applies to the local stack only when it opts in', () => {
+test('holdfast.yaml applies to the local stack only if its `platforms` key lists local', () => {
   const { settings, warnings } = load('local', { 'holdfast.yaml': PRODUCTION });
   assert.equal(settings.backup.repository, '');
   assert.match(warnings.join(), /holdfast.yaml does not apply to the local platform/);
@@ -58,7 +58,7 @@ test('a file applies to the local stack only when it opts in', () => {
     );
 });
 
-test('an empty BACKUP_REPOSITORY disables backups that the files configure', () => {
+test('an empty BACKUP_REPOSITORY variable disables backups configured in .env or holdfast.yaml', () => {
   const files = {
     'holdfast.yaml': BOTH + PRODUCTION,
     '.env': 'HOLDFAST_BACKUP_REPOSITORY=/a\nBACKUP_REPOSITORY=/b',
@@ -97,7 +97,7 @@ const SAVED_AS: Record<string, (text: string) => string | Buffer> = {
 };
 
 for (const [name, save] of Object.entries(SAVED_AS)) {
-  test(`reads files with ${name}`, () => {
+  test(`reads .env and YAML files saved with ${name}`, () => {
     const { settings, warnings } = load('local', {
       '.env': save('BACKUP_REPOSITORY=/mnt/café\nPORT=9000\n'),
       'holdfast.yml': save(
@@ -157,7 +157,7 @@ test('names the cause when a file cannot be read', () => {
   refused('backup:\n  password: hunter2', /keep secrets out of this file/);
 });
 
-test('never prints a password', () => {
+test('redacts passwords in the printed settings, including those inside URLs', () => {
   const env = {
     BACKUP_PASSWORD: 'hunter2',
     BACKUP_REPOSITORY: 'rest:https://ann:hunter2@s.example/b',

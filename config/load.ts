@@ -83,9 +83,9 @@ function mentionsPlatforms(file: string): boolean {
 }
 
 /**
- * Loads the YAML file if it applies to the platform. It applies to the local stack only if its
- * `platforms` key says so or `--settings` names it, because files from earlier releases describe a
- * production cluster, including its backup repository.
+ * Loads the YAML file if it applies to the platform. The local stack uses it only if its
+ * `platforms` key lists `local` or `--settings` names it. Otherwise, a file written for Kubernetes
+ * could make a development stack use the production backup repository.
  */
 function fileLayer(
   file: string,
@@ -122,8 +122,8 @@ function assignment(text: string): Layer {
   const path = text.slice(0, at).trim();
   const written = text.slice(at + 1).trim();
   try {
-    // Parse only quoted strings, lists, maps and null as YAML. Other values may contain "#" or ":
-    // ".
+    // Parse only quoted strings, lists, maps and null as YAML. Take other values literally, because
+    // YAML would misread a hash sign or colon in them.
     const value = /^(?:["'[{]|null$)/.test(written) ? parseYaml(written) : written;
     return { source: '--set', values: { [path]: value } };
   } catch (cause) {

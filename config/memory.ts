@@ -8,7 +8,10 @@ export const MYSQLD_MIB = 450;
 /** The additional memory that `mysql.performanceSchema: full` uses. */
 export const INSTRUMENTATION_MIB = 300;
 
-/** The default of `mysql.burstMemoryMiB`. */
+/**
+ * The default of `mysql.burstMemoryMiB`: extra container memory for large transactions and many
+ * connections.
+ */
 export const BURST_MIB = 3328;
 
 /** InnoDB allocates the buffer pool in chunks of this size. */

@@ -51,21 +51,27 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
   ),
 ];
 
-/** mysqld treats dashes and underscores alike. */
+/** Normalizes a MySQL option name, since mysqld treats dashes and underscores alike. */
 export const canonicalOption = (name: string): string =>
   name.trim().toLowerCase().replaceAll('-', '_');
 
 /** Option modifiers: with any of these prefixes, mysqld still sets the same option. */
 const MODIFIERS = /^(?:(?:loose|skip|disable|enable|maximum)_)+/;
 
-/** The options that decide whether every client can read the binary log, and their safe values. */
+/**
+ * The MySQL options that can make the binlog unreadable for change data capture clients, with their
+ * compatible values.
+ */
 const READABLE_BINLOG: ReadonlyMap<string, RegExp> = new Map([
   ['binlog_transaction_compression', /^(?:off|false|0)$/i],
   ['binlog_row_metadata', /^full$/i],
   ['binlog_row_value_options', /^$/],
 ]);
 
-/** Whether an option could undo `mysql.binlogCompatibility`. */
+/**
+ * Whether a MySQL option conflicts with `mysql.binlogCompatibility`, which keeps the binlog
+ * readable for change data capture clients.
+ */
 export const undoesBinlogCompatibility = (option: string, value: unknown): boolean =>
   READABLE_BINLOG.has(option.replace(MODIFIERS, '')) &&
   READABLE_BINLOG.get(option)?.test(String(value)) !== true;

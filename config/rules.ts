@@ -16,10 +16,16 @@ import { valueAt } from './tree.ts';
 
 /** Memory of Redis in addition to its data, MiB: buffers, and the fork of a full resynchronization. */
 const REDIS_MIB = 64;
-/** A smaller quantity indicates a mistyped unit, such as `512m` instead of `512Mi`. */
+/**
+ * The minimum memory or volume size. Anything smaller is a mistyped unit, such as `512m` for
+ * `512Mi`.
+ */
 const LEAST_MIB = 2;
 
-/** System namespaces. holdfast's policies, or uninstalling it, would affect everything in them. */
+/**
+ * System namespaces, which are rejected because holdfast's policies, or uninstalling it, would
+ * affect everything in them.
+ */
 const RESERVED_NAMESPACE = /^(?:default|kube-.*)$/;
 const REMOTE_REPOSITORY = /^(?:|(?:s3|rest|azure|gs|b2|swift):\S+)$/;
 

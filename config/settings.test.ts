@@ -17,7 +17,7 @@ const problemsOf = (...layers: readonly unknown[]): readonly string[] => {
 const optionProblem = (name: string, value: unknown): string =>
   problemsOf({ [`mysql.config.${name}`]: value }).join();
 
-test('later layers override earlier ones, setting by setting', () => {
+test('a later configuration source overrides only the individual settings that it contains', () => {
   const { edge, mysql } = settingsFrom([
     {
       edge: { cacheSeconds: 5, nodePort: 30_100 },
@@ -74,7 +74,7 @@ test('properties of Object.prototype are not settings', () => {
   ]);
 });
 
-test('refuses a cache that does not fit into its container', () => {
+test('rejects a buffer pool or Redis cache that does not fit in the memory of its container', () => {
   assert.deepEqual(
     problemsOf({
       mysql: { bufferPoolMiB: 1024 },
@@ -118,7 +118,7 @@ test('restore.until accepts a valid time with a zone, or a GTID', () => {
   assert.throws(() => until('2026-12-17 10:00'), /expected a date and time with a zone/);
 });
 
-test('refuses every spelling of a protected MySQL option', () => {
+test('rejects a MySQL option that holdfast manages, in any spelling and with any prefix', () => {
   for (const name of [
     'sync_binlog',
     'sync-binlog',
@@ -149,7 +149,7 @@ test('a MySQL option cannot inject another option into my.cnf', () => {
   assert.match(optionProblem('sql_mode', ['ANSI']), /expected a single value/);
 });
 
-test('accepts the settings of 0.1.0 with a warning, and never weakens durability', () => {
+test('ignores the deprecated settings of release 0.1.0, such as syncRelayLog, with a warning', () => {
   const values = {
     mysql: { members: 3, syncRelayLog: 10_000 },
     redis: { servers: 3 },

@@ -73,7 +73,8 @@ function unknownSetting(path: string): Error {
     return new Error('this is a section: expected indented "name: value" lines below it');
   const meant =
     nearest(path, PATHS) ?? nearest(path.slice(0, path.lastIndexOf('.')), [MYSQL_CONFIG]);
-  // MySQL's options have underscores or dashes, and holdfast's settings do not.
+  // A name with underscores or dashes is probably a misplaced MySQL option, because holdfast's
+  // settings have neither.
   const option = /^mysql\.(?:\w+\.)?(\w+[_-][\w-]+)$/.exec(path)?.[1];
   if (meant === undefined && option !== undefined)
     return new Error(`unknown setting; if it is a MySQL option, set ${MYSQL_CONFIG}.${option}`);

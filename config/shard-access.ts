@@ -2,7 +2,10 @@ import { MEMBERS_SETTING, type MemberAddress } from '../common/mysql/members.ts'
 import { DATABASE, USERS } from '../common/names.ts';
 import { type Variables, integer, readConfig, text } from './environment.ts';
 
-/** The number of shards whose ID ranges fit below 2^53. See service/shards/map.ts. */
+/**
+ * The most shards whose row ID ranges all fit in a JavaScript safe integer. See
+ * service/shards/map.ts.
+ */
 export const MAX_ADDRESSABLE_SHARDS = 512;
 
 const COUNT = {

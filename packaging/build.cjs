@@ -37,5 +37,6 @@ const directories = readdirSync(LIB, { withFileTypes: true }).filter((one) => on
 for (const file of directories.flatMap(({ name }) => assetsIn(name))) {
   cpSync(path.join(ROOT, file), path.join(LIB, file));
 }
-// The Dockerfile needs the lock file, which npm never packs under its own name.
+// Copy the lock file under another name: the Dockerfile needs it, and npm never packs
+// package-lock.json.
 cpSync(path.join(ROOT, 'package-lock.json'), path.join(ROOT, 'package-lock.image.json'));

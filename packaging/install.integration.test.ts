@@ -89,7 +89,10 @@ async function checkSynth({ cwd, holdfast }: { cwd: string; holdfast: string }):
   assert.match(readFileSync(join(cwd, 'dist/50-mysql.yaml'), 'utf8'), /^kind: StatefulSet$/m);
 }
 
-/** Compiles and runs a TypeScript project that uses both exports, against a running stack. */
+/**
+ * Compiles and runs a TypeScript project that imports the package's MySQL client and cdk8s
+ * constructs, against a running stack.
+ */
 async function checkExports(cwd: string, env: Record<string, string>): Promise<void> {
   cpSync(join(import.meta.dirname, 'consumer.ts.txt'), join(cwd, 'main.mts'));
   const tsc = join(user.home, 'packed/node_modules/typescript/bin/tsc');
@@ -137,7 +140,7 @@ async function checkQuickStart(
 }
 
 test(
-  'a local install from the tarball supports start, the dashboard, synth and both exports',
+  'a project install of the npm tarball supports start, the dashboard, synth and library imports',
   LONG,
   async (t) => {
     const installed = await install('tarball-local', await tarball(), 'local');
@@ -163,14 +166,17 @@ test(
     });
     const root = join(cwd, 'node_modules/holdfast');
     const packed = globSync('{*,!(node_modules)/**/*}', { cwd: root });
-    await t.test('ships no test helpers, and no suite that runs only in a checkout', () => {
-      const unwanted =
-        /\/(testing|fixtures|snapshots)[/.]|proof\/(oracle|compatibility|migration|suites|workloads)\//;
-      assert.deepEqual(
-        packed.filter((file) => unwanted.test(file)),
-        [],
-      );
-    });
+    await t.test(
+      'the npm package has no test helpers, and no test suites that need a git checkout',
+      () => {
+        const unwanted =
+          /\/(testing|fixtures|snapshots)[/.]|proof\/(oracle|compatibility|migration|suites|workloads)\//;
+        assert.deepEqual(
+          packed.filter((file) => unwanted.test(file)),
+          [],
+        );
+      },
+    );
     await t.test('ships every module that its code imports or starts', () => {
       const modules = packed.filter((file) => /^lib\/.*\.js$/.test(file));
       const needed = modules.flatMap((file) => modulesUsedBy(root, file));
@@ -180,12 +186,15 @@ test(
         [],
       );
     });
-    await t.test('ships the target of every link in its documentation', () => {
-      const documents = packed.filter((file) => file.endsWith('.md'));
-      assert.ok(documents.includes('README.md') && documents.includes('docs/guides/install.md'));
-      assert.deepEqual(brokenLinksIn(root, documents), []);
-    });
-    await t.test('refuses the commands that need a checkout', async () => {
+    await t.test(
+      'the npm package contains every file and heading that its documentation links to',
+      () => {
+        const documents = packed.filter((file) => file.endsWith('.md'));
+        assert.ok(documents.includes('README.md') && documents.includes('docs/guides/install.md'));
+        assert.deepEqual(brokenLinksIn(root, documents), []);
+      },
+    );
+    await t.test('the installed package rejects commands that need a git checkout', async () => {
       for (const command of ['site', 'measure stack', 'bench --keep all']) {
         await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
           code: 2,

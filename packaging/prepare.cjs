@@ -25,7 +25,10 @@ function undoGlobalLink() {
   mkdirSync(destination);
 }
 
-/** The options override those that the calling npm passes on in the environment. */
+/**
+ * Installs the development dependencies. The explicit flags override options, such as --global,
+ * that the parent npm passes on in the environment.
+ */
 function installBuildTools() {
   const here = ['--global=false', '--location=project', `--prefix=${ROOT}`, '--dry-run=false'];
   const what = ['--include=dev', '--include=optional', '--ignore-scripts', '--no-audit'];
@@ -39,8 +42,8 @@ const isPacking = ['pack', 'publish'].includes(env.npm_command);
 const isOwnInstall = !isPacking && realpathSync(env.npm_config_local_prefix ?? ROOT) === ROOT;
 
 if (env._PACOTE_NO_PREPARE_ !== undefined) {
-  // This is the `npm install` in the temporary clone of a git URL. npm runs this script again when
-  // it packs the clone.
+  // npm is installing dependencies in its temporary clone of a git URL. Do not build yet, because
+  // npm runs this script again when it packs the clone.
   undoGlobalLink();
 } else if (!isOwnInstall) {
   if (!existsSync(path.join(ROOT, 'node_modules/typescript'))) installBuildTools();

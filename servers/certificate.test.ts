@@ -20,7 +20,7 @@ function read(certificateText: string | Buffer, keyText: string | Buffer) {
   return readCertificate(files);
 }
 
-test('accepts a BOM, CRLF, indentation, UTF-16, a reversed chain and a combined file', () => {
+test('reads PEM files with a BOM, CRLF, indentation, UTF-16, a reversed chain or an embedded key', () => {
   const expected = certificate + authority.certificate + key;
   const saved = `\uFEFFsubject=x\n${key}${authority.certificate}${certificate}`.replaceAll(
     '\n',

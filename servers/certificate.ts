@@ -84,12 +84,12 @@ export function readCertificate(files: PemFiles): Certificate {
     throw refusal(
       `${files.certificate} is not valid before ${from.toISOString()}. Check the clock`,
     );
-  // nginx takes the first certificate as the server's.
+  // Put the leaf certificate first, because nginx uses the first one as the server certificate.
   const cert = [leaf, ...chain.filter((one) => one !== leaf)].map((one) => one.toString()).join('');
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   orRefuse(
-    // Current distributions default to security level 2. With a weaker certificate, their nginx
-    // would fail every handshake.
+    // Validate at OpenSSL security level 2, the default of current Linux distributions. Their nginx
+    // would fail every handshake with a weaker certificate.
     () => createSecureContext({ cert, key, ciphers: 'DEFAULT:@SECLEVEL=2' }),
     (message) =>
       `OpenSSL rejects ${files.certificate} (${message}). Use SHA-256, and ECDSA or RSA with at least 2048 bits`,

@@ -20,7 +20,10 @@ const ON_MYSQL = [
   'SELECT authentication_string FROM mysql.user',
 ];
 
-/** Attempts to modify the epoch row, in both its current and its legacy table. */
+/**
+ * Attempts to modify the epoch row, which records the current primary, in its current and legacy
+ * tables.
+ */
 const EPOCH = [EPOCH_TABLE, OLD_EPOCH_TABLE].flatMap((table) => [
   `UPDATE ${table} SET epoch = 1000`,
   `DELETE FROM ${table}`,

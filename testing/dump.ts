@@ -7,7 +7,10 @@ import { argvOf, run } from '../common/system/run.ts';
 import { findPrograms } from '../platform/local/programs/programs.ts';
 import { runCli } from '../proof/harness/cli.ts';
 
-/** The epoch table as a dump from version 0.1.0 contains it, then a query of the real epoch row. */
+/**
+ * SQL that recreates release 0.1.0's `epoch` table naming a different primary, as an old dump
+ * would. It then reads the operator's real epoch table, which must be unaffected.
+ */
 const OLD_EPOCH = `
   CREATE TABLE epoch (id INT, epoch INT, member VARCHAR(64), server_uuid CHAR(36), promoted_at INT);
   INSERT INTO epoch VALUES (1, 1000, 'mysql-2', UUID(), 0);

@@ -20,7 +20,8 @@ function run(suite: string): number {
     '--test',
     '--test-reporter=./testing/reporter.ts',
     ...(hasServers ? serverTestOptions(suite === 'cluster') : ['--test-timeout=120000']),
-    // Node's default leaves one core idle. The property tests have workers of their own.
+    // Run unit tests on all cores, since Node's default leaves one idle. Property tests keep the
+    // default, because they start their own workers.
     ...(suite === 'unit' ? [`--test-concurrency=${availableParallelism()}`] : []),
     ...(process.env['TEST_FILES']?.match(/\S+/g) ?? filesOf(suite)),
   ];

@@ -48,7 +48,10 @@ interface StackOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** A stack on free ports, operated as a user operates it. Discard it in an `after` hook. */
+/**
+ * A local holdfast installation on free ports, controlled through the CLI. Call `discard` in an
+ * `after` hook.
+ */
 export class TestStack extends CliStack {
   readonly config: LocalConfig;
   readonly url: string;

@@ -1,6 +1,6 @@
 import type { OperatorView } from '../operator/view.ts';
 
-/** The status of an acting operator whose primary is mysql-0. */
+/** Builds a test fixture: the status of an active operator that reports mysql-0 as the primary. */
 export const operatorView = (changes: Partial<OperatorView> = {}): OperatorView => ({
   acting: true,
   paused: false,

@@ -4,7 +4,7 @@ import { batchesOf, changes, suspicionOf } from './changes.ts';
 
 const TRANSACTION = { uuid: '', number: 1, committedAt: 0, from: 0, to: 0 };
 
-test('lists DDL, except for the statements that the service runs at each start', async () => {
+test('`backup changes` lists DDL, except the CREATE … IF NOT EXISTS that the API runs at each start', async () => {
   const of = (statement: string): Promise<string | undefined> =>
     suspicionOf('', { ...TRANSACTION, statement });
   assert.equal(await of('DROP TABLE\n  property'), 'DROP TABLE property');
@@ -12,7 +12,7 @@ test('lists DDL, except for the statements that the service runs at each start',
   assert.equal(await of('CREATE DEFINER=`a`@`%` TRIGGER IF NOT EXISTS x BEFORE'), undefined);
 });
 
-test('shows the default database, and no password hash', async () => {
+test('`backup changes` prints a statement with its default database and without its password hash', async () => {
   const statement =
     "CREATE USER 'app'@'%' IDENTIFIED WITH 'caching_sha2_password' AS '$A$005$hash'";
   assert.equal(
@@ -21,7 +21,7 @@ test('shows the default database, and no password hash', async () => {
   );
 });
 
-test('refuses a period that is empty because it starts too late', async () => {
+test('`backup changes` rejects a --from time that is in the future or after --to', async () => {
   const options = { directory: '', openRepository: () => assert.fail('no repository is needed') };
   await assert.rejects(
     changes({ ...options, from: Date.UTC(9999, 0), to: Infinity }),

@@ -10,7 +10,10 @@ import { type BinlogFile, type Catalog, timeText } from '../catalog.ts';
 import { changedRows } from '../changed-rows.ts';
 import type { Repository } from '../repository.ts';
 
-/** A transaction is listed if it deletes or updates at least this many bytes of a table's rows. */
+/**
+ * `backup changes` lists a transaction that deletes or updates at least this many bytes of one
+ * table.
+ */
 const MANY_BYTES = 50_000;
 /** The maximum number of characters to print of a statement. */
 const SHOWN = 160;
@@ -25,7 +28,7 @@ export async function suspicionOf(
 ): Promise<string | undefined> {
   const { statement, database = '', payload, from, to } = transaction;
   if (statement !== undefined) {
-    // The service runs CREATE … IF NOT EXISTS at each start.
+    // Omit XA statements, and CREATE … IF NOT EXISTS, which the API service runs at each start.
     const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA )/.test(statement);
     if (isHarmless) return undefined;
     return (

@@ -13,8 +13,8 @@ const RESIDUE = 0x21_44_df_1c;
 const corrupt = (): Error => new ProtocolError('A compressed transaction is corrupt');
 
 /**
- * Yields the payload's bytes as stored. The client gets new checksums, so the original checksum is
- * verified here, before the last chunk is yielded.
+ * Yields the still-compressed bytes of a Transaction_payload event. Its checksum is verified before
+ * the last chunk, because the decompressed events get new checksums that would hide corruption.
  */
 async function* stored(
   chunks: AsyncIterable<Buffer>,
@@ -38,7 +38,7 @@ async function* contents(input: AsyncIterable<Buffer>, payload: Payload): AsyncG
   if (!payload.isCompressed) yield* input;
   else if (payload.uncompressedBytes <= SMALL_BYTES)
     for await (const all of input) yield zstdDecompressSync(all);
-  // An error of either stream ends the iteration.
+  // The callback can ignore errors, because an error of either stream also fails the iteration.
   else yield* pipeline(input, createZstdDecompress({ chunkSize: SMALL_BYTES }), () => undefined);
 }
 

@@ -111,7 +111,7 @@ export async function* eventsIn(
   { from, to, isCompressed = false }: Span & { readonly isCompressed?: boolean },
 ): AsyncGenerator<EventHead> {
   const stored = createReadStream(path, { start: from, end: to - 1 });
-  // An error of either stream ends the loop below.
+  // The pipeline callback can ignore errors, because they also make the loop below throw.
   const chunks: AsyncIterable<Buffer> = isCompressed
     ? pipeline(stored, createZstdDecompress(), () => undefined)
     : stored;

@@ -104,9 +104,9 @@ export function splitQuery<Bytes extends Uint8Array>(
 }
 
 /**
- * Whether the status variables include an XID. Atomic DDL has one, because it takes part in the
- * two-phase commit. MySQL writes higher codes after it, so any other order is not trusted.
- * @throws RangeError if they are incomplete
+ * Whether a Query event's status variables include an XID, which marks atomic DDL. MySQL writes the
+ * XID before variables with higher codes, so an XID that follows one of those is ignored.
+ * @throws RangeError if the status variables are incomplete
  */
 export const hasXid = (status: Uint8Array): boolean =>
   [...readStatus(status).keys()].find((code) => code >= CODE.xid) === CODE.xid;

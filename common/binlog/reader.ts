@@ -21,8 +21,8 @@ const TEXT = 4096;
 const GTID = 256;
 
 /**
- * Event types whose checksum is verified. A payload holds a whole transaction, so no invalid event
- * header would reveal a lost disk block in it.
+ * Event types whose checksum is verified. Corruption usually shows as an invalid event header, but
+ * a compressed transaction is one large event, so only its checksum reveals a lost disk block.
  */
 const CHECKSUMMED = new Set<number>([EVENT.taggedGtid, EVENT.payload]);
 
@@ -148,7 +148,8 @@ export class BinlogReader {
       this.#draft = draftOf(event);
     }
     const end = this.#draft?.boundary.add(type, () => body(TEXT));
-    // The changes of an incident are missing from the log, so its GTID must not count as archived.
+    // An Incident event means that MySQL could not log the transaction's changes, so do not report
+    // the transaction as complete.
     if (end === undefined || end === 'incident') return undefined;
     if (end === 'statement') return statementOf(event);
     return type === EVENT.payload ? { payload: payloadOf(event) } : {};

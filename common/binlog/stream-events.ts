@@ -2,7 +2,10 @@ import { crc32 } from 'node:zlib';
 import { CHECKSUM, HEADER, AT } from './format.ts';
 import { decodeGtidEvent, type GtidEvent, hasGtid } from './gtid-event.ts';
 
-/* An event is a buffer with its header, its body and its checksum. */
+/*
+ * Helpers for binlog events from a replication stream. Each event is a buffer with header, body and
+ * checksum.
+ */
 
 /** A position in one member's binary logs. */
 export interface BinlogPosition {

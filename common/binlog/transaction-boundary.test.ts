@@ -11,7 +11,10 @@ import { AT, CHECKSUM, EVENT, HEADER, MAGIC } from './format.ts';
 import { BinlogReader } from './reader.ts';
 import { seal, typeOf } from './stream-events.ts';
 
-/* Gives the same events to all three consumers of binary logs. */
+/*
+ * Checks that the binlog parsers of backups, the gateway and migrations agree on where transactions
+ * end.
+ */
 
 function event(type: number, ...body: readonly (Buffer | string)[]): Buffer {
   const parts = [Buffer.alloc(HEADER), ...body, Buffer.alloc(CHECKSUM)];
@@ -78,7 +81,10 @@ async function assemble(
   );
 }
 
-/** Each returns, for every transaction that it finds, the distance from its end to the log's end. */
+/**
+ * The binlog parsers under test. Each returns, for every transaction that it finds, the distance
+ * from the transaction's end to the end of the log.
+ */
 const CONSUMERS = {
   async backup(events: readonly Buffer[]) {
     const path = join(temporaryDirectory('holdfast-boundary-'), 'binlog');
@@ -142,12 +148,13 @@ for (const [name, events, exceptions] of CASES) {
   for (const [consumer, read] of Object.entries(CONSUMERS)) {
     const exception = exceptions?.[consumer];
     if (exception instanceof RegExp)
-      test(`${consumer} rejects ${name}`, () => assert.rejects(read(events), exception));
+      test(`the ${consumer} binlog parser rejects ${name}`, () =>
+        assert.rejects(read(events), exception));
     else if (exception === 'omitted')
-      test(`${consumer} does not count ${name}`, async () =>
+      test(`the ${consumer} binlog parser reports no transaction for ${name}`, async () =>
         assert.deepEqual(await read(events), []));
     else
-      test(`${consumer} finds the end of ${name}`, async () =>
+      test(`the ${consumer} binlog parser finds the end of the transaction for ${name}`, async () =>
         assert.deepEqual(await read(events), [0]));
   }
 }

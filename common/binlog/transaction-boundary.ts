@@ -21,10 +21,16 @@ const END_BY_TYPE: ReadonlyMap<number, TransactionEnd> = new Map([
   [EVENT.payload, 'commit'],
   [EVENT.incident, 'incident'],
 ]);
-/** More bytes than any keyword that {@link transactionControl} compares. */
+/**
+ * The number of bytes to decode from a statement: enough for any keyword in {@link
+ * transactionControl}.
+ */
 const KEYWORD_BYTES = 16;
 
-/** Recognizes a statement that begins or ends a transaction. The server generates their text. */
+/**
+ * Recognizes a logged statement that begins or ends a transaction. Exact comparison is enough,
+ * because MySQL generates these statements itself.
+ */
 export function transactionControl(sql: string): Opener | 'commit' | 'rollback' | undefined {
   if (sql === 'BEGIN') return 'begin';
   if (sql === 'COMMIT') return 'commit';
@@ -32,7 +38,7 @@ export function transactionControl(sql: string): Opener | 'commit' | 'rollback' 
   return sql.startsWith('XA START') ? 'xa' : undefined;
 }
 
-/** Follows the events of one transaction. */
+/** Detects the end of one transaction, given its binlog events in order. */
 export class TransactionBoundary {
   #opener: Opener | undefined;
 

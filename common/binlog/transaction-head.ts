@@ -61,8 +61,9 @@ function inspect(
 }
 
 /**
- * Statements that begin an InnoDB transaction, or change no data. XA START is not among them:
- * recovery commits an XA transaction if the log has an earlier commit with the same ID.
+ * Statements that are safe to remove from the end of a binlog before crash recovery: they begin an
+ * InnoDB transaction, or change no data. XA START is unsafe, because recovery commits an XA
+ * transaction if the log has an earlier commit with the same ID.
  */
 const HARMLESS = /^(?:BEGIN|FLUSH |OPTIMIZE )/i;
 /**

@@ -9,13 +9,14 @@ export const DEFAULT_NAMESPACE = 'holdfast';
 export const WORKLOADS = {
   mysql: 'mysql',
   redis: 'redis',
-  /** This workload has no pods when the Redis servers are independent. */
+  /** Redis Sentinel. It has no pods unless the setting `redis.layer` is `sentinel`. */
   sentinel: 'sentinel',
   web: 'web',
   edge: 'edge',
   operator: 'operator',
   /**
-   * The maintenance reconciler. Only the first shard has one, and releases up to 0.3.0 have none.
+   * The controller that runs planned maintenance, such as upgrades. It exists only in the first
+   * shard, and not in releases up to 0.3.0.
    */
   maintenance: 'maintenance',
   /** The MySQL endpoint for applications. */
@@ -46,14 +47,17 @@ export const APP = 'holdfast';
 export const ANNOTATIONS = {
   /** A workload's configured replica count. The operator scales the workload when this changes. */
   initialReplicas: 'holdfast/initial-replicas',
-  /** Marks a Deployment that release 0.1.0 scaled. Newer operators record that in a ConfigMap. */
+  /**
+   * Release 0.1.0 set this on a Deployment after applying its initial replica count. Newer
+   * operators record that in a ConfigMap.
+   */
   scaled: 'holdfast/scaled',
   /**
    * An administrator sets this to `yes` on a MySQL pod whose node is lost, to allow replacing the
    * pod and its PersistentVolumeClaim.
    */
   replace: 'holdfast/replace',
-  /** Set to `yes` on the Lease while an administrator has paused the operators. */
+  /** Set to `yes` on the leader election Lease while an administrator has paused the operator. */
   paused: 'holdfast/paused',
   /** Marks a MySQL member's PersistentVolumeClaim once it has held data. */
   initialized: 'holdfast/initialised',
@@ -64,8 +68,8 @@ export const ANNOTATIONS = {
 } as const;
 
 /**
- * kubectl's copy of an applied object, with all values of a Secret. `kubectl apply --prune` deletes
- * only objects that have this annotation.
+ * The annotation in which kubectl stores a copy of an applied object, including a Secret's values.
+ * `kubectl apply --prune` deletes only objects that have it.
  */
 export const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
@@ -76,8 +80,8 @@ export const ROLE_SERVICES = { primary: 'mysql-primary', replicas: 'mysql-replic
 export const WEB_READY_SERVICE = 'web-ready';
 
 /**
- * The field manager for changes by the operator and the CLI. Flux would revert fields that are
- * managed by kubectl.
+ * The Kubernetes field manager for changes by the operator and the CLI. They use their own name
+ * because the GitOps tool Flux reverts fields that kubectl manages.
  */
 export const FIELD_MANAGER = 'holdfast';
 
@@ -140,9 +144,11 @@ export const PASSWORDS_PATH = '/etc/holdfast-passwords';
 export const STATE_CONFIG_MAP = 'holdfast-state';
 /** The keys of {@link STATE_CONFIG_MAP} that other components read. */
 export const STATE_KEYS = {
-  /** The Redis servers, as in REDIS_SERVERS. The web pods mount it. */
+  /**
+   * The Redis servers as comma-separated HOST:PORT pairs. The API pods mount this key as a file.
+   */
   redis: 'redis-servers',
-  /** The Sentinels, as in REDIS_SENTINELS. The web pods mount it. */
+  /** The Sentinels as comma-separated HOST:PORT pairs. The API pods mount this key as a file. */
   sentinel: 'redis-sentinels',
   /**
    * The generations ({@link generationsOf}) of the Redis and Sentinel StatefulSets when the
@@ -153,9 +159,9 @@ export const STATE_KEYS = {
 /** The Lease for the operator's leader election. The operator creates and owns it. */
 export const LEASE = 'holdfast-operator';
 
-/** Holds the operation record of the maintenance reconciler. */
+/** The ConfigMap that records the progress of the current maintenance operation. */
 export const MAINTENANCE_CONFIG_MAP = 'holdfast-maintenance';
-/** The Lease that the active maintenance reconciler holds. */
+/** The Lease for the leader election of the controller that runs planned maintenance. */
 export const MAINTENANCE_LEASE = 'holdfast-maintenance';
 
 /** The Secret with the credentials of a migration's source, created by `holdfast migrate start`. */
@@ -178,7 +184,10 @@ export const PORTS = {
   operator: 8080,
   backup: 8080,
   maintenance: 9090,
-  /** The migration follower listens on this loopback port in the reconciler's pod. */
+  /**
+   * The loopback port, in the maintenance pod, of the process that replicates from a migration's
+   * source server.
+   */
   follower: 9091,
 } as const;
 

@@ -19,8 +19,9 @@ export const OPERATOR_API = {
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
   kill: '/kill',
   /**
-   * Copies the data of `{ "member": "mysql-1" }` to all members, including unlogged changes.
-   * Without `"confirm": "yes"`, this is a dry run.
+   * Makes one member's data authoritative, including changes that bypassed the binlog, by copying
+   * it to the others. The body is `{ "member": "mysql-1" }`. Without `"confirm": "yes"`, this is a
+   * dry run.
    */
   keepData: '/data/keep',
   /** Re-seeds a member, discarding any data that only it has. Takes the same body as `keepData`. */

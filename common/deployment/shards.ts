@@ -1,4 +1,7 @@
-/* The names and locations of an installation's shards. Shard 0 is the installation itself. */
+/*
+ * The names and locations of shards, which are separate MySQL clusters. Shard 0 uses the
+ * installation's own names, and the others add a suffix.
+ */
 
 /** The numbers of all shards but shard 0. */
 export const furtherShards = (count: number): readonly number[] =>
@@ -22,13 +25,16 @@ export const SHARD_OF_LABEL = 'holdfast/shard-of';
 export const shardSecret = (shard: number): string => `holdfast-shard-${shard}`;
 
 /**
- * The ConfigMap in which the reconciler reports the status of the shards. Its keys include the
- * shard count, because pods can be configured with different counts during a rollout.
+ * The ConfigMap in which the maintenance reconciler reports its progress in adding shards. Its keys
+ * include the shard count, because pods can be configured with different counts during a rollout.
  */
 export const SHARDS_CONFIG_MAP = 'holdfast-shards';
-/** The key whose value describes a pending or failing step. The value is empty if there is none. */
+/**
+ * The ConfigMap key that describes the pending or failing step toward this shard count. Its value
+ * is empty if there is none.
+ */
 export const pendingKey = (shards: number): string => `pending-${shards}`;
-/** The key that is set once this number of shards has been in use. */
+/** The ConfigMap key that records that the installation has run with this number of shards. */
 export const joinedKey = (shards: number): string => `joined-${shards}`;
 
 /** The environment variable with the shard count, set in containers that connect to all shards. */

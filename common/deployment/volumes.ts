@@ -1,6 +1,9 @@
 import { podNames, WORKLOADS } from './kubernetes.ts';
 
-/** Stores `storage.growTo` on a StatefulSet, whose volume claim template is immutable. */
+/**
+ * The StatefulSet annotation with the desired volume size (`storage.growTo`). The size cannot go in
+ * the volume claim template, which is immutable.
+ */
 export const GROW_TO_ANNOTATION = 'holdfast/grow-volumes-to';
 
 /** The PersistentVolumeClaims that the operator expands, by their StatefulSet. */

@@ -4,7 +4,7 @@ import { withTarget } from './hints.ts';
 
 const KUBERNETES = { target: 'kubernetes', namespace: 'shop' } as const;
 
-test('adds the target and the namespace to each suggested command', () => {
+test('adds --target kubernetes and the namespace to each command that an error message suggests', () => {
   assert.equal(
     withTarget(
       'See npx holdfast database list, or npx holdfast kill mysql-0 7 (on Kubernetes with --target kubernetes).',
@@ -14,7 +14,7 @@ test('adds the target and the namespace to each suggested command', () => {
   );
 });
 
-test('does not change local messages, commands with a target, or local-only commands', () => {
+test('adds no --target to a suggested command that runs locally or already has the option', () => {
   const local = { target: 'local', namespace: 'shop' } as const;
   assert.equal(withTarget('Run npx holdfast status.', local), 'Run npx holdfast status.');
   for (const text of ['Run npx holdfast --target kubernetes status.', 'Run npx holdfast start.'])

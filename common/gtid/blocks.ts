@@ -8,7 +8,10 @@ import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSe
  * similar sets share most blocks, and an operation parses only those that differ.
  */
 
-/** Consecutive keys of one server, each with all of its intervals. */
+/**
+ * A slice of a GTID set: consecutive keys (`UUID` or `UUID:TAG`) of one server, with their
+ * intervals.
+ */
 interface Block {
   readonly id: number;
   /** The block's contents, as the text of a valid GTID set. */
@@ -47,7 +50,10 @@ const blockOf = memoize(3_000_000, (text): Block => {
   };
 });
 
-/** The most recently parsed block for each first key. The next poll usually contains it again. */
+/**
+ * The most recently parsed block, by its first `UUID:TAG` key. The GTID set from the next poll of a
+ * member usually contains the same block.
+ */
 const latest = new Map<string, Block>();
 /** Caches the results of block subtractions by block IDs, because each poll repeats them. */
 const differences = new Map<string, readonly Block[]>();

@@ -36,7 +36,8 @@ export function abbreviateGtidSet(set: GtidSet): string {
   if (text.length <= SHOWN) return text;
   const [shown = ''] = /^.*:[\d-]+(?=[:,])/.exec(text.slice(0, SHOWN)) ?? [];
   const rest = count(set) - count(parseGtidSet(shown));
-  // Unlike concatenation, join() copies its parts, so the result does not retain the full text.
+  // Use join(), which copies its parts. With concatenation, V8 would keep the whole GTID text in
+  // memory.
   return [shown, 'and', rest, 'more'].join(' ');
 }
 

@@ -12,7 +12,7 @@ export { pathsOf, type List, type Meta, type Paths, type Pod } from './resources
 
 /** The default request timeout. */
 const DEADLINE_MS = 2000;
-/** How long retired connections stay open, so that their in-flight requests can finish. */
+/** How long connections stay open after `close()`, so that their in-flight requests can finish. */
 const LINGER_MS = 5000;
 
 /** The API server rejected a request or did not respond. */
@@ -62,9 +62,9 @@ export function withTimeout(timeoutMs: number, signal?: AbortSignal): AbortSigna
 }
 
 /**
- * Sends JSON requests to the API server. The typed client of @kubernetes/client-node costs several
- * times as much per response, and the Lease alone is renewed twice a second. That library is still
- * used to resolve the server and the credentials.
+ * Sends JSON requests to the Kubernetes API server. It uses @kubernetes/client-node only for the
+ * address and credentials, because that library's typed client costs several times as much per
+ * response, and the operator renews its Lease twice a second.
  */
 export class Api {
   readonly config: KubeConfig;
@@ -167,7 +167,8 @@ export class Api {
     const sent = (isPlain ? plainRequest : request)(this.#server + path, {
       ...options,
       headers,
-      // The client library's agent supports proxies, but not keep-alive.
+      // Prefer our keep-alive agent. The client library's agent lacks keep-alive, but is needed for
+      // plain HTTP and proxies.
       agent: isPlain || this.config.getCurrentCluster()?.proxyUrl ? options.agent : agent,
       signal,
       method: METHODS[verb],

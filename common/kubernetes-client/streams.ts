@@ -14,7 +14,10 @@ import { library } from './kubeconfig.ts';
  */
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** Load balancers close idle connections, and a command may be silent for an hour. */
+/**
+ * The interval of WebSocket pings, which keep load balancers from closing the connection of a long,
+ * silent command.
+ */
 const PING_INTERVAL_MS = 5000;
 
 interface Scope {
@@ -50,7 +53,8 @@ export async function exec(
   const errors = text(stderr);
   const stdin = input === undefined ? null : new PassThrough();
   stdin?.write(input);
-  // Before Kubernetes 1.30, a WebSocket cannot signal the end of the input.
+  // Pipe the input through `head -c` so that the command sees EOF. Before Kubernetes 1.30, a
+  // WebSocket cannot signal the end of stdin.
   const prefix =
     input === undefined ? [] : ['sh', '-c', `head -c ${Buffer.byteLength(input)} | "$@"`, 'sh'];
   const ended = Promise.withResolvers<V1Status>();
@@ -107,7 +111,7 @@ export async function forward(
   const closed = new AbortController();
   local.once('close', () => closed.abort());
   const client = new (library().PortForward)(configFor(api, closed.signal));
-  // Without retries, the client library returns the socket itself.
+  // The cast is safe: portForward() returns a WebSocket unless it is given a retry count.
   const socket = (await client
     .portForward(namespace, pod, [port], local, null, local)
     .catch((cause: unknown) => {

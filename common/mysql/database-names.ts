@@ -53,10 +53,13 @@ export type Role = (typeof ROLES)[number];
 
 const ACCOUNT_KEY = 'account/';
 
-/** The key of a role account's stored login. A database owner's key is just the database name. */
+/**
+ * Returns the key under which the credentials of a read-only, admin or CDC account are stored. A
+ * database owner's key is just the database name.
+ */
 export const accountKey = (user: string): string => `${ACCOUNT_KEY}${user}`;
 
-/** Parses the key of a stored login into its kind and name. */
+/** Parses the key of stored credentials: `account/USER`, or a database name. */
 export const ownerOf = (key: string): readonly [kind: 'account' | 'database', name: string] =>
   key.startsWith(ACCOUNT_KEY) ? ['account', key.slice(ACCOUNT_KEY.length)] : ['database', key];
 

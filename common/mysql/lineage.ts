@@ -4,8 +4,9 @@
 export const KILL_REQUEST_FILE = 'kill.requested';
 
 /**
- * The 25 digits of a `server_uuid` that identify a member's data. A rewind changes only the other
- * seven, whereas a re-seed changes all.
+ * Returns the 25 digits of a `server_uuid` that identify a member's copy of the data. They survive
+ * a rewind (rolling back a failed primary's unacknowledged transactions), but change when the
+ * member is cloned again.
  * @param serverUuid with or without dashes
  */
 export function lineageOf(serverUuid: string): string {
@@ -13,13 +14,14 @@ export function lineageOf(serverUuid: string): string {
   return digits.slice(0, 8) + digits.slice(15);
 }
 
-/** Whether two UUIDs are equal, or belong to the same data before and after rewinds. */
+/** Whether two server UUIDs identify the same copy of the data. See {@link lineageOf}. */
 export const isSameLineage = (one: string, other: string): boolean =>
   one === other || lineageOf(one) === lineageOf(other);
 
 /**
- * SOURCE_USER of the epoch channel for a member that counts toward the quorum: its server_uuid,
- * without dashes to fit the column's 32 characters.
+ * Formats a `server_uuid` without dashes, to fit the 32 characters of SOURCE_USER. A member that
+ * counts toward the failover quorum stores its UUID there, in the unused replication channel
+ * `epoch`.
  */
 export const promiserOf = (serverUuid: string): string =>
   serverUuid.replaceAll('-', '').toLowerCase();

@@ -42,7 +42,7 @@ export const DEMOTION_ERRORS: ReadonlySet<number> = new Set([
   RETRYABLE.sessionKilled,
 ]);
 
-/** A demotion, or the server has refused or closed the connection. */
+/** The errors that mean that a member was demoted, or has refused or closed the connection. */
 export const UNAVAILABLE_ERRORS: ReadonlySet<number> = new Set([
   ...DEMOTION_ERRORS,
   RETRYABLE.tooManyConnections,

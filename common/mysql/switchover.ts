@@ -1,8 +1,11 @@
-/* How long the gateways may take to drain before a switchover. The operator waits for the sum. */
+/*
+ * Timeouts of the two phases in which gateways drain their sessions before a planned switchover.
+ * The operator waits for at most their sum.
+ */
 
 /**
- * The time allowed for closing idle sessions on the primary, given the number of sessions. The
- * gateways hold no statements during this phase.
+ * The time allowed for closing the given number of idle sessions on the primary. Client statements
+ * are not delayed during this phase.
  */
 export const releaseMs = (sessions: number): number => Math.min(3 * sessions, 5000);
 

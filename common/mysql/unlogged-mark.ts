@@ -1,8 +1,9 @@
 import { isSameLineage } from './lineage.ts';
 
 /*
- * The mark is kept in SOURCE_SSL_CAPATH of the epoch channel, which never connects. That setting
- * is durable, is not replicated, can be written under super_read_only, and holds 511 characters.
+ * Stores the mark that a member may have data that bypassed the binlog. It is kept in
+ * SOURCE_SSL_CAPATH of an unused replication channel, because that setting is durable, is not
+ * replicated, can be written under super_read_only, and holds 511 characters.
  */
 
 /**
@@ -21,11 +22,13 @@ export interface UnloggedMark {
   readonly cause: string;
   /** server_uuid of the member on which the data was written. */
   readonly origin: string;
-  /** The time of the last replication bypass that this mark accounts for. */
+  /**
+   * The time of the latest binlog bypass (such as `SET sql_log_bin = 0`) that this record covers.
+   */
   readonly seen: string;
   /**
-   * Changes whenever an administrator keeps unlogged data; '' before the first time. Binary logs
-   * cannot bring a member from one generation to another.
+   * An ID that changes whenever an administrator adopts unlogged data with `holdfast data keep`;
+   * initially empty. Members with different IDs differ in data that replication cannot transfer.
    */
   readonly generation: string;
 }
@@ -39,14 +42,17 @@ export const NO_MARK: UnloggedMark = {
   generation: '',
 };
 
-/** The only cause of a mark that a clone does not inherit, since CLONE skips those rows. */
+/**
+ * The `cause` for a member with rows in non-InnoDB tables. Unlike other causes, it does not carry
+ * over to a clone of the member, because CLONE skips those rows.
+ */
 export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
 
 const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard'];
 const SEPARATOR = '|';
 const CAUSE_LENGTH = 300;
 
-/** Stores a member's mark. */
+/** Stores on a member the record of whether it may have data that bypassed the binlog. */
 export async function writeMark(
   control: { readonly writePromise: (setting: string) => Promise<unknown> },
   { state, origin, seen, generation, cause }: UnloggedMark,
@@ -66,10 +72,12 @@ export function readMark(text: string, serverUuid: string): UnloggedMark {
   const state = STATES.find((one) => one === stored) ?? 'held';
   const mark = { state, origin, seen, generation, cause };
   if (isSameLineage(origin, serverUuid)) return { ...mark, origin: serverUuid };
-  // The mark was cloned. Drop its timestamp, which is from the donor's clock.
+  // The mark was copied from another member by CLONE. Drop its timestamp, which is from that
+  // member's clock.
   const copy = { ...mark, seen: '' };
   if (state === 'none' || state === 'keep') return copy;
-  // CLONE does not copy non-InnoDB rows, so that cause does not apply here. Any other mark becomes
-  // `held`, because a permission to discard covered only the donor's data.
+  // CLONE does not copy non-InnoDB rows, so clear a mark with that cause. Any other mark becomes
+  // `held` (awaiting an administrator), because a permission to discard data covered only the
+  // clone's donor.
   return { ...copy, state: cause === FOREIGN_ROWS ? 'none' : 'held' };
 }

@@ -4,8 +4,9 @@ import { createHmac } from 'node:crypto';
 export const BUILT_IN_CLIENT = 'holdfast';
 
 /**
- * The bearer token of holdfast's own requests: the first write of `holdfast start`, the dashboard
- * and drills. Whoever can derive it can also read the database passwords.
+ * Derives the bearer token for holdfast's own API requests, from `holdfast start`, the dashboard
+ * and drills. This exposes nothing new: anyone who can read the cookie secret can also read the
+ * database passwords.
  * @param cookieSecret the service's `COOKIE_SECRET`
  */
 export const builtInToken = (cookieSecret: string): string =>

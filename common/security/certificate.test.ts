@@ -22,7 +22,8 @@ test('issues a CA-signed certificate with the requested names and validity', () 
   assert.equal(own.checkHost('mysql-0.mysql.there.svc.cluster.local'), undefined);
   const days = (own.validToDate.getTime() - Date.now()) / DAY_MS;
   assert.ok(days > 89 && days <= 90, `${days}`);
-  // X.509 encodes dates after 2049 differently (as GeneralizedTime).
+  // The CA's expiry also tests dates after 2049, which X.509 encodes differently (as
+  // GeneralizedTime).
   assert.ok(ca.validToDate.getTime() - Date.now() > 49 * 365 * DAY_MS);
 });
 

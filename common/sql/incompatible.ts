@@ -44,7 +44,10 @@ const suspectsIn = (schemas: string): readonly string[] =>
         AND LOWER(${text}) REGEXP '${[...RESERVED, ...REMOVED_FUNCTIONS].join('|').toLowerCase()}'`,
   );
 
-/** information_schema escapes the quotes of expressions, such as _utf8mb4\'text\'. */
+/**
+ * Removes the backslashes that information_schema adds to quotes in expressions, as in
+ * _utf8mb4\'text\'.
+ */
 function unescaped(sql: string): Buffer {
   const bytes = Buffer.from(sql);
   const tokens = new Tokenizer(bytes, DEFAULT_DIALECT);

@@ -71,13 +71,13 @@ for (const [subject, cases] of Object.entries(CASES))
     for (const [sql, tokens, dialect] of cases) assert.equal(tokensOf(sql, dialect), tokens);
   });
 
-test('begins at an offset, and truncates long names', () => {
+test('tokenizes from a given start offset, and truncates a token name to 256 bytes', () => {
   const tokens = new Tokenizer(Buffer.from(`\x03 ${'A'.repeat(300)}`), DEFAULT_DIALECT, 1);
   assert.deepEqual([tokens.next(), tokens.start, tokens.end], ['word', 2, 302]);
   assert.equal(tokens.name(), 'a'.repeat(256));
 });
 
-test('reports versioned comments that not every supported server runs', () => {
+test('sets dependsOnVersion for a /*!VERSION comment that only some supported MySQL versions execute', () => {
   const reported = ['', '80400', '80401', '99999'].map((version) => {
     const tokens = new Tokenizer(Buffer.from(`/*!${version} a */`), DEFAULT_DIALECT);
     tokens.next();

@@ -33,7 +33,8 @@ function readOrNothing(path: string): string | undefined {
 function linuxStat(pid: number | `${number}/task/${string}`): Stat | undefined {
   const text = readOrNothing(`/proc/${pid}/stat`);
   if (text === undefined) return undefined;
-  // The program's name is in parentheses, and may itself contain spaces and parentheses.
+  // Split after the last `)`, because the parenthesized program name may contain spaces and
+  // parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state = '', parent, group] = fields;
   return {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { plainProgress } from './progress.ts';
 
-test('plain output throttles progress per topic, but always prints completion', (context) => {
+test('without a terminal, progress lines are throttled per task, but completion is always printed', (context) => {
   let now = 0;
   context.mock.method(performance, 'now', () => now);
   const lines: string[] = [];

@@ -24,8 +24,8 @@ export function percentile(numbers: readonly number[], percent: number): number 
 }
 
 /**
- * Returns the median of the pairwise ratios. Each pair is measured back to back, so background load
- * on the machine affects both values.
+ * Returns the median of `these[i] / beside[i]`. Benchmarks measure each pair back to back, so the
+ * ratio cancels out background load.
  * @throws RangeError if the lists are empty or differ in length
  */
 export function medianRatio(these: readonly number[], beside: readonly number[]): number {

@@ -121,7 +121,10 @@ function timeOfDay({
   return ms;
 }
 
-/** A daylight saving change skips some local times and repeats others. */
+/**
+ * Converts a local wall-clock time to Unix time. Throws if a daylight saving change skips or
+ * repeats it.
+ */
 function fromLocal(wallMs: number): number {
   const offsets = new Set([localOffset(wallMs - DAY_MS), localOffset(wallMs + DAY_MS)]);
   const [only, other] = [...offsets].filter((offset) => localOffset(wallMs - offset) === offset);

@@ -6,7 +6,7 @@ const load = (value: string) =>
   loadSettings('local', { set: [`accounts=${value}`], env: {}, directory: import.meta.dirname })
     .settings.accounts;
 
-test('accepts a map, and the list that holdfast config prints', () => {
+test('the accounts setting accepts a map by user name, and the list form that holdfast config prints', () => {
   const expected = [
     { name: 'ops', role: 'admin', databases: [] },
     { name: 'feed', role: 'cdc', databases: ['shop'], requireTls: true },
@@ -27,6 +27,6 @@ for (const [value, message] of [
   ['{a: {role: admin, shard: 1}}', /a is on shard 1/],
   ['{a_b: {role: admin}, a-b: {role: admin}}', /share the Kubernetes Secret account-a-b/],
 ] as const) {
-  test(`refuses ${value}`, () =>
+  test(`the accounts setting rejects ${value}`, () =>
     assert.throws(() => load(value), { name: 'ConfigError', message }));
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { settingsFrom } from '../settings.ts';
 import { exposureWarnings } from './api.ts';
 
-test('CORS origins are stored as browsers send them', () => {
+test('normalizes configured CORS origins to the form of the Origin header', () => {
   const originsOf = (corsOrigins: unknown) =>
     settingsFrom([{ api: { corsOrigins } }]).api.corsOrigins;
   assert.equal(
@@ -20,7 +20,7 @@ test('CORS origins are stored as browsers send them', () => {
     assert.throws(() => originsOf(wrong), /expected origins such as/, wrong);
 });
 
-test('api.auth and its tokens must be set together', () => {
+test('rejects api.auth without api.tokensSecret, and the reverse', () => {
   assert.throws(() => settingsFrom([{ 'api.auth': 'all' }]), /set api\.tokensSecret/);
   assert.throws(() => settingsFrom([{ 'api.tokensSecret': 'a' }]), /the API would stay open/);
 });

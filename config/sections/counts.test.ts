@@ -7,7 +7,7 @@ import { countsOf, parseCounts } from './counts.ts';
 const countsWith = (values: object, platform: Platform = 'local') =>
   countsOf(resolveSettings([{ source: 'test', values }], platform).settings);
 
-test('the default counts depend on the platform and the Redis topology', () => {
+test('the default replica counts depend on the platform and the Redis topology', () => {
   assert.deepEqual(countsWith({}), { web: 2, edge: 2, redis: 3, sentinel: 3 });
   assert.deepEqual(countsWith({}, 'kubernetes'), { web: 3, edge: 2, redis: 3, sentinel: 3 });
   assert.deepEqual(countsWith({ 'redis.layer': 'double' }), {
@@ -19,7 +19,7 @@ test('the default counts depend on the platform and the Redis topology', () => {
   assert.equal(countsWith({ 'redis.layer': 'double', 'redis.replicas': 4 }).redis, 4);
 });
 
-test('settings are checked against the limits of their platform', () => {
+test('rejects replica counts that are too low for high availability or too high for the platform', () => {
   assert.throws(
     () => countsWith({ 'redis.replicas': 1 }),
     /redis\.replicas \(test\): 1 is not highly available/,
@@ -28,7 +28,7 @@ test('settings are checked against the limits of their platform', () => {
   assert.equal(countsWith({ 'web.replicas': 25 }, 'kubernetes').web, 25);
 });
 
-test('parses counts with aliases and case-insensitive tier names', () => {
+test('parses `holdfast scale` arguments such as web=5, with aliases and in any letter case', () => {
   assert.deepEqual(
     parseCounts(['web=5', 'Redis=4', 'sentinels=5', 'nginx=3', 'mysql=3', 'web=5']),
     {
@@ -54,6 +54,6 @@ for (const [words, message] of [
   ['web=-2', /not TIER=COUNT/],
   ['web=3 web=4', /given twice/],
 ] as const)
-  test(`refuses ${words}`, () => {
+  test(`holdfast scale rejects the arguments ${words}`, () => {
     assert.throws(() => parseCounts(words.split(' '), 'local'), { name: 'UsageError', message });
   });

@@ -18,7 +18,7 @@ export type Counts = Readonly<Record<Tier, number>>;
 /** The counts requested with `holdfast scale`. */
 export type WantedCounts = Partial<Counts> & { readonly shards?: number };
 
-/** The setting for each count. */
+/** The path of the setting that holds each tier's replica count. */
 export const COUNT_PATHS: Readonly<Record<Tier, string>> = {
   web: 'web.replicas',
   edge: 'edge.replicas',

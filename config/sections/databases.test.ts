@@ -22,7 +22,7 @@ for (const [value, expected] of [
   ['{shop: {requireTls: true}}', [{ ...SHOP, requireTls: true }]],
   ['[{name: shop, requireTls: false}]', [{ ...SHOP, requireTls: false }]],
 ] as const) {
-  test(`accepts ${value}`, () => assert.deepEqual(load(value), expected));
+  test(`the databases setting accepts ${value}`, () => assert.deepEqual(load(value), expected));
 }
 
 for (const [value, message] of [
@@ -44,6 +44,6 @@ for (const [value, message] of [
   ['{a: {user: u}, b: {user: u}}', /a and b both have the user u/],
   ['[My_Shop, my-shop]', /share the Kubernetes Secret database-my-shop/],
 ] as const) {
-  test(`refuses ${value}`, () =>
+  test(`the databases setting rejects ${value}`, () =>
     assert.throws(() => load(value), { name: 'ConfigError', message }));
 }

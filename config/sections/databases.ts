@@ -28,7 +28,7 @@ const MAX_RANGE = 256;
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || typeof value === 'number' ? String(value) : value;
 
-/** Reads the key `requireTls` of a declaration. */
+/** Parses `requireTls` in an entry of the `databases` or `accounts` setting. */
 export function requirementOf(name: string, requireTls: unknown): Pick<Declaration, 'requireTls'> {
   if (requireTls === undefined) return {};
   const word = textOf(requireTls);
@@ -37,7 +37,7 @@ export function requirementOf(name: string, requireTls: unknown): Pick<Declarati
   return { requireTls: word === 'true' };
 }
 
-/** Reads the key `shard` of a declaration. */
+/** Parses `shard` in an entry of the `databases` or `accounts` setting. */
 export function placementOf(name: string, shard: unknown): Pick<Declaration, 'shard'> {
   if (shard === undefined) return {};
   const digits = textOf(shard);

@@ -1,14 +1,23 @@
 import { integer, type Platform, type Violation } from '../kinds.ts';
 
-/** The local limit. Each shard adds three MySQL servers to the same machine. */
+/**
+ * The maximum number of shards in a local stack, where each adds three MySQL servers to the
+ * machine.
+ */
 export const MAX_SHARDS = 8;
-/** The limit on Kubernetes, where every web process and gateway connects to every shard. */
+/**
+ * The maximum number of shards on Kubernetes. It is limited because every API process and gateway
+ * connects to every shard.
+ */
 export const MAX_ON_KUBERNETES = 32;
 
 const PORTS_PER_SHARD = 100;
 const LAST_PORT = 65_535;
 
-/** The base port of a shard. The hundred ports after those of shard 0 belong to `start --links`. */
+/**
+ * Returns the first of a shard's 100 local ports. The block after shard 0 is skipped, because the
+ * fault injection proxies of `start --links` use it.
+ */
 export const shardBasePort = (basePort: number, shard: number): number =>
   shard === 0 ? basePort : basePort + PORTS_PER_SHARD * (shard + 1);
 
@@ -61,7 +70,8 @@ export function* shardViolations(settings: Settings, platform: Platform): Genera
   const why =
     whyNoShards(count, platform) ?? (isLocal ? shardConflict(settings, count) : undefined);
   if (why !== undefined) yield ['mysql.shards', `${count} ${why}`];
-  // `restore.until` is normalized: a GTID ends in a digit, and a time ends in Z.
+  // Reject a GTID as the recovery target of several shards. After normalization, a GTID ends in a
+  // digit and a time ends in Z.
   const { repository, until } = settings.restore;
   if (!isLocal && count > 1 && repository !== '' && /\d$/.test(until))
     yield [

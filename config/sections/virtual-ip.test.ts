@@ -11,7 +11,7 @@ const load = (platform: Platform, ...set: string[]) =>
     set: set.map((one) => `edge.virtualIp.${one}`),
   }).settings.edge.virtualIp;
 
-test('accepts common formats for the flag, the address and the priorities', () => {
+test('the virtual IP settings enabled, address and priorities accept common input formats', () => {
   assert.equal(load('local').enabled, false);
   assert.equal(load('local', 'enabled=Yes').enabled, true);
   assert.equal(load('local', 'address=10.0.0.9/32').address, '10.0.0.9');
@@ -28,7 +28,7 @@ test('refuses addresses and priorities that VRRP cannot use', () => {
   assert.throws(() => load('kubernetes', 'enabled=true'), /needs an address/);
 });
 
-test('nodes without a listed priority rank below all others', () => {
+test('nodes without a configured VRRP priority get lower priorities than all configured ones', () => {
   assert.deepEqual(
     [0, 1, 2, 3].map((index) => priorityOf([150, 200], index)),
     [150, 200, 149, 148],

@@ -2,11 +2,17 @@ import { isIPv4 } from 'node:net';
 import { Type, type Static } from '@sinclair/typebox';
 import { flag, integer, section, text, type Platform } from '../kinds.ts';
 
-/** VRRP reserves 255 for the owner of an address, and a node that is stopping uses 1. */
+/**
+ * The range of configurable VRRP priorities. It excludes 255, which VRRP reserves for an address's
+ * owner, and 1, which a stopping node uses.
+ */
 const MIN_PRIORITY = 2;
 const MAX_PRIORITY = 254;
 
-/** An address reserved for documentation. It exists only in the stack's network namespaces. */
+/**
+ * The local stack's default virtual IP. It is from a range reserved for documentation, and exists
+ * only in the stack's network namespaces.
+ */
 const LOCAL_ADDRESS = '198.51.100.200';
 
 /** The first two octets of the internal addresses of the local stack's network namespaces. */

@@ -17,7 +17,10 @@ const NETWORK_SETTINGS = ['registry', 'cafile', 'proxy', 'https-proxy'];
 
 type Env = Readonly<Record<string, string>>;
 
-/** A non-root user with a new home directory, and with the machine's own Node on PATH. */
+/**
+ * Simulates a first-time user for install tests: not root, with a new home directory and the
+ * machine's own Node on PATH.
+ */
 export class User {
   readonly home: string = mkdtempSync(join(tmpdir(), 'holdfast-user-'));
   /** A git repository with the files of this working tree, committed or not. */

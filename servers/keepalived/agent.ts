@@ -21,11 +21,14 @@ const POLL_MS = 100;
 /** The node's own nginx counts as frozen after this many polls without a response. */
 const FROZEN_POLLS = 5;
 /**
- * A peer counts as gone after this many polls without a response. It exceeds `FROZEN_POLLS` so that
- * the connections of a briefly stalled nginx survive the takeover.
+ * Packets are no longer relayed to a peer node after this many failed health polls. It exceeds
+ * `FROZEN_POLLS`, so that a briefly stalled nginx loses the virtual IP but keeps its connections.
  */
 const PEER_GONE_POLLS = 30;
-/** The time allowed for a peer to take over: its preemption delay plus a margin. */
+/**
+ * The time allowed at shutdown for a peer to take over the virtual IP: VRRP's preemption delay plus
+ * a margin.
+ */
 const HANDOVER_MS = 3000;
 /** The time allowed for clients to process the new master's gratuitous ARP. */
 const SETTLE_MS = 300;
@@ -77,10 +80,16 @@ class Agent {
   readonly #states: StateLog;
   readonly #probes = new Probes(() => this.#reportHealth());
   #node: NodeSettings;
-  /** Settles when nft has exited. Health checks do not wait for it. */
+  /**
+   * The nftables update in progress. It runs in the background, so that it does not delay health
+   * checks.
+   */
   #updatingRules: Promise<void> | undefined;
   #rulesError: unknown;
-  /** Whether the rules have been updated since the peers were first polled. */
+  /**
+   * Whether the nftables rules that relay packets to peers are loaded. Until then, the node reports
+   * itself unhealthy.
+   */
   #isRelaying = false;
   /** The peers that most recently responded while this node was the master. */
   #backups: readonly string[] = [];
@@ -148,10 +157,11 @@ class Agent {
   }
 
   /**
-   * Chooses the peers to relay packets to. If no peer responds, the master itself may be
-   * partitioned, so it keeps relaying. Otherwise it would, on reconnecting, reset the connections
-   * that the peers accepted meanwhile. A new master also keeps relaying, because after a link
-   * outage VRRP recovers before the probes do.
+   * Chooses the peers that receive packets of connections that this node does not know: normally
+   * those that respond to health checks. If none responds, this node may itself be partitioned, so
+   * it keeps the previous peers. Otherwise, after the partition, it would reset connections that
+   * they accepted meanwhile. A new VRRP master also keeps silent peers, because VRRP recovers from
+   * a link outage before the health checks do.
    */
   #relayPeers(): readonly string[] {
     const recent = this.#respondingPeers(1);

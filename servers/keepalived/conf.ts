@@ -25,8 +25,8 @@ ${peers
   }`;
 
 /**
- * `keepalived.conf`. It has no `vrrp_script`: in a user namespace, keepalived reports success
- * without running it.
+ * Renders `keepalived.conf`. Health is passed through files instead of a `vrrp_script`, because in
+ * a user namespace keepalived reports success without running the script.
  * @param directory absolute path of the directory with the {@link TRACK_FILES}
  */
 export const keepalivedConf = (node: NodeSettings, directory: string): string => `\

@@ -2,11 +2,14 @@
 export interface Peer {
   /** The peer's own IPv4 address, in the same subnet as this node. */
   readonly address: string;
-  /** While this returns any HTTP response, the peer may still have open connections. */
+  /**
+   * The peer's health endpoint. While it returns any HTTP response, the peer may have open
+   * connections, so packets are relayed to it.
+   */
   readonly healthUrl: string;
   /**
-   * Set if the peer's connections outlive the server behind `healthUrl`. A refused connection then
-   * also counts as a response.
+   * Set if the peer can have open client connections after its health endpoint has stopped. Packets
+   * are then relayed to it even if it refuses health checks.
    */
   readonly outlivesServer?: boolean;
 }
@@ -30,11 +33,14 @@ export interface NodeSettings {
   /** Real-time scheduling, which prevents false takeovers under load. Needs CAP_SYS_NICE. */
   readonly realtime: boolean;
   /**
-   * Disables TTL rewriting, which a user namespace does not permit. The TTL that clients send must
-   * then limit the number of relay hops.
+   * Relays packets between nodes without lowering their IP TTL to the number of hops needed,
+   * because a user namespace does not permit that. The clients' own TTL must then end relay loops.
    */
   readonly keepsTtl?: boolean;
-  /** The node may hold the address while one of these returns 200. */
+  /**
+   * The health endpoints of the local nginx. The node may hold the virtual IP while one of them
+   * returns 200.
+   */
   readonly healthUrls: readonly string[];
   /** All other nodes. */
   readonly peers: readonly Peer[];

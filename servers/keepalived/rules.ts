@@ -1,13 +1,20 @@
 import type { NodeSettings } from './node.ts';
 
-/** A packet is no longer relayed at this TTL, which leaves enough hops to route it to a pod. */
+/**
+ * Nodes stop passing a packet to each other when its IP TTL falls to this value, which leaves
+ * enough hops to route it to a pod.
+ */
 export const LAST_TTL = 8;
 /**
- * A node stops replying to ARP for the address after missing this many of its own advertisements.
+ * A node stops replying to ARP for the virtual IP once its keepalived has failed to send this many
+ * VRRP advertisements.
  */
 const SILENT_ADVERTS = 5;
 
-/** Several installations can share a machine if their router IDs differ. */
+/**
+ * The nftables table name. It includes the VRRP router ID, so that several installations can share
+ * a machine.
+ */
 const tableOf = ({ routerId }: NodeSettings): string => `holdfast_vrrp_${routerId}`;
 
 /** An nftables script that removes the rules, whether or not they exist. */

@@ -8,7 +8,7 @@ const node = (name: string, state: NodeState, since: string) => ({
   status: { name, address: '192.0.2.1', priority: 100, state, since, peers: [], events: [] },
 });
 
-test('with two masters, reports the one that announced the address last as the holder', () => {
+test('when two nodes claim to be VRRP master, the newer master is reported as holding the virtual IP', () => {
   const nodes = [
     node('cut-off', 'master', '2026-01-01T00:00:00Z'),
     node('successor', 'master', '2026-01-01T00:00:05Z'),
@@ -17,7 +17,7 @@ test('with two masters, reports the one that announced the address last as the h
   assert.equal(virtualIpView('192.0.2.1', nodes).holder, 'successor');
 });
 
-test('reports a node with an unresponsive agent as unknown, and not as the holder', () => {
+test('a node whose agent does not respond is reported as unknown, and not as holding the virtual IP', () => {
   assert.deepEqual(virtualIpView('192.0.2.1', [{ name: 'a', priority: 200, status: null }]), {
     address: '192.0.2.1',
     holder: null,

@@ -47,9 +47,9 @@ const OPERATOR_PRIVILEGES = [
 ].join(', ');
 
 /**
- * Lets the operator create the accounts of databases/grants.ts and migrate/access/. It uses the
- * `WITH GRANT OPTION` clause, because `GRANT OPTION` in the privilege list would also apply to the
- * operator's other dynamic privileges.
+ * Lets the operator create application and migration accounts and grant them these privileges. It
+ * uses the `WITH GRANT OPTION` clause, because `GRANT OPTION` in the privilege list would also
+ * apply to the operator's other dynamic privileges.
  */
 const PROVISIONING_GRANT =
   'GRANT CREATE USER, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES, ' +
@@ -75,7 +75,7 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
     ...OWN_DATABASE,
   ],
   replication: [
-    // SYSTEM_USER protects the account: see UNSAFE_PRIVILEGES.
+    // SYSTEM_USER prevents users without that privilege from altering or dropping this account.
     'REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, SYSTEM_USER ON *.*',
     // To verify backups. MySQL shows triggers and events only to accounts that may change them.
     'SELECT, SHOW VIEW, SHOW_ROUTINE, TRIGGER, EVENT ON *.*',
@@ -96,7 +96,7 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
     `ALL ON ${DATABASE}.*`,
     `SELECT ON ${OPERATOR_DATABASE}.*`,
     ...TIME_ZONE_TABLES.map((table) => `SELECT, INSERT ON ${table}`),
-    // `holdfast mysql` uses the admin port when max_connections is reached.
+    // Lets `holdfast mysql` connect on the admin port when max_connections is reached.
     'SERVICE_CONNECTION_ADMIN ON *.*',
   ],
   supervisor: [
@@ -104,7 +104,8 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
       'SYSTEM_USER, REPLICATION CLIENT ON *.*',
     // For the pod's readiness probe.
     ...replicationTables(['connection_status', 'applier_status', 'applier_status_by_worker']),
-    // To let rewind.sh read the operator's rewind command.
+    // Lets rewind.sh read the user variables in which the operator requests the rollback of a
+    // crashed primary.
     'SELECT ON performance_schema.user_variables_by_thread',
   ],
 };
@@ -133,8 +134,9 @@ const UNSAFE_PRIVILEGES = [
 const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';
 
 /**
- * A dump that is piped into `mysql` as root must replicate or fail. So root can bypass the binary
- * log only after `SET ROLE ALL`, and can never replace the grant tables or the epoch row.
+ * Restricts root, so that a dump piped into `mysql` either replicates or fails. root can disable
+ * binary logging only after `SET ROLE ALL`, and can never overwrite the grant tables or the
+ * operator's record of the current primary.
  */
 const ROOT_GRANTS = [
   `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION;`,
@@ -150,8 +152,8 @@ const ROOT_GRANTS = [
 ];
 
 /**
- * Runs at each start, because `SET PERSIST` overrides my.cnf and a member must never start
- * writable.
+ * Makes a member read-only and offline at each start. my.cnf is not enough, because `SET PERSIST`
+ * overrides it, and a member must never start writable.
  */
 const START_CLOSED =
   'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, ' +

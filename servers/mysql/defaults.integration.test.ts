@@ -47,7 +47,7 @@ test(`${PAGE} lists each global variable that differs from a stock server's`, as
   }
 });
 
-test('the defaults page also lists the options of pods and of non-default settings', () => {
+test('mysql-defaults.md also lists the options that only Kubernetes or non-default settings change', () => {
   const other = { binlogCompatibility: true, burstMemoryMiB: 512, slowQueryMs: 100 };
   for (const mysql of [{}, other]) {
     const text = mysqlFiles(settingsFrom([{ mysql }]))['my.cnf'] ?? assert.fail('no my.cnf');
@@ -58,7 +58,7 @@ test('the defaults page also lists the options of pods and of non-default settin
   }
 });
 
-test('an ordinary account creates functions and triggers', async () => {
+test('an account without SUPER can create functions and triggers', async () => {
   const app = await bed.connect({ multipleStatements: true });
   await app.query(`CREATE TABLE price (id INT PRIMARY KEY, cents INT);
     CREATE FUNCTION twice(n INT) RETURNS INT RETURN 2 * n;
@@ -122,7 +122,7 @@ test('accepts ENGINE=MEMORY for temporary tables, but not for permanent ones', a
       await assert.rejects(client.query(sql), { errno: 3161 });
 });
 
-test('a temporary MEMORY table cannot be used once a rollback has undone its changes', async () => {
+test('a temporary MEMORY table, emulated with InnoDB, returns an error after a rollback undoes its rows', async () => {
   const app = await bed.connect({ multipleStatements: true });
   const count = (): Promise<number> => value(app, 'SELECT COUNT(*) FROM Log');
   const runEach = async (sql: string): Promise<void> => {
@@ -149,7 +149,7 @@ test('a temporary MEMORY table cannot be used once a rollback has undone its cha
   await assert.rejects(app.query('CALL undoes()'), { errno: 3161 });
 });
 
-test('a rollback in a procedure or a failed write invalidates a temporary MEMORY table', async () => {
+test('an emulated temporary MEMORY table returns an error after a failed write or a rollback in a procedure', async () => {
   const app = await bed.connect();
   await app.query(`CREATE PROCEDURE report() BEGIN DROP TEMPORARY TABLE IF EXISTS r;
     CREATE TEMPORARY TABLE r (n INT PRIMARY KEY) ENGINE=MEMORY; INSERT r VALUES (1); END`);
@@ -164,14 +164,14 @@ test('a rollback in a procedure or a failed write invalidates a temporary MEMORY
   await assert.rejects(app.query('TABLE r'), { errno: 1235 });
 });
 
-test("myloader's placeholder for a view is accepted", async () => {
+test('accepts the non-InnoDB placeholder tables that myloader creates when it restores views', async () => {
   const app = await bed.connect();
   await app.query('CREATE TABLE `v1`(\n`a` int,\n`b c` int\n)ENGINE=MyISAM;\n');
   await app.query("CREATE TABLE IF NOT EXISTS `v2`(\n`a` int\n) ENGINE=MEMORY ENCRYPTION='N';\n");
   assert.equal(await value(app, 'SELECT COUNT(*) FROM v1, v2'), 0);
 });
 
-test('the victim of a deadlock cannot use its temporary MEMORY table', async () => {
+test('an emulated temporary MEMORY table returns an error after a deadlock rolls back its session', async () => {
   const clients = [await bed.connect(), await bed.connect()] as const;
   await clients[0].query('CREATE TABLE seat (id INT PRIMARY KEY) SELECT 0 id UNION SELECT 1');
   const lock = 'SELECT id FROM seat WHERE id = ? FOR UPDATE';
@@ -188,7 +188,7 @@ test('the victim of a deadlock cannot use its temporary MEMORY table', async () 
   await assert.rejects(victim.query('TABLE tried'), { errno: 1235 });
 });
 
-test('dump locks cause no failover and leave no long-running holdfast query', async (t) => {
+test('the global locks of a dump tool cause no failover and leave no holdfast query stuck', async (t) => {
   const primary = await bed.primary();
   const app = await bed.connect();
   const epoch = epochOf(bed.operator);

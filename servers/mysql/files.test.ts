@@ -19,7 +19,10 @@ const LIMIT = { timeout: 20_000 };
 const DAY_S = 86_400;
 const UUID = '11111111-2222-3333-4444-555555555555';
 const SCRIPT = join(import.meta.dirname, 'files.sh');
-/** `sh` is dash on Debian, and bash in MySQL's own images and on macOS. */
+/**
+ * The scripts are tested in both shells, because `sh` is dash on Debian, but bash in MySQL's images
+ * and on macOS.
+ */
 const SHELLS = ['dash', 'bash'].filter((shell) => spawnSync(shell, ['-c', ':']).status === 0);
 
 let volume = '';
@@ -58,7 +61,7 @@ for (const shell of SHELLS) {
   const keep = (): string => run(`keep_binlogs ${UUID}`);
 
   suite(`with ${shell}`, LIMIT, () => {
-    test('accepts data of another release series only for the requested upgrade', () => {
+    test('accepts MySQL 8.4 data on a newer release series only if that exact upgrade was requested', () => {
       mkdirSync(inData(''), { recursive: true });
       writeFileSync(join(volume, 'series'), '8.4\n');
       writeFileSync(join(volume, 'upgrade'), '8.4 9.7\n');
@@ -68,7 +71,7 @@ for (const shell of SHELLS) {
       assert.equal(run('incompatible_version 8.4.2').trim(), '9.7');
     });
 
-    test('detects another release series from the series file or mysql_upgrade_history', () => {
+    test('detects that a data directory belongs to another MySQL release series, such as 8.4 versus 9.7', () => {
       const found = (): string => run('incompatible_version 9.7.4');
       const history = (...versions: readonly string[]): void =>
         writeFileSync(
@@ -88,13 +91,13 @@ for (const shell of SHELLS) {
       assert.equal(found(), '');
     });
 
-    test('hard-links each binlog once, and reports no extra space while mysqld has it', () => {
+    test('preserves each binlog with one hard link, and reports no disk use while the original exists', () => {
       assert.equal(keep(), '');
       assert.equal(keep(), '');
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept', UUID)), ['binlog.000001']);
     });
 
-    test('a binlog that was deleted without a purge is kept for a week', () => {
+    test('keeps the hard link to a binlog for a week if the original was deleted instead of purged', () => {
       keep();
       drop('000001');
       const now = Math.floor(Date.now() / 1000);
@@ -108,7 +111,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);
     });
 
-    test('removes the links of purged binlogs, and still detects a later reset', () => {
+    test('removes the hard links to purged binlogs, and still detects a later reset of the binlogs', () => {
       binlog('000002', 'two');
       keep();
       binlog('000003', 'three');
@@ -125,7 +128,7 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('keeps the old binlog links during a CLONE and after new binlogs are purged', () => {
+    test('keeps the hard links to pre-CLONE binlogs during the CLONE and when later binlogs are purged', () => {
       binlog('000002', 'two');
       keep();
       drop('000001');
@@ -160,7 +163,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(kept(), ['one']);
     });
 
-    test('detects a failed CLONE without a status file from its binlogs, only once', () => {
+    test('renews server_uuid exactly once after a failed CLONE that replaced binlogs but left no status file', () => {
       keep();
       drop('000001');
       binlog('000001', 'another');
@@ -172,7 +175,7 @@ for (const shell of SHELLS) {
       assert.equal(uuid(), renewed);
     });
 
-    test('detects a CLONE from binlog numbers that restart at a lower value', () => {
+    test('renews server_uuid when binlog numbers restart at a lower value, which indicates a CLONE', () => {
       renameSync(inData('binlog.000001'), inData('binlog.000009'));
       keep();
       drop('000009');
@@ -224,8 +227,9 @@ for (const shell of SHELLS) {
       assert.ok(existsSync(join(volume, 'partial', 'first-start.pid')));
     });
 
-    test('a pod waits until all earlier users of its volume exit or are killed', async (t) => {
-      // As mysqld does, the child inherits the pipe and outlives the script.
+    test('a MySQL pod waits to start until all processes of earlier pods on its volume have exited', async (t) => {
+      // The background `sleep` stands in for mysqld: it outlives the script, and holds the named
+      // pipe that marks the volume as in use.
       const first = begin(
         t,
         `POD_UID=first

@@ -40,7 +40,10 @@ const GRANT_TABLES: Readonly<Record<string, readonly [user: string, host: string
   password_history: ['User', 'Host'],
 };
 
-/** Tables of the `mysql` schema that are not replicated, or are compared by account. */
+/**
+ * Tables of the `mysql` schema that are not checksummed: unreplicated tables, and grant tables,
+ * which are compared per account.
+ */
 const NOT_COMPARED = [
   '(innodb|slave|replication|ndb|help)_.*',
   '(general|slow)_log',
@@ -106,7 +109,8 @@ export const OBJECTS = [
       ${SESSION}`,
   },
   {
-    // Without STATUS, ORIGINATOR and LAST_EXECUTED, which depend on the member's role.
+    // STATUS, ORIGINATOR and LAST_EXECUTED are not compared, because they differ between primary
+    // and replicas.
     kind: 'event',
     view: 'EVENTS',
     db: 'EVENT_SCHEMA',
@@ -162,7 +166,10 @@ async function accounts(query: Query): Promise<readonly Part[]> {
   return parts;
 }
 
-/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
+/**
+ * The errors that mean that a table was dropped or altered while being read: ER_BAD_DB_ERROR,
+ * ER_NO_SUCH_TABLE and ER_TABLE_DEF_CHANGED.
+ */
 const CHANGED = new Set([1049, 1146, 1412]);
 
 /**

@@ -198,7 +198,8 @@ export async function initializeMembers(
   const names = missing.map(({ directory }) => basename(directory.root)).join(', ');
   if (missing.length > 0) progress.busy('data', `initializing ${names}`);
   for (const member of members) {
-    // The template is also needed to diagnose whether a member fails because of its data.
+    // Create the empty template data directory even if the member has data. If the member fails to
+    // start, the template is used to test whether its data is the cause.
     await ensureTemplate(member);
     if (existsSync(member.directory.data))
       await checkVersion(member.directory, member.mysqld.version);

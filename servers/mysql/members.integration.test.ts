@@ -80,27 +80,39 @@ const executed = (member: TestMember): Promise<string> =>
 const relayLogs = (member: TestMember): readonly string[] =>
   readdirSync(member.dataDir).filter((name) => name.startsWith('relay'));
 
-test('sigterm-ok: a plain SIGTERM makes a hung commit return OK', LIMIT, async () => {
-  const { outcome } = await hangCommit();
-  const ended = primary.kill('SIGTERM');
-  assert.equal(await outcome, 'OK');
-  assert.equal(await notes(replica), null);
-  await ended;
-});
+test(
+  'sigterm-ok: on a plain SIGTERM, mysqld returns OK for a commit that no replica acknowledged',
+  LIMIT,
+  async () => {
+    const { outcome } = await hangCommit();
+    const ended = primary.kill('SIGTERM');
+    assert.equal(await outcome, 'OK');
+    assert.equal(await notes(replica), null);
+    await ended;
+  },
+);
 
-test('sigterm-ok: a graceful stop does not acknowledge a hung commit', LIMIT, async () => {
-  const { outcome } = await hangCommit();
-  assert.equal(await primary.stop(), 'ended');
-  assert.equal(await outcome, 'closed without a response');
-  await primary.start();
-  assert.equal(await notes(primary), 'unacknowledged');
-});
+test(
+  'sigterm-ok: a graceful stop does not return OK for a commit that no replica acknowledged',
+  LIMIT,
+  async () => {
+    const { outcome } = await hangCommit();
+    assert.equal(await primary.stop(), 'ended');
+    assert.equal(await outcome, 'closed without a response');
+    await primary.start();
+    assert.equal(await notes(primary), 'unacknowledged');
+  },
+);
 
-test('sigterm-ok: a graceful stop does not acknowledge a hung admin commit', LIMIT, async () => {
-  const { outcome } = await hangCommit('operator');
-  assert.equal(await primary.stop(), 'ended');
-  assert.equal(await outcome, 'closed without a response');
-});
+test(
+  'sigterm-ok: a graceful stop does not return OK for an unreplicated commit on the admin port',
+  LIMIT,
+  async () => {
+    const { outcome } = await hangCommit('operator');
+    assert.equal(await primary.stop(), 'ended');
+    assert.equal(await outcome, 'closed without a response');
+  },
+);
 
 test('close_clients kills the remaining sessions when one has already disconnected', async () => {
   const client = `${supervisorClient((await testPrograms()).mysql)} --port=${primary.adminPort}`;
@@ -130,24 +142,32 @@ test('close_clients kills the remaining sessions when one has already disconnect
   await assert.rejects(session.query('DO 1'));
 });
 
-test('a frozen member is killed, and restarts even if its PID was reused', LIMIT, async () => {
-  await primary.freeze();
-  assert.equal(await primary.stop(), 'killed');
-  const lock = `${primary.directory.socket}.lock`;
-  writeFileSync(lock, `${process.pid}\n`, { flag: 'r+' });
-  await primary.start();
-  assert.equal(await ask<number>(primary, 'SELECT @@offline_mode'), 1);
-});
+test(
+  'stopping a frozen mysqld kills it, and it restarts even if its old PID was reused',
+  LIMIT,
+  async () => {
+    await primary.freeze();
+    assert.equal(await primary.stop(), 'killed');
+    const lock = `${primary.directory.socket}.lock`;
+    writeFileSync(lock, `${process.pid}\n`, { flag: 'r+' });
+    await primary.start();
+    assert.equal(await ask<number>(primary, 'SELECT @@offline_mode'), 1);
+  },
+);
 
-test('recovered-away: acknowledged but unapplied writes survive kill -9', LIMIT, async () => {
-  await replica.run('STOP REPLICA SQL_THREAD');
-  await primary.run("INSERT INTO holdfast.note VALUES (1, 'acknowledged')");
-  await Promise.all([replica.kill('SIGKILL'), primary.kill('SIGKILL')]);
-  await replica.start();
-  assert.equal(await notes(replica), null);
-  await replica.run('START REPLICA SQL_THREAD');
-  await waitFor('the relay log', async () => (await notes(replica)) === 'acknowledged');
-});
+test(
+  'recovered-away: writes that a replica acknowledged but did not apply survive kill -9',
+  LIMIT,
+  async () => {
+    await replica.run('STOP REPLICA SQL_THREAD');
+    await primary.run("INSERT INTO holdfast.note VALUES (1, 'acknowledged')");
+    await Promise.all([replica.kill('SIGKILL'), primary.kill('SIGKILL')]);
+    await replica.start();
+    assert.equal(await notes(replica), null);
+    await replica.run('START REPLICA SQL_THREAD');
+    await waitFor('the relay log', async () => (await notes(replica)) === 'acknowledged');
+  },
+);
 
 test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, async () => {
   const before = await uuid(replica);
@@ -189,7 +209,8 @@ test('crash recovery after a CLONE restores no page of the old data', LIMIT, asy
       `INSERT INTO holdfast.page WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 1000)
         SELECT i, REPEAT('${text}', 1000) FROM n`,
     );
-  // Both tables get the same tablespace ID, and the old pages have the higher LSNs.
+  // The tables before and after the CLONE get the same tablespace ID, and the old pages have higher
+  // LSNs, so crash recovery could mistake them for current pages.
   await fill('old');
   await replica.run('UPDATE holdfast.page SET text = UPPER(text)');
   await replica.run('FLUSH TABLES holdfast.page FOR EXPORT');
@@ -205,51 +226,64 @@ test('crash recovery after a CLONE restores no page of the old data', LIMIT, asy
   );
 });
 
-test('reissued-gtid: a kill right after a CLONE leaves a new server_uuid', LIMIT, async () => {
-  const before = await uuid(replica);
-  const cloned = clone().catch(() => undefined);
-  const isComplete = (): boolean => cloneMark('#status_fix') && !cloneMark('#status_error');
-  await waitFor('CLONE to be complete', isComplete);
-  await replica.kill('SIGKILL');
-  await cloned;
-  await replica.start();
-  assert.notEqual(await uuid(replica), before);
-  assert.equal(await executed(replica), await executed(primary));
-});
+test(
+  'reissued-gtid: a member killed right after a CLONE restarts with a new server_uuid',
+  LIMIT,
+  async () => {
+    const before = await uuid(replica);
+    const cloned = clone().catch(() => undefined);
+    const isComplete = (): boolean => cloneMark('#status_fix') && !cloneMark('#status_error');
+    await waitFor('CLONE to be complete', isComplete);
+    await replica.kill('SIGKILL');
+    await cloned;
+    await replica.start();
+    assert.notEqual(await uuid(replica), before);
+    assert.equal(await executed(replica), await executed(primary));
+  },
+);
 
-test('half-cloned: a CLONE that left both of its markers is discarded', LIMIT, async () => {
-  const before = await uuid(replica);
-  await clone();
-  await replica.ended;
-  writeFileSync(join(replica.dataDir, '#clone', '#status_error'), '');
-  await replica.start();
-  assert.match(replica.prepared.events.join(), /a CLONE was interrupted/);
-  assert.notEqual(await uuid(replica), before);
-  assert.equal(await executed(replica), '');
-});
-
-test('half-cloned: a kill in the first start after a CLONE leaves no data', LIMIT, async () => {
-  for (const delayMs of [0, 300]) {
+test(
+  'half-cloned: cloned data with both a success and an error status file is discarded',
+  LIMIT,
+  async () => {
     const before = await uuid(replica);
     await clone();
     await replica.ended;
-    const starting = replica.start().catch(() => undefined);
-    await waitFor('its first start', async () => replica.pid !== 0, 20_000, 1);
-    assert.ok(isFirstStart());
-    await sleep(delayMs);
-    const wasFirst = isFirstStart();
-    await replica.kill('SIGKILL');
-    await starting;
-    if (replica.pid === 0) await replica.start();
-    if (wasFirst) assert.equal(await executed(replica), '', `killed after ${delayMs} ms`);
+    writeFileSync(join(replica.dataDir, '#clone', '#status_error'), '');
+    await replica.start();
+    assert.match(replica.prepared.events.join(), /a CLONE was interrupted/);
     assert.notEqual(await uuid(replica), before);
-  }
-  assert.deepEqual(copiesOfData(), ['data']);
-});
+    assert.equal(await executed(replica), '');
+  },
+);
+
+test(
+  'half-cloned: a member killed during its first start after a CLONE restarts empty',
+  LIMIT,
+  async () => {
+    for (const delayMs of [0, 300]) {
+      const before = await uuid(replica);
+      await clone();
+      await replica.ended;
+      const starting = replica.start().catch(() => undefined);
+      await waitFor('its first start', async () => replica.pid !== 0, 20_000, 1);
+      assert.ok(isFirstStart());
+      await sleep(delayMs);
+      const wasFirst = isFirstStart();
+      await replica.kill('SIGKILL');
+      await starting;
+      if (replica.pid === 0) await replica.start();
+      if (wasFirst) assert.equal(await executed(replica), '', `killed after ${delayMs} ms`);
+      assert.notEqual(await uuid(replica), before);
+    }
+    assert.deepEqual(copiesOfData(), ['data']);
+  },
+);
 
 test('half-cloned: the first start after a CLONE accepts no connections', LIMIT, async () => {
   await primary.run("INSERT INTO holdfast.note VALUES (1, 'copied')");
-  // CLONE also copies a once-fenced donor's replication source, which must not break the start.
+  // Give the donor the unreachable replication source that a failover leaves behind. CLONE copies
+  // it, and the clone must still start.
   const source = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'fenced.invalid'";
   await primary.run(source, `${source} FOR CHANNEL 'epoch'`);
   await clone();
@@ -329,19 +363,27 @@ test('reissued-gtid: a CLONE that fails gives a new server_uuid', LIMIT, async (
   assert.notEqual(await uuid(replica), before);
 });
 
-test('a member opens all parent and child tables at startup', LIMIT, async () => {
-  using root = await primary.connectAsRoot();
-  await root.query(`CREATE DATABASE shop; USE shop; SET foreign_key_checks = 0;
+test(
+  'a member opens all tables with foreign keys at startup, so that InnoDB loads the constraints',
+  LIMIT,
+  async () => {
+    using root = await primary.connectAsRoot();
+    await root.query(`CREATE DATABASE shop; USE shop; SET foreign_key_checks = 0;
     CREATE TABLE parent (id INT PRIMARY KEY);
     CREATE TABLE \`it's \`\`é\` (id INT, FOREIGN KEY (id) REFERENCES parent (id));
     CREATE TABLE orphan (id INT, FOREIGN KEY (id) REFERENCES missing (id),
       FOREIGN KEY (id) REFERENCES nowhere.missing (id))`);
-  await primary.stop();
-  await primary.start();
-  using operator = await primary.connect('operator');
-  const [open] = await operator.query<RowDataPacket[]>('SHOW OPEN TABLES FROM shop');
-  assert.deepEqual(open.map((row) => String(row['Table'])).sort(), ["it's `é", 'orphan', 'parent']);
-});
+    await primary.stop();
+    await primary.start();
+    using operator = await primary.connect('operator');
+    const [open] = await operator.query<RowDataPacket[]>('SHOW OPEN TABLES FROM shop');
+    assert.deepEqual(open.map((row) => String(row['Table'])).sort(), [
+      "it's `é",
+      'orphan',
+      'parent',
+    ]);
+  },
+);
 
 test("a failed initialization reports mysqld's reason and a remedy", async () => {
   const { mysqld } = await testPrograms();
@@ -354,12 +396,16 @@ test("a failed initialization reports mysqld's reason and a remedy", async () =>
   });
 });
 
-test('data of another MySQL series is refused', LIMIT, async () => {
-  await replica.kill('SIGKILL');
-  const file = join(replica.dataDir, 'mysql_upgrade_history');
-  const history = readFileSync(file, 'utf8');
-  writeFileSync(file, history.replaceAll(/"version":"\d+\.\d+/g, '"version":"8.3'));
-  const message = /holds data of MySQL 8\.3\..*--data.*npx holdfast reset/;
-  await assert.rejects(replica.start(), { name: 'Problem', message });
-  writeFileSync(file, history);
-});
+test(
+  'a member refuses to start on a data directory from another MySQL release series',
+  LIMIT,
+  async () => {
+    await replica.kill('SIGKILL');
+    const file = join(replica.dataDir, 'mysql_upgrade_history');
+    const history = readFileSync(file, 'utf8');
+    writeFileSync(file, history.replaceAll(/"version":"\d+\.\d+/g, '"version":"8.3'));
+    const message = /holds data of MySQL 8\.3\..*--data.*npx holdfast reset/;
+    await assert.rejects(replica.start(), { name: 'Problem', message });
+    writeFileSync(file, history);
+  },
+);

@@ -1,6 +1,7 @@
 /**
- * Each instrumented class and each history table costs memory. With these sizes at 0 the
- * Performance Schema takes a few MB instead of 177 (SHOW ENGINE PERFORMANCE_SCHEMA STATUS, 9.7.4).
+ * The Performance Schema sizing options that are set to 0, because holdfast does not use their
+ * data. This reduces its memory from 177 MB to a few MB (SHOW ENGINE PERFORMANCE_SCHEMA STATUS,
+ * MySQL 9.7.4).
  */
 const UNUSED = [
   'digests_size',

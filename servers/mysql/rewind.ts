@@ -7,7 +7,10 @@ import type { Program } from '../../common/system/run.ts';
 import { quoted, supervisorClient } from './client.ts';
 import { type MemberDirectory, runOnFiles } from './files.ts';
 
-/* Runs rewind.sh for a member on this machine, as its pod does on Kubernetes. */
+/*
+ * Runs rewind.sh for a local member. A rewind removes a crashed primary's unacknowledged
+ * transactions from its binlog, so that it can rejoin without being cloned.
+ */
 
 /** The connection details for querying the other members with the supervisor account. */
 export interface Peers {
@@ -18,7 +21,9 @@ export interface Peers {
 }
 
 const SCRIPT = join(import.meta.dirname, 'rewind.sh');
-/** The mysql client would wait forever for a member that freezes during a query. */
+/**
+ * The timeout for rewind.sh, whose mysql client would otherwise wait forever for a frozen member.
+ */
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 200;
 

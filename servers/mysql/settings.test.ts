@@ -21,7 +21,7 @@ test('max_connections of a local member scales with its buffer pool', () => {
   assert.equal(options({ bufferPoolMiB: 4096 })['max_connections'], '2600');
 });
 
-test('chooses an instance count that does not round the buffer pool size up', () => {
+test('chooses innodb_buffer_pool_instances so that InnoDB does not round the pool size up', () => {
   const instances = (bufferPoolMiB) => options({ bufferPoolMiB })['innodb_buffer_pool_instances'];
   assert.deepEqual([96, 2304, 4224, 32_768].map(instances), ['1', '2', '3', '16']);
 });
@@ -94,7 +94,7 @@ test("always sets the slow query log's file, and enables the log only with a thr
   assert.deepEqual(read(250), ['"/a #b/slow.log"', '"ON"', '"0.25"']);
 });
 
-test('full instrumentation must fit into the memory of a pod', () => {
+test('rejects mysql.performanceSchema: full if the MySQL pod has too little memory for it', () => {
   const full = { mysql: { performanceSchema: 'full' } };
   assert.throws(() => settingsFrom([full]), /mysql.performanceSchema.*at least 878Mi/);
   const { mysql } = settingsFrom([full, { mysql: { resources: { memory: '878Mi' } } }]);
@@ -106,7 +106,7 @@ test('rejects a named default_time_zone, which would need the time zone tables',
   assert.equal(whyRefused('default_time_zone', '-05:00'), undefined);
 });
 
-test('mysql.config cannot undo mysql.binlogCompatibility', () => {
+test('rejects mysql.config options that conflict with the mysql.binlogCompatibility setting', () => {
   const withConfig = (config: object): unknown =>
     settingsFrom([{ mysql: { binlogCompatibility: true, config } }]);
   for (const config of [

@@ -19,9 +19,9 @@ export interface SharedSettings extends Resources {
   readonly members: number;
   /** Default: minimal. */
   readonly performanceSchema?: 'minimal' | 'full';
-  /** `mysql.binlogCompatibility`. Default: false. */
+  /** Writes binlogs that change data capture clients can read. Default: false. */
   readonly binlogCompatibility?: boolean;
-  /** `mysql.durability`. Default: synced. */
+  /** Whether a replica acknowledges a write after syncing it or on receipt. Default: synced. */
   readonly durability?: Durability;
   readonly slowLog?: SlowLog;
   /** Enables TLS for clients that request it. If omitted, TLS is disabled. */
@@ -30,7 +30,7 @@ export interface SharedSettings extends Resources {
 
 /** All settings of one member. */
 export interface MemberSettings extends SharedSettings {
-  /** `mysql.config`. */
+  /** The user's own MySQL options, from the `mysql.config` setting. */
   readonly config?: UserOptions;
   readonly port: number;
   readonly adminPort: number;
@@ -134,7 +134,10 @@ loose_clone_max_data_bandwidth = 100
 # and a replica with one forgotten locking read would be re-seeded.
 replica_transaction_retries = 1000000`;
 
-/** The file is always set, since `SET GLOBAL` can enable the log too. */
+/**
+ * Renders the slow query log options. The path is set even if the log is off, since `SET GLOBAL`
+ * can enable it later.
+ */
 const slowLogOptions = ({ file, thresholdMs }: SlowLog): string =>
   renderOptions({
     slow_query_log_file: file,

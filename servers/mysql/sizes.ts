@@ -30,18 +30,23 @@ function instancesFor(bufferPoolMiB: number): number {
 }
 
 /**
- * A session through the gateway takes 1 MiB of mysqld's memory, most of it for its own copies of the
- * gateway's routines, and 25 KiB for each small prepared statement (9.7.4).
+ * The budget of memory and prepared statements per session. On MySQL 9.7.4, a session through the
+ * gateway takes 1 MiB, mostly for its copies of the gateway's stored routines, plus 25 KiB per
+ * small prepared statement.
  */
 const SESSION = { mebibytes: 1.5, statements: 20 };
 /**
- * The range of `max_connections`. `MYSQLD_MIB` already covers the minimum. Each connection needs a
- * thread, so applications that need more than the maximum should use a connection pool.
+ * The range of `max_connections`. The base memory estimate (`MYSQLD_MIB`) includes the minimum.
+ * Each connection needs a thread, so applications that need more than the maximum should use a
+ * pool.
  */
 const CONNECTIONS = { least: 300, most: 10_000 };
 const STOCK_PREPARED_STATEMENTS = 16_382;
 
-/** Sessions get half of the available memory. Statements, caches and transactions need the rest. */
+/**
+ * Sizes the connection limits so that sessions use half of the available memory, leaving the rest
+ * for statements, caches and transactions.
+ */
 function connectionOptions(availableMiB: number, webProcesses: number): string {
   const further = 100 * Math.floor(availableMiB / 2 / SESSION.mebibytes / 100);
   // Grow in large steps, because changing max_connections restarts the members.
@@ -62,13 +67,16 @@ export function sizeOptions({
   const spareMiB = memoryMiB - bufferPoolMiB - MYSQLD_MIB;
   const tables = step(2 * spareMiB, 400, 16_384);
   const threads = (least: number, most: number): number => step(memoryMiB / 1024, least, most);
-  // The redo log always takes its whole capacity on disk, and a larger one slows crash recovery.
+  // Cap the redo log, because it always takes its full capacity on disk, and a larger one slows
+  // crash recovery.
   const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
-  // Transactions use the rollback segments round-robin. The default of 128 keeps so much of a small
-  // buffer pool dirty that InnoDB repeatedly flushes the same undo pages.
+  // Scale the rollback segments with the buffer pool. Transactions use them round-robin, so the
+  // default of 128 keeps so much of a small pool dirty that InnoDB repeatedly flushes the same undo
+  // pages.
   const rollbackSegments = step(bufferPoolMiB / 8, 8, 128);
-  // Only a commit group's leader syncs the redo log, so dedicated log writer threads add latency.
-  // MySQL 9.7 disables them below 32 CPUs, but 8.4 does not.
+  // Disable InnoDB's log writer threads except on large machines. With group commit, one thread
+  // syncs the redo log anyway, so they only add latency. MySQL 9.7 does this itself below 32 CPUs,
+  // but 8.4 does not.
   const logWriters = memoryMiB < 65_536 ? '\ninnodb_log_writer_threads = OFF' : '';
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M
 innodb_buffer_pool_instances = ${instancesFor(bufferPoolMiB)}

@@ -16,7 +16,10 @@ export interface MemberStart extends Omit<Initialization, 'lowerCaseNames'> {
   readonly settings: MemberSettings;
   /** The process that restarts mysqld after {@link RESTART_CODE}. */
   readonly supervisorPid: number;
-  /** The other members. If omitted, this member is never rewound. */
+  /**
+   * The other members, which are queried to decide whether to roll back this member's
+   * unacknowledged transactions after a crash. If omitted, that step is skipped.
+   */
   readonly peers?: Peers | undefined;
 }
 

@@ -34,13 +34,15 @@ const topology = new WatchedTopology({
 });
 const { pool } = await topology.waitForPrimary(new AbortController().signal);
 try {
-  // Unlike the operator's account, the migration account cannot write during a demotion.
+  // Write with the schema migration account, which, unlike the operator's, is blocked while the
+  // primary is being demoted.
   const account = { user: USERS.migration, password: migration, encryption };
   const count = await loadTimeZones({ member: pool.member, ...account });
   if (count > 0) process.stdout.write(`Loaded ${count} time zones on ${pool.member.name}.\n`);
   process.exit(0);
 } catch (error) {
-  // During an upgrade, the account lacks the privileges until the primary is updated.
+  // A failure is expected during a holdfast upgrade, because the account lacks the privileges until
+  // the primary is updated.
   process.stderr.write(`Loading the time zones failed, and will be retried: ${String(error)}\n`);
   process.exit(1);
 }

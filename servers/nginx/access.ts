@@ -58,7 +58,8 @@ function corsMaps({ corsOrigins }: AccessSettings): string {
   );
   return [
     map('$http_origin', variableOf('Allow-Origin'), [...new Set(allowed)]),
-    // Credentials are needed for the read-your-writes cookie. Browsers reject them with `*`.
+    // Allow credentials for explicitly listed origins, so that browsers send the read-your-writes
+    // cookie. Browsers reject credentials with the origin `*`.
     map(variableOf('Allow-Origin'), variableOf('Allow-Credentials'), ['~^http true']),
     map(variableOf('Allow-Origin'), variableOf('Expose-Headers'), [`~. "${EXPOSED}"`]),
     ...Object.entries(PREFLIGHT).map(([header, value]) =>

@@ -27,116 +27,136 @@ async function shown(port: number, sent = {}): Promise<string> {
 
 // These tests mostly wait for cache entries to expire, so they run concurrently.
 suite('the cache of nginx', { concurrency: true }, () => {
-  test('caches a response only until the end of the current second', LIMIT, async () => {
-    const upstream = await startUpstream();
-    upstream.respond = (seen, response) =>
-      kept(seen, response).setHeader('cache-control', 'no-cache').end(String(Date.now()));
-    const { port } = await startNginx([upstream]);
-    const seen = new Map<string, number>();
-    const end = Date.now() + 3000;
-    while (Date.now() < end) {
-      const sentAt = Date.now();
-      const { body, headers } = await ask(port);
-      const kind = String(headers['x-cache']);
-      seen.set(kind, (seen.get(kind) ?? 0) + 1);
-      assert.equal(headers['x-freshness'], undefined);
-      assert.ok(sentAt - Number(body) <= 1000, `${kind} of ${sentAt - Number(body)} ms`);
-      await sleep(10);
-    }
-    assert.deepEqual([...seen.keys()].sort(), ['EXPIRED', 'HIT', 'MISS']);
-    const hits = seen.get('HIT') ?? 0;
-    assert.ok(
-      hits > 10 * (upstream.seen.length - 1),
-      `${hits} hits, asked ${upstream.seen.length} times`,
-    );
-  });
+  test(
+    'with a 1 s TTL, caches a response only until the end of the current second',
+    LIMIT,
+    async () => {
+      const upstream = await startUpstream();
+      upstream.respond = (seen, response) =>
+        kept(seen, response).setHeader('cache-control', 'no-cache').end(String(Date.now()));
+      const { port } = await startNginx([upstream]);
+      const seen = new Map<string, number>();
+      const end = Date.now() + 3000;
+      while (Date.now() < end) {
+        const sentAt = Date.now();
+        const { body, headers } = await ask(port);
+        const kind = String(headers['x-cache']);
+        seen.set(kind, (seen.get(kind) ?? 0) + 1);
+        assert.equal(headers['x-freshness'], undefined);
+        assert.ok(sentAt - Number(body) <= 1000, `${kind} of ${sentAt - Number(body)} ms`);
+        await sleep(10);
+      }
+      assert.deepEqual([...seen.keys()].sort(), ['EXPIRED', 'HIT', 'MISS']);
+      const hits = seen.get('HIT') ?? 0;
+      assert.ok(
+        hits > 10 * (upstream.seen.length - 1),
+        `${hits} hits, asked ${upstream.seen.length} times`,
+      );
+    },
+  );
 
-  test('never serves a response older than a TTL of several seconds', LIMIT, async () => {
-    const upstream = await startUpstream();
-    upstream.respond = (seen, response) => {
-      assert.equal(seen.headers['x-edge-until'], undefined);
-      response.end(String(Date.now()));
-    };
-    const { port } = await startNginx([upstream], { cacheSeconds: 2 });
-    let oldest = 0;
-    const end = Date.now() + 5000;
-    while (Date.now() < end) {
-      const sentAt = Date.now();
-      oldest = Math.max(oldest, sentAt - Number((await ask(port)).body));
-      await sleep(10);
-    }
-    assert.ok(oldest > 1000 && oldest <= 2000, `${oldest} ms`);
-  });
+  test(
+    'with a 2 s TTL, never serves a cached response that is older than the TTL',
+    LIMIT,
+    async () => {
+      const upstream = await startUpstream();
+      upstream.respond = (seen, response) => {
+        assert.equal(seen.headers['x-edge-until'], undefined);
+        response.end(String(Date.now()));
+      };
+      const { port } = await startNginx([upstream], { cacheSeconds: 2 });
+      let oldest = 0;
+      const end = Date.now() + 5000;
+      while (Date.now() < end) {
+        const sentAt = Date.now();
+        oldest = Math.max(oldest, sentAt - Number((await ask(port)).body));
+        await sleep(10);
+      }
+      assert.ok(oldest > 1000 && oldest <= 2000, `${oldest} ms`);
+    },
+  );
 
   for (const cacheSeconds of [1, 2]) {
-    test(`caches a revalidated response again (${cacheSeconds} s)`, LIMIT, async () => {
-      const upstream = await startUpstream();
-      let version = 1;
-      upstream.respond = (seen, response) => {
-        response.setHeader('etag', `"${version}"`);
-        if (cacheSeconds === 1) kept(seen, response);
-        if (seen.headers['if-none-match'] === `"${version}"`) response.writeHead(304).end();
-        else response.end(`version ${version}`);
-      };
-      const { port } = await startNginx([upstream], { cacheSeconds });
-      const ofHit = cacheSeconds > 1 ? 'edge-cache' : 'fresh';
-      await nextSecond();
-      assert.equal(await shown(port), 'version 1, MISS, fresh');
-      await expiry(cacheSeconds);
-      assert.equal(await shown(port), 'version 1, REVALIDATED, fresh');
-      assert.equal(await shown(port), `version 1, HIT, ${ofHit}`);
-      await expiry(cacheSeconds);
-      version = 2;
-      assert.equal(await shown(port), 'version 2, EXPIRED, fresh');
-      assert.equal(await shown(port), `version 2, HIT, ${ofHit}`);
-      assert.equal(upstream.seen.length, 3);
-    });
-
-    test(`refills an expired entry after a burst (${cacheSeconds} s)`, LIMIT, async () => {
-      const upstream = await startUpstream();
-      const edgeTtl = new NginxTtl();
-      upstream.respond = (seen, response) => {
-        const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
-        const until = edgeTtl.until(seen, status, performance.now());
-        if (until !== undefined) response.setHeader('x-accel-expires', until);
-        // Delay the response, so that all requests of the burst are in flight at the same time.
-        const body = status === 200 ? 'ok' : undefined;
-        setTimeout(() => response.writeHead(status, { etag: '"1"' }).end(body), 100);
-      };
-      const { port } = await startNginx([upstream], { cacheSeconds });
-      const kinds = async (count: number): Promise<readonly string[]> => {
-        const responses = await Promise.all(Array.from({ length: count }, () => ask(port)));
-        return [...new Set(responses.map(({ headers }) => String(headers['x-cache'])))];
-      };
-      for (const first of ['MISS', 'REVALIDATED']) {
+    test(
+      `caches an expired response again after Koa returns 304 (TTL ${cacheSeconds} s)`,
+      LIMIT,
+      async () => {
+        const upstream = await startUpstream();
+        let version = 1;
+        upstream.respond = (seen, response) => {
+          response.setHeader('etag', `"${version}"`);
+          if (cacheSeconds === 1) kept(seen, response);
+          if (seen.headers['if-none-match'] === `"${version}"`) response.writeHead(304).end();
+          else response.end(`version ${version}`);
+        };
+        const { port } = await startNginx([upstream], { cacheSeconds });
+        const ofHit = cacheSeconds > 1 ? 'edge-cache' : 'fresh';
+        await nextSecond();
+        assert.equal(await shown(port), 'version 1, MISS, fresh');
         await expiry(cacheSeconds);
-        assert.deepEqual(await kinds(50), [first]);
-        assert.deepEqual(await kinds(50), ['HIT']);
-      }
-      assert.equal(upstream.seen.length, 100);
-    });
+        assert.equal(await shown(port), 'version 1, REVALIDATED, fresh');
+        assert.equal(await shown(port), `version 1, HIT, ${ofHit}`);
+        await expiry(cacheSeconds);
+        version = 2;
+        assert.equal(await shown(port), 'version 2, EXPIRED, fresh');
+        assert.equal(await shown(port), `version 2, HIT, ${ofHit}`);
+        assert.equal(upstream.seen.length, 3);
+      },
+    );
+
+    test(
+      `caches a response again when 50 concurrent requests find it expired (TTL ${cacheSeconds} s)`,
+      LIMIT,
+      async () => {
+        const upstream = await startUpstream();
+        const edgeTtl = new NginxTtl();
+        upstream.respond = (seen, response) => {
+          const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
+          const until = edgeTtl.until(seen, status, performance.now());
+          if (until !== undefined) response.setHeader('x-accel-expires', until);
+          // Delay the response, so that all requests of the burst are in flight at the same time.
+          const body = status === 200 ? 'ok' : undefined;
+          setTimeout(() => response.writeHead(status, { etag: '"1"' }).end(body), 100);
+        };
+        const { port } = await startNginx([upstream], { cacheSeconds });
+        const kinds = async (count: number): Promise<readonly string[]> => {
+          const responses = await Promise.all(Array.from({ length: count }, () => ask(port)));
+          return [...new Set(responses.map(({ headers }) => String(headers['x-cache'])))];
+        };
+        for (const first of ['MISS', 'REVALIDATED']) {
+          await expiry(cacheSeconds);
+          assert.deepEqual(await kinds(50), [first]);
+          assert.deepEqual(await kinds(50), ['HIT']);
+        }
+        assert.equal(upstream.seen.length, 100);
+      },
+    );
   }
 
-  test('bypasses the cache after a write, and stores no stale response', LIMIT, async () => {
-    const upstream = await startUpstream();
-    let version = 0;
-    upstream.respond = (seen, response) =>
-      kept(seen, response)
-        .setHeader('x-freshness', 'no-primary')
-        .end(`version ${(version += 1)}`);
-    const { port } = await startNginx([upstream]);
-    await nextSecond();
-    assert.equal(await shown(port), 'version 1, MISS, no-primary');
-    assert.equal(await shown(port), 'version 2, MISS, no-primary');
-    upstream.respond = (seen, response) => kept(seen, response).end(`version ${(version += 1)}`);
-    await nextSecond();
-    assert.equal(await shown(port), 'version 3, MISS, fresh');
-    assert.equal(await shown(port, { cookie: 'holdfast_seen=1:7' }), 'version 4, BYPASS, fresh');
-    assert.equal(await shown(port, { 'cache-control': 'no-cache' }), 'version 5, BYPASS, fresh');
-    assert.equal(await shown(port), 'version 5, HIT, fresh');
-    assert.match(await shown(port, { cookie: 'a=b; holdfast_seen_2=1' }), /BYPASS/);
-    assert.doesNotMatch(await shown(port, { cookie: 'not_holdfast_seen=1' }), /BYPASS/);
-  });
+  test(
+    'bypasses the cache for a client that just wrote, and does not cache responses marked as stale',
+    LIMIT,
+    async () => {
+      const upstream = await startUpstream();
+      let version = 0;
+      upstream.respond = (seen, response) =>
+        kept(seen, response)
+          .setHeader('x-freshness', 'no-primary')
+          .end(`version ${(version += 1)}`);
+      const { port } = await startNginx([upstream]);
+      await nextSecond();
+      assert.equal(await shown(port), 'version 1, MISS, no-primary');
+      assert.equal(await shown(port), 'version 2, MISS, no-primary');
+      upstream.respond = (seen, response) => kept(seen, response).end(`version ${(version += 1)}`);
+      await nextSecond();
+      assert.equal(await shown(port), 'version 3, MISS, fresh');
+      assert.equal(await shown(port, { cookie: 'holdfast_seen=1:7' }), 'version 4, BYPASS, fresh');
+      assert.equal(await shown(port, { 'cache-control': 'no-cache' }), 'version 5, BYPASS, fresh');
+      assert.equal(await shown(port), 'version 5, HIT, fresh');
+      assert.match(await shown(port, { cookie: 'a=b; holdfast_seen_2=1' }), /BYPASS/);
+      assert.doesNotMatch(await shown(port, { cookie: 'not_holdfast_seen=1' }), /BYPASS/);
+    },
+  );
 
   test('with Koa down, serves stale cached reads and fails writes with 502', LIMIT, async () => {
     const upstream = await startUpstream();

@@ -22,7 +22,10 @@ export const servedFile = (directory: string): string => join(directory, LINK);
 
 const POLL_MS = 500;
 
-/** A renewal writes two files, which briefly do not match. Only a lasting problem is reported. */
+/**
+ * The number of failed polls before an invalid certificate is reported. During a renewal, the
+ * certificate and key files briefly do not match.
+ */
 const POLLS_BEFORE_WARNING = 4;
 
 /** Options for {@link CertificateStore.follow}. */

@@ -15,7 +15,10 @@ const variable = (prefix: string, name: string): string =>
 
 const upstreamFreshness = variable('upstream_http', HTTP.freshness);
 
-/** Some modules need a directory for temporary files, even when they are not used. */
+/**
+ * Renders the `*_temp_path` directives. nginx needs these directories even for modules that are not
+ * used.
+ */
 export const temporaryPaths = ({
   directory,
   cluster,
@@ -28,9 +31,9 @@ export const temporaryPaths = ({
 };
 
 /**
- * Renders the cache directives. nginx counts in whole seconds, so a 1 s TTL could serve a response
- * for up to 2 s. With a 1 s TTL, Koa therefore sets X-Accel-Expires to end with the second of the
- * request. Longer TTLs are reduced by one second.
+ * Renders the cache directives. nginx counts in whole seconds, so it can serve a response up to 1 s
+ * past its TTL. To compensate, longer TTLs are reduced by one second, and with a 1 s TTL Koa sets
+ * X-Accel-Expires to the end of the current second.
  */
 function cacheLines({ cacheSeconds }: NginxSettings): string {
   if (cacheSeconds === 0) return '';
@@ -115,7 +118,7 @@ function retryIn(location: string | undefined): string {
     error_page 502 504 = ${location};`;
 }
 
-// Each retry gets two seconds, so that a response arrives within the ten that a client waits.
+// Each retry gets two seconds, so that all attempts fit in a client's ten-second timeout.
 const retries = `
     recursive_error_pages on;${RETRIES.map(
       (location, index) => `
@@ -297,6 +300,9 @@ ${health(settings)}
 }
 `;
 
-/** `nginx.conf`. nginx cannot verify tokens, so it caches nothing when reads need one. */
+/**
+ * Renders `nginx.conf`. The cache is disabled if reads need a bearer token, because nginx cannot
+ * verify tokens on cache hits.
+ */
 export const nginxConf = (settings: NginxSettings): string =>
   wholeFile(settings.access?.auth === 'all' ? { ...settings, cacheSeconds: 0 } : settings);

@@ -35,36 +35,40 @@ suite('nginx', { concurrency: true }, () => {
     assert.deepEqual([again.method, again.body], ['POST', frozen.seen[0]?.body]);
   });
 
-  test('retries a write on X-Accel-Redirect until a Koa executes it', LIMIT, async () => {
-    const upstreams = [await startUpstream(), await startUpstream()];
-    let attempts = 0;
-    for (const upstream of upstreams) {
-      upstream.respond = (_seen, response) => {
-        attempts += 1;
-        if (attempts > 8) response.writeHead(201, { location: '/api/property/7' }).end('made');
-        else
-          setTimeout(() => response.writeHead(200, { 'x-accel-redirect': '@again' }).end(), 1000);
-      };
-    }
-    const { port } = await startNginx(upstreams);
-    const { status, headers, body } = await ask(port, {
-      method: 'POST',
-      path: '/api/property?a=b',
-      body: '{"address":"1 Quay"}',
-      headers: { 'idempotency-key': 'k1' },
-    });
-    assert.deepEqual([status, headers.location, body], [201, '/api/property/7', 'made']);
-    const seen = upstreams.flatMap((upstream) => upstream.seen);
-    assert.ok(seen.length >= 8, `${seen.length} attempts`);
-    assertOneRequest(seen, 'POST /api/property?a=b {"address":"1 Quay"}');
-    assert.ok(seen.every((one) => one.headers['idempotency-key'] === 'k1'));
-    const waited = seen.map((one) => Number(one.headers['x-waited']));
-    assert.ok(new Set(waited).size === seen.length, `waited ${waited.join(', ')}`);
-    assert.ok(
-      upstreams.every((upstream) => upstream.seen.length >= 3),
-      'both were asked',
-    );
-  });
+  test(
+    'resends a write each time Koa defers it with X-Accel-Redirect, until an instance executes it',
+    LIMIT,
+    async () => {
+      const upstreams = [await startUpstream(), await startUpstream()];
+      let attempts = 0;
+      for (const upstream of upstreams) {
+        upstream.respond = (_seen, response) => {
+          attempts += 1;
+          if (attempts > 8) response.writeHead(201, { location: '/api/property/7' }).end('made');
+          else
+            setTimeout(() => response.writeHead(200, { 'x-accel-redirect': '@again' }).end(), 1000);
+        };
+      }
+      const { port } = await startNginx(upstreams);
+      const { status, headers, body } = await ask(port, {
+        method: 'POST',
+        path: '/api/property?a=b',
+        body: '{"address":"1 Quay"}',
+        headers: { 'idempotency-key': 'k1' },
+      });
+      assert.deepEqual([status, headers.location, body], [201, '/api/property/7', 'made']);
+      const seen = upstreams.flatMap((upstream) => upstream.seen);
+      assert.ok(seen.length >= 8, `${seen.length} attempts`);
+      assertOneRequest(seen, 'POST /api/property?a=b {"address":"1 Quay"}');
+      assert.ok(seen.every((one) => one.headers['idempotency-key'] === 'k1'));
+      const waited = seen.map((one) => Number(one.headers['x-waited']));
+      assert.ok(new Set(waited).size === seen.length, `waited ${waited.join(', ')}`);
+      assert.ok(
+        upstreams.every((upstream) => upstream.seen.length >= 3),
+        'both were asked',
+      );
+    },
+  );
 
   test('clients cannot set the X-Request-Id and X-Waited headers', LIMIT, async () => {
     const upstream = await startUpstream();
@@ -87,7 +91,7 @@ suite('nginx', { concurrency: true }, () => {
     assert.equal(seen?.headers['x-forwarded-for'], '127.0.0.1');
   });
 
-  test("returns nginx's own errors as problem documents", LIMIT, async () => {
+  test("returns nginx's own errors as application/problem+json", LIMIT, async () => {
     const upstream = await startUpstream();
     const { port } = await startNginx([upstream]);
     isProblem(await ask(port, { method: 'POST', body: 'x'.repeat(102_401) }), 413);
@@ -103,18 +107,22 @@ suite('nginx', { concurrency: true }, () => {
     assert.match(String(unreachable.headers['x-request-id']), /^[0-9a-f]{32}$/);
   });
 
-  test('rejects malformed HTTP with a problem document, and serves HTTP/1.0', LIMIT, async () => {
-    const { port } = await startNginx([await startUpstream()]);
-    const responseTo = async (request: string): Promise<string> => {
-      const socket = connect(port, '127.0.0.1');
-      socket.write(`${request}\r\n\r\n`);
-      return (await socket.setEncoding('utf8').toArray()).join('');
-    };
-    const nonsense = await responseTo('NONSENSE');
-    assert.match(nonsense, /application\/problem\+json/);
-    assert.match(nonsense, /"status":400/);
-    assert.match(await responseTo('GET / HTTP/1.0'), /^HTTP\/1.1 200 /);
-  });
+  test(
+    'rejects malformed HTTP with a JSON error, and accepts HTTP/1.0 without a Host header',
+    LIMIT,
+    async () => {
+      const { port } = await startNginx([await startUpstream()]);
+      const responseTo = async (request: string): Promise<string> => {
+        const socket = connect(port, '127.0.0.1');
+        socket.write(`${request}\r\n\r\n`);
+        return (await socket.setEncoding('utf8').toArray()).join('');
+      };
+      const nonsense = await responseTo('NONSENSE');
+      assert.match(nonsense, /application\/problem\+json/);
+      assert.match(nonsense, /"status":400/);
+      assert.match(await responseTo('GET / HTTP/1.0'), /^HTTP\/1.1 200 /);
+    },
+  );
 
   test('returns 504 after five attempts when every Koa is frozen', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];

@@ -66,7 +66,7 @@ export async function startNginx(
   upstreams: readonly Pick<Upstream, 'port'>[],
   more: Partial<NginxSettings> = {},
 ) {
-  // The space tests the quoting of paths.
+  // The directory name contains a space, to test that paths in nginx.conf are quoted.
   const guardian = startGuardian('nginx edge');
   const { directory } = guardian;
   const [httpPort = 0, healthPort = 0] = await freePorts(2);

@@ -3,10 +3,13 @@ import { join } from 'node:path';
 import type { Program } from '../../common/system/run.ts';
 import { isNewEnough, type Product } from './version.ts';
 
-/** A product's programs by name, such as `mysqld`. */
+/** The executables of one third-party product, such as MySQL, by name, such as `mysqld`. */
 export type ProgramsByName = Readonly<Record<string, Program>>;
 
-/** The file that describes a downloaded product, and marks its directory as complete. */
+/**
+ * The metadata file of a downloaded product, such as MySQL. Its presence marks the download as
+ * complete.
+ */
 export const DESCRIPTION = 'unpacked.json';
 
 /**

@@ -96,7 +96,8 @@ export async function programsIn(
   for (const name of names) {
     const file = findIn(directories, name);
     if (file === undefined || isConfined(file)) return undefined;
-    // mysqld derives its basedir from the path that it is started with, without following links.
+    // Resolve symbolic links for mysqld, because it derives its basedir from the path that it is
+    // started with.
     const path = name === 'mysqld' ? realpathSync(file) : file;
     const program: Program = { version: '', command: [path], extraArgs: [], env: {} };
     const version = await askVersion(product, program, signal);

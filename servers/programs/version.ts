@@ -107,7 +107,7 @@ export async function askVersion(
     const { stdout, stderr } = await run([...program.command, VERSION[product]], options);
     return versionOf(product, stdout + stderr);
   } catch (error) {
-    // wrk prints its version and exits with 1.
+    // wrk exits with 1 after printing its version, so parse the output of the failed run.
     const isWrk = product === 'wrk' && error instanceof RunError;
     return isWrk ? versionOf(product, error.output) : undefined;
   }

@@ -49,7 +49,7 @@ function isPending(row: Row): boolean {
 }
 
 function currentCommit(): string {
-  // Ignore docs/, because the `local/frameworks` row regenerates a page there.
+  // Ignore changes in docs/, because the framework compatibility check regenerates a page there.
   const isDirty = git('status', '--porcelain', '--untracked-files=no', '--', ':!docs') !== '';
   return git('rev-parse', '--short', 'HEAD') + (isDirty ? '-dirty' : '');
 }

@@ -13,12 +13,15 @@ export interface Result {
 
 const FILE = 'results.jsonl';
 
-/** Only appends, so a later pass does not hide a failure. */
+/**
+ * Appends a check's result to the results file. Earlier results stay, so a successful rerun does
+ * not hide a failure.
+ */
 export function record(directory: string, result: Result): void {
   appendFileSync(join(directory, FILE), `${JSON.stringify(result)}\n`);
 }
 
-/** The results of each row, oldest first. */
+/** Returns the recorded results of each release check by name, oldest first. */
 export function readResults(directory: string): ReadonlyMap<string, readonly Result[]> {
   const path = join(directory, FILE);
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];

@@ -8,7 +8,10 @@ import { SCENARIOS } from '../../proof/drills/scenarios.ts';
 import { suiteOf, testFiles } from '../tiers.ts';
 
 export interface Row {
-  /** Starts with where it runs: `local/`, `cluster/`, or `zones/` for six nodes in three zones. */
+  /**
+   * The check's name. Its prefix says where it runs: `local/`, `cluster/` (Kubernetes), or `zones/`
+   * (six nodes in three zones).
+   */
   readonly name: string;
   /** A test file or a program. */
   readonly file: string;
@@ -18,7 +21,10 @@ export interface Row {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Whether a row must run alone, because it uses the cluster, measures time or saturates the CPU. */
+/**
+ * Whether a check must run alone, because it uses the Kubernetes cluster, measures time or
+ * saturates the CPU.
+ */
 export const needsIdleMachine = ({ name }: Row): boolean =>
   /^(cluster|zones|local\/(timed|production|proof\/bench))\/|cpu-shortage|overload|saturated|fleet/.test(
     name,
@@ -44,7 +50,10 @@ function upgradeFrom(version: string, commit: string, test = 'upgrade'): Row {
   };
 }
 
-/** Drills that enforce their time bounds, unlike in the tests. They need an idle machine. */
+/**
+ * Drills that fail if recovery exceeds their time limits, which the ordinary tests do not enforce.
+ * They need an idle machine.
+ */
 const TIMED: readonly Row[] = SCENARIOS.filter(
   ({ bounds }) =>
     bounds.medianWriteGapMs !== null ||
@@ -99,7 +108,10 @@ function hasSlowTests(file: string): boolean {
   return modules.some((one) => /^import \{[^}]*\bslowTest\b/m.test(sourceOf(one)));
 }
 
-/** The whole file runs, because a slow test may build on the tests before it. */
+/**
+ * Creates the release check for a test file. It runs the whole file, because a slow test may depend
+ * on earlier tests.
+ */
 function rowOf(file: string): Row {
   const place = file.endsWith('.cluster.test.ts') ? 'cluster' : 'local';
   return { name: `${place}/${file.replace(/(\.integration|\.cluster)?\.test\.ts$/, '')}`, file };

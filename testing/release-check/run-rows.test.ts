@@ -21,24 +21,24 @@ const PASSES = "test('a', () => {});";
 const FAILS = "test('b', () => Promise.reject(new Error()));";
 const SKIPS = "test('c', (t) => t.test('inner', { skip: 'needs Go' }));";
 
-test('a file passes only if all its tests ran and passed', async () => {
+test('the release check reports a test file as passed only if none of its tests failed or was skipped', async () => {
   assert.equal(await statuses(PASSES), 'file passed');
   assert.equal(await statuses(PASSES + SKIPS), 'file skipped');
   assert.equal(await statuses(SKIPS + FAILS), 'file failed');
 });
 
-test('each selected test has its own result, and a missing one fails', async () => {
+test('the release check reports each selected test separately, and fails one that does not exist', async () => {
   const source = FAILS + SKIPS + PASSES;
   assert.equal(await statuses(source, ['a', 'b', 'c']), 'b failed, c skipped, a passed');
   assert.equal(await statuses(source, ['a', 'd']), 'a passed, d failed');
 });
 
-test('a failed hook fails the last row', async () => {
+test('the release check attributes a failed after() hook to the last test of the file', async () => {
   const source = `after(() => Promise.reject(new Error())); ${PASSES}`;
   assert.equal(await statuses(source, ['a']), 'a passed, a failed');
 });
 
-test('the files of npm test exist, and slow tests in imported modules have a row', () => {
+test('the files listed for npm test exist, and the release check finds slow tests in imported modules', () => {
   assert.deepEqual(new Set(ESSENTIAL_FILES).difference(new Set(testFiles())), new Set());
   assert.ok(ROWS.some(({ name }) => name === 'local/service/shards/shards'));
 });

@@ -37,8 +37,8 @@ function verdictOf(output: string, error?: string): Pick<Result, 'status' | 'rea
 }
 
 /**
- * Runs one row, or several tests of one file in one process, so that they share an installation.
- * Yields each result as soon as it is known.
+ * Runs one release check, or several tests of one file in one process so that they share a holdfast
+ * installation. Yields each result as soon as it is known.
  */
 export async function* runRows(
   rows: readonly Row[],
@@ -84,7 +84,8 @@ export async function* runRows(
   clearTimeout(silence);
 
   const error = child.exitCode === 0 ? undefined : `exit ${child.exitCode ?? child.signalCode}`;
-  // A hook can fail after the last test has passed.
+  // If the process failed although all tests passed, as when an after() hook throws, report the
+  // last test as failed.
   if (error !== undefined && !hasFailedTest && pending.size === 0) pending.add(current);
   for (const row of pending)
     yield finish(row, error ?? (row.test && `${row.file} has no such test`));
