@@ -139,7 +139,7 @@ test('killing the primary from the dashboard causes no client errors', OPTIONS, 
 });
 
 test(
-  'every other kind of component can be killed from the dashboard, and recovers',
+  'nginx, web, Redis, Sentinel, gateway and operator processes recover after being killed from the dashboard',
   OPTIONS,
   async () => {
     await allUp();
@@ -168,7 +168,8 @@ slowTest('components can be frozen from the dashboard, and recover', OPTIONS, as
     await press(name, 'back');
     assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
   }
-  // The supervisor restarts HTTP servers that do not respond for two seconds.
+  // These need no manual recovery: the supervisor restarts an HTTP server that does not respond for
+  // two seconds.
   for (const name of ['web-1', 'operator', 'nginx-1', 'gateway-1']) await press(name, 'freeze');
   await allUp();
   await allIsRight();
@@ -193,7 +194,7 @@ slowTest(
 );
 
 slowTest(
-  'the remaining scenario buttons inject the faults that they describe',
+  'the scenario buttons freeze the primary, kill the Redis master, kill one process per layer, and inject a random fault',
   OPTIONS,
   async () => {
     await allUp();
@@ -222,7 +223,8 @@ slowTest(
     for (const kind of ['mysql', 'nginx', 'redis', 'web']) assert.ok(kinds.has(kind), kind);
 
     await startScenario('surprise');
-    // The supervisor restarts a frozen process only if it serves HTTP, and never heals a partition.
+    // The random fault may need manual recovery: the supervisor never heals a partition, and
+    // restarts a frozen process only if it serves HTTP.
     const stays = page.locator(
       '.part[data-state=cut], ' +
         '.part:is([id^=mysql], [id^=redis], [id^=sentinel])[data-state=frozen]',
@@ -286,7 +288,7 @@ test("commands require the dashboard's token and origin", OPTIONS, async () => {
   assert.equal((await fetch(`${stack.dashboardUrl}stream`)).status, 403);
 });
 
-test('turning the test load off deletes all its rows', OPTIONS, async () => {
+test("turning off the dashboard's test load deletes all rows that it wrote", OPTIONS, async () => {
   await page.click('.load label:has-text("off")');
   await page.waitForSelector('#twice-of:has-text("no rows to verify")');
   await allIsRight();

@@ -9,64 +9,68 @@ import { overlapsOn } from './testing/overlaps.ts';
 const OPTIONS = { timeout: 280_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
-slowTest('a database-only stack shows each outcome of a failover', OPTIONS, async (context) => {
-  const stack = await TestStack.start('--set', 'databaseOnly=true');
-  context.after(() => stack.discard());
-  const browser = await openBrowser();
-  context.after(() => browser.close());
-  const page = await openPage(browser);
-  const [reader, writer, unlucky, locker] = await connectApplication(stack, 4);
-  assert.ok(reader && writer && unlucky && locker);
-  await writer.query('BEGIN');
-  await writer.query('INSERT INTO orders VALUES (1)');
-  await unlucky.query('BEGIN');
-  await unlucky.query('SELECT UUID() FROM (SELECT COUNT(*) FROM orders) AS counted');
-  await locker.query("DO GET_LOCK('job', 0)");
+slowTest(
+  'without the web stack, the dashboard shows how many gateway sessions were resumed, replayed or failed in a failover',
+  OPTIONS,
+  async (context) => {
+    const stack = await TestStack.start('--set', 'databaseOnly=true');
+    context.after(() => stack.discard());
+    const browser = await openBrowser();
+    context.after(() => browser.close());
+    const page = await openPage(browser);
+    const [reader, writer, unlucky, locker] = await connectApplication(stack, 4);
+    assert.ok(reader && writer && unlucky && locker);
+    await writer.query('BEGIN');
+    await writer.query('INSERT INTO orders VALUES (1)');
+    await unlucky.query('BEGIN');
+    await unlucky.query('SELECT UUID() FROM (SELECT COUNT(*) FROM orders) AS counted');
+    await locker.query("DO GET_LOCK('job', 0)");
 
-  await page.goto(stack.dashboardUrl);
-  await page.waitForSelector('[data-figure=connections]:text-is("4")');
-  assert.equal(
-    await page.textContent('#endpoint'),
-    `127.0.0.1:${(await stack.status()).gateway?.port}`,
-  );
-  assert.equal(await page.textContent('#serving'), 'Serving');
-  assert.equal(await page.isVisible('#clients'), false);
+    await page.goto(stack.dashboardUrl);
+    await page.waitForSelector('[data-figure=connections]:text-is("4")');
+    assert.equal(
+      await page.textContent('#endpoint'),
+      `127.0.0.1:${(await stack.status()).gateway?.port}`,
+    );
+    assert.equal(await page.textContent('#serving'), 'Serving');
+    assert.equal(await page.isVisible('#clients'), false);
 
-  // The primary is lost while this statement runs, so it is held and sent again.
-  const held = reader.query('SELECT SLEEP(5) AS interrupted');
-  await page.evaluate("document.querySelector('[data-scenario=primary-kill]').click()");
-  assert.deepEqual((await held)[0], [{ interrupted: 0 }]);
-  await page.waitForSelector('#log span:has-text("The gateway held 1 statement and ")');
-  await page.waitForSelector('[data-figure=errors]:text-is("2")');
-  await page.waitForSelector('#timeline text:has-text("gateway held 1")');
-  await page.waitForSelector('[data-figure=resume]:text-is("1")');
-  await page.waitForSelector('[data-figure=replay]:text-is("1")');
-  await writer.query('COMMIT');
-  await assert.rejects(unlucky.query('INSERT INTO orders VALUES (2)'), { errno: 1213 });
-  assert.deepEqual((await reader.query('SELECT id FROM orders'))[0], [{ id: 1 }]);
-  if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'database-only.png') });
-  assert.deepEqual(await overlapsOn(page), []);
+    // The primary is lost while this statement runs, so it is held and sent again.
+    const held = reader.query('SELECT SLEEP(5) AS interrupted');
+    await page.evaluate("document.querySelector('[data-scenario=primary-kill]').click()");
+    assert.deepEqual((await held)[0], [{ interrupted: 0 }]);
+    await page.waitForSelector('#log span:has-text("The gateway held 1 statement and ")');
+    await page.waitForSelector('[data-figure=errors]:text-is("2")');
+    await page.waitForSelector('#timeline text:has-text("gateway held 1")');
+    await page.waitForSelector('[data-figure=resume]:text-is("1")');
+    await page.waitForSelector('[data-figure=replay]:text-is("1")');
+    await writer.query('COMMIT');
+    await assert.rejects(unlucky.query('INSERT INTO orders VALUES (2)'), { errno: 1213 });
+    assert.deepEqual((await reader.query('SELECT id FROM orders'))[0], [{ id: 1 }]);
+    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'database-only.png') });
+    assert.deepEqual(await overlapsOn(page), []);
 
-  const gateways = (await stack.status()).processes.filter(({ kind }) => kind === 'gateway');
-  const pages = await Promise.all(
-    gateways.map(async ({ port }) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
-  );
-  assert.deepEqual(
-    pages
-      .join('')
-      .match(/\w+\{reason="\w+"\} [1-9]\d*/g)
-      ?.toSorted(),
-    [
-      'holdfast_gateway_aborted_transactions_total{reason="replay_differed"} 1',
-      'holdfast_gateway_closed_connections_total{reason="session_state"} 1',
-    ],
-  );
+    const gateways = (await stack.status()).processes.filter(({ kind }) => kind === 'gateway');
+    const pages = await Promise.all(
+      gateways.map(async ({ port }) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
+    );
+    assert.deepEqual(
+      pages
+        .join('')
+        .match(/\w+\{reason="\w+"\} [1-9]\d*/g)
+        ?.toSorted(),
+      [
+        'holdfast_gateway_aborted_transactions_total{reason="replay_differed"} 1',
+        'holdfast_gateway_closed_connections_total{reason="session_state"} 1',
+      ],
+    );
 
-  await page.click('#gateway-0');
-  await page.waitForSelector('#actions-facts dt:text("recoveries")');
-  await page.click('#actions [data-do=kill]');
-  await page.waitForSelector('#log span:text("gateway-0 is back")');
-  assert.notEqual((await stack.processNamed('gateway-0')).pid, gateways[0]?.pid);
-  assert.equal(await page.textContent('[data-figure=errors]'), '2');
-  assert.equal(await page.locator('#log span:has-text("test clients")').count(), 0);
-});
+    await page.click('#gateway-0');
+    await page.waitForSelector('#actions-facts dt:text("recoveries")');
+    await page.click('#actions [data-do=kill]');
+    await page.waitForSelector('#log span:text("gateway-0 is back")');
+    assert.notEqual((await stack.processNamed('gateway-0')).pid, gateways[0]?.pid);
+    assert.equal(await page.textContent('[data-figure=errors]'), '2');
+    assert.equal(await page.locator('#log span:has-text("test clients")').count(), 0);
+  },
+);

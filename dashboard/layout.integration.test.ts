@@ -121,19 +121,23 @@ for (const width of [1440, 390, 1200]) {
   });
 }
 
-test('the check finds overlapping cards and overflowing text', OPTIONS, async (context) => {
-  const [scene, page] = await visit(context, 1440);
-  await scale(scene, page, LARGE);
-  await page.addStyleTag({
-    content:
-      '#redis-4 { top: -15px } #web-7 .name { letter-spacing: 12px; width: 0 } ' +
-      '#mysql-0::after { top: 20px; right: 90px }',
-  });
-  const found = await overlapsOn(page);
-  assert.ok(found.includes('redis-3 overlaps redis-4'), found.join('\n'));
-  assert.ok(found.includes('"web-7" overflows web-7'), found.join('\n'));
-  assert.ok(found.includes('a badge covers "mysql-0"'), found.join('\n'));
-});
+test(
+  'the layout checker overlapsOn() detects deliberately overlapping cards and overflowing text',
+  OPTIONS,
+  async (context) => {
+    const [scene, page] = await visit(context, 1440);
+    await scale(scene, page, LARGE);
+    await page.addStyleTag({
+      content:
+        '#redis-4 { top: -15px } #web-7 .name { letter-spacing: 12px; width: 0 } ' +
+        '#mysql-0::after { top: 20px; right: 90px }',
+    });
+    const found = await overlapsOn(page);
+    assert.ok(found.includes('redis-3 overlaps redis-4'), found.join('\n'));
+    assert.ok(found.includes('"web-7" overflows web-7'), found.join('\n'));
+    assert.ok(found.includes('a badge covers "mysql-0"'), found.join('\n'));
+  },
+);
 
 test('the details popover closes when its process is scaled down', OPTIONS, async (context) => {
   const [scene, page] = await visit(context, 1440);
@@ -154,34 +158,38 @@ const REACHED = `[...document.querySelectorAll('#edges .part')].filter((card) =>
   });
 }).map(({ id }) => id)`;
 
-test('the address, the flows and the timeline follow the virtual IP', OPTIONS, async (context) => {
-  const [scene, page] = await visit(context, 1440);
-  await scale(scene, page, DEFAULT);
-  assert.deepEqual(await page.evaluate(REACHED), ['nginx-0', 'nginx-1']);
-  scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(0, 2) });
-  await page.waitForSelector('#nginx-0[data-holds=true]');
-  assert.deepEqual(await page.locator('.vrrp').allTextContents(), [
-    '198.151.100.200 priority 200',
-    'backup priority 175',
-  ]);
-  assert.deepEqual(await page.evaluate(REACHED), ['nginx-0']);
-  assert.equal(await page.isDisabled('#edge-resume'), true);
+test(
+  'when the virtual IP moves to another nginx, the address label, traffic lines and timeline show the move',
+  OPTIONS,
+  async (context) => {
+    const [scene, page] = await visit(context, 1440);
+    await scale(scene, page, DEFAULT);
+    assert.deepEqual(await page.evaluate(REACHED), ['nginx-0', 'nginx-1']);
+    scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(0, 2) });
+    await page.waitForSelector('#nginx-0[data-holds=true]');
+    assert.deepEqual(await page.locator('.vrrp').allTextContents(), [
+      '198.151.100.200 priority 200',
+      'backup priority 175',
+    ]);
+    assert.deepEqual(await page.evaluate(REACHED), ['nginx-0']);
+    assert.equal(await page.isDisabled('#edge-resume'), true);
 
-  await page.click('button:text("Pause the master nginx")');
-  scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });
-  await page.waitForSelector(
-    '#headline:text("nginx-0 was paused. No nginx holds the virtual IP.")',
-  );
-  assert.deepEqual(await page.evaluate(REACHED), []);
-  scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(1, 2) });
-  await page.waitForSelector('#nginx-1 .vrrp b:text("198.151.100.200")');
-  assert.deepEqual(await page.evaluate(REACHED), ['nginx-1']);
-  await page.waitForSelector('#timeline text:text("IP → nginx-1")');
-  await assertNoOverlap(page, 'virtual-ip');
+    await page.click('button:text("Pause the master nginx")');
+    scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });
+    await page.waitForSelector(
+      '#headline:text("nginx-0 was paused. No nginx holds the virtual IP.")',
+    );
+    assert.deepEqual(await page.evaluate(REACHED), []);
+    scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(1, 2) });
+    await page.waitForSelector('#nginx-1 .vrrp b:text("198.151.100.200")');
+    assert.deepEqual(await page.evaluate(REACHED), ['nginx-1']);
+    await page.waitForSelector('#timeline text:text("IP → nginx-1")');
+    await assertNoOverlap(page, 'virtual-ip');
 
-  await Promise.all([page.waitForResponse('**/order'), page.click('#edge-resume')]);
-  assert.deepEqual(scene.orders, [
-    { do: 'story', story: 'edge-pause' },
-    { do: 'back', part: 'nginx-0' },
-  ]);
-});
+    await Promise.all([page.waitForResponse('**/order'), page.click('#edge-resume')]);
+    assert.deepEqual(scene.orders, [
+      { do: 'story', story: 'edge-pause' },
+      { do: 'back', part: 'nginx-0' },
+    ]);
+  },
+);

@@ -21,7 +21,7 @@ export type State =
 
 /** A component: one process of the stack, such as mysql-0 or a web process. */
 export interface Part {
-  /** Such as `mysql-0`. */
+  /** The process name, such as `mysql-0`. */
   readonly name: string;
   readonly state: State;
   /** `primary`, `replica` or `master`. Empty for components that have no roles. */
@@ -66,7 +66,8 @@ export interface GatewayView {
   /** The number of sessions and logins that are currently waiting for a member. */
   readonly waiting: number;
   /**
-   * The number of sessions delayed by flow control, on all shards. Undefined while it is inactive.
+   * The number of sessions, on all shards, that flow control is delaying to limit replication lag.
+   * Undefined while flow control is inactive.
    */
   readonly throttled?: number;
   /** Totals over all gateway processes, including the counts read before a process restarted. */
@@ -79,7 +80,10 @@ export interface GatewayView {
  */
 export type Fault = 'kill' | 'freeze' | 'pause' | 'cut' | 'delete';
 
-/** Whether a component can be partitioned, provided that the stack runs with `--links`. */
+/**
+ * Whether a component can be cut off from the network. A local stack must also run with `--links`,
+ * which routes traffic through proxies.
+ */
 export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients)/.test(name);
 
 /** Whether each shard has its own component of this name. All other components are shared. */
@@ -115,7 +119,7 @@ export interface Moment {
   readonly slowestWrite: number;
 }
 
-/** Length of a {@link Moment}. */
+/** The length of one traffic sampling interval ({@link Moment}). */
 export const MOMENT_MS = 10;
 
 /**
@@ -175,7 +179,10 @@ type Content =
   | { readonly kind: 'beat'; readonly at: number }
   /** The number of shards. Not sent if there is only one. */
   | { readonly kind: 'shards'; readonly at: number; readonly count: number }
-  /** The supported faults of an additional shard. `hello` has those of shard 0. */
+  /**
+   * The faults that can be injected into a shard other than shard 0, whose list is in the `hello`
+   * event.
+   */
   | ({ readonly kind: 'faults' } & Pick<Hello, 'at' | 'faults' | 'hint'>)
   /** The components that changed since the last event. `gone` lists the removed ones. */
   | {
@@ -250,7 +257,10 @@ export interface Migration {
 export interface OperatorSummary {
   readonly epoch: number | null;
   readonly primary: string | null;
-  /** Missing in recordings up to 0.3.0. */
+  /**
+   * The operator's estimate of how long a failover would take now. Drill recordings from holdfast
+   * 0.3.0 and earlier lack it.
+   */
   readonly expectedFailoverSeconds?: number | null;
 }
 

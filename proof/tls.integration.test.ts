@@ -75,6 +75,7 @@ async function onReplica(sql: string, ...values: readonly unknown[]) {
 }
 
 /**
+ * Creates the platform adapter through which database management commands reach the test primary.
  * @param port the port to connect to with TLS. If omitted, connects in plaintext like a local
  * stack.
  */
@@ -136,6 +137,7 @@ async function streamBinlogs(port: number, without = EMPTY_GTID_SET): Promise<vo
 }
 
 /**
+ * Runs a query through the pods' shell client, mysql-client.sh.
  * @param variable the shell variable for the host: ASK for another member, POD_IP for the pod
  * itself
  */
@@ -230,13 +232,14 @@ test(
     assert.equal(await declare(undefined, source.port), 'ANY');
     assert.equal(await declare(false, source.port), '');
     assert.equal(await declare(true, source.port), 'ANY');
-    // A local stack connects in plaintext, so requiring TLS there would lock the account out.
+    // requireTls is ignored on a local stack, which connects in plaintext, because it would lock
+    // the account out.
     assert.equal(await declare(true), '');
   },
 );
 
 test(
-  'a local start removes the TLS requirement from accounts that were created on Kubernetes',
+  'starting a member on a local stack removes REQUIRE SSL from accounts that were created on Kubernetes',
   LIMIT,
   async () => {
     await root.query(requirementStatement('SSL'));

@@ -28,8 +28,8 @@ interface Bounds {
 }
 
 /**
- * Connects two layers. Every component talks to all components of the next layer, but the lines
- * meet at a junction, so one line per component is enough.
+ * Returns the traffic lines between two layers of the diagram, such as nginx and web. The lines
+ * meet at a junction, so one line per component shows that all are connected.
  */
 function join(from: readonly string[], to: readonly string[], how: How): readonly Flow[] {
   if (from.length === 0 || to.length === 0) return [];
@@ -86,7 +86,10 @@ function entrances(world: World): readonly string[] {
   return world.names('nginx').filter((name) => world.is(name, 'up'));
 }
 
-/** The IDs of the elements where lines end: each card, or the shared frame of a pool of cards. */
+/**
+ * Maps component names to the element IDs at which traffic lines end: the component's card, or the
+ * enclosing frame if its layer is drawn as a group of small cards.
+ */
 const ends = (names: readonly string[]): readonly string[] => [
   ...new Set(names.map((name) => poolOf(name)?.id ?? name)),
 ];
@@ -102,7 +105,7 @@ const replicasOf = (world: World): readonly string[] =>
 /** Returns the read flows: to Redis for cached responses, and to the replicas for cache misses. */
 function readsOf(world: World, webs: readonly string[], reads: How): readonly Flow[] {
   const replicas = replicasOf(world);
-  // Without Sentinels, every Redis server is a master.
+  // Without Sentinels, every Redis server is a master, so reads may flow to several of them.
   const masters = world
     .names('redis')
     .filter((name) => world.is(name, 'up') && world.parts.get(name)?.role === 'master');

@@ -13,7 +13,10 @@ const copies = new WeakSet<HTMLElement>();
 /** The list item that contains a card, or the card itself if it is not in a list. */
 const itemOf = (card: HTMLElement): HTMLElement => card.closest('li') ?? card;
 
-/** The frame around a component's card, or null if its layer is not drawn as a pool. */
+/**
+ * Returns the frame that groups the cards of a layer with many processes, or null if this
+ * component's card is not in such a group.
+ */
 export const poolOf = (name: string): Element | null =>
   document.getElementById(name)?.closest('.pool') ?? null;
 

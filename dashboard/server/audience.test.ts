@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Audience } from './audience.ts';
 
-test('starts when the first viewer joins, and stops a minute after the last one leaves', ({
+test('Audience calls begin when the first dashboard viewer joins, and end a minute after the last one leaves', ({
   mock,
 }) => {
   mock.timers.enable({ apis: ['setTimeout'] });

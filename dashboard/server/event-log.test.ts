@@ -37,7 +37,7 @@ test('reports each failover step exactly once, even if timestamps are equal', ()
   assert.equal(feed(eventLog, [...steps, ...failoverAt(2000)]).length, 5);
 });
 
-test("a failover without viewers is not logged, and does not add to the next one's duration", () => {
+test("a failover that ends while no dashboard is open is not logged, and does not inflate the next failover's logged duration", () => {
   const eventLog = new EventLog(() => undefined);
   eventLog.fault(PRIMARY, 'kill', 1000);
   feed(eventLog, failoverAt(1000).slice(0, 1));

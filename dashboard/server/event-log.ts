@@ -47,7 +47,8 @@ export class EventLog {
 
   fault({ name, role }: Part, fault: Fault, at: number): void {
     this.#broken.add(name);
-    // A primary that terminates gracefully accepts writes until its successor is ready.
+    // Start timing the write outage, except for a pod deletion: a primary that terminates
+    // gracefully accepts writes until its successor is ready.
     if (role === 'primary' && fault !== 'delete') this.#waitingSince = at;
     const { sign, done } = FAULTS[fault];
     const more = role === 'primary' || role === 'master' ? `It was the ${role}.` : '';
@@ -101,7 +102,7 @@ export class EventLog {
     if (state === 'dead' || state === 'frozen') this.#broken.add(name);
     if (state !== 'up' || !this.#broken.delete(name)) return;
     const isNoticed = (this.#lastAt.get('notice') ?? 0) >= (this.#waitingSince ?? 0);
-    // The primary recovered before a failover started.
+    // The primary recovered before a failover started, so stop timing the write outage.
     if (role === 'primary' && !isNoticed) this.#waitingSince = undefined;
     const as = role === '' ? '' : ` as a ${role}`;
     this.say({ at, sign: 'yes', text: `${name} is back${as}`, more: '' });

@@ -25,7 +25,7 @@ function watched() {
   return { watch, gateways, starts, poll };
 }
 
-test('combines the counter increases of all gateways into one failover episode', async () => {
+test('sums the held statements and recovered sessions of all gateways into one summary per failover', async () => {
   const { watch, gateways, poll } = watched();
   await poll();
   assert.equal(await poll(), undefined);
@@ -48,7 +48,7 @@ test('combines the counter increases of all gateways into one failover episode',
   assert.deepEqual(watch.factsOf('web-0'), []);
 });
 
-test('reports a long-held statement only once it has an outcome', async () => {
+test('a statement that waits long for a primary appears in the event log only after the wait has ended', async () => {
   const { gateways, poll } = watched();
   const [{ held, heldStatements, closedConnections }] = gateways;
   await poll();
@@ -81,7 +81,7 @@ test('adds up the throttled sessions of all gateways and shards', async () => {
   );
 });
 
-test('a KILL is not reported as a failover episode, and is not counted in the next one', async () => {
+test("a connection closed by KILL is not reported as a failover, or counted in the next failover's summary", async () => {
   const { gateways, poll } = watched();
   await poll();
   gateways[0].heldStatements.inc();
@@ -93,7 +93,7 @@ test('a KILL is not reported as a failover episode, and is not counted in the ne
   assert.deepEqual((await poll())?.episode, { ...ZERO, resume: 1 });
 });
 
-test('keeps the totals when a gateway stops responding and restarts', async () => {
+test('keeps the cumulative session recovery counts when a gateway stops responding and restarts', async () => {
   const { watch, gateways, starts, poll } = watched();
   gateways[0].recoveries.inc({ outcome: 'abort' }, 2);
   gateways[0].recoveries.inc({ outcome: 'committed' });
@@ -109,7 +109,7 @@ test('keeps the totals when a gateway stops responding and restarts', async () =
   assert.deepEqual(watch.view?.counts, { ...ZERO, abort: 4, committed: 2, close: 2 });
 });
 
-test('recoveries without viewers count toward the totals, but are not reported as an episode', async () => {
+test('sessions recovered while no dashboard is open count toward the totals, but produce no failover summary', async () => {
   const { watch, gateways, poll } = watched();
   await poll();
   gateways[1].recoveries.inc({ outcome: 'replay' });

@@ -9,7 +9,10 @@ import type { SeenGateway } from './platform.ts';
 const NONE: GatewayCounts = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
 const KEYS = Object.keys(NONE) as readonly (keyof GatewayCounts)[];
 
-/** An episode is reported after this long even if its counters are still increasing. */
+/**
+ * The gateway's counts for one failover (an episode) are reported after this long, even if they are
+ * still increasing.
+ */
 const MAX_EPISODE_MS = 10_000;
 
 const add = (a: GatewayCounts, b: GatewayCounts, factor = 1): GatewayCounts =>
@@ -43,15 +46,18 @@ export class GatewayWatch {
   }
 
   /**
-   * Resumes after a period without viewers, whose increases count toward the totals but not toward
-   * an episode.
+   * Call when polling resumes after the dashboard had no viewers. Counter increases from that
+   * period are added to the totals, but not reported as a failover.
    */
   resume(): void {
     this.#followed.clear();
     this.#episode = undefined;
   }
 
-  /** @returns undefined when nothing has changed */
+  /**
+   * Records one poll of the gateways' metrics.
+   * @returns the event to publish, or undefined if nothing has changed
+   */
   update(seen: SeenGateway | null, at: number): (DashboardEvent & { kind: 'gateway' }) | undefined {
     const before = JSON.stringify(this.#view);
     const connections: Record<string, number> = {};
@@ -92,8 +98,8 @@ export class GatewayWatch {
   }
 
   /**
-   * Records a reading.
-   * @returns the counter increases to add to the current episode
+   * Records one gateway process's metrics.
+   * @returns the counter increases to attribute to the current failover
    */
   #take(name: string, start: string, reading: GatewayReading): GatewayCounts {
     const last = this.#last.get(name);
@@ -108,7 +114,8 @@ export class GatewayWatch {
   }
 
   /**
-   * Returns the episode's counts once no session is waiting and the counters have stopped changing.
+   * Returns the gateway's counts for a failover once it is over: no session is waiting, and the
+   * counters have stopped changing.
    */
   #finishedEpisode(
     increase: GatewayCounts,
@@ -125,7 +132,8 @@ export class GatewayWatch {
     const isAtRest = hasOutcome && waiting === 0 && isNone(increase);
     const isOver = isAtRest || at - since >= MAX_EPISODE_MS;
     this.#episode = isOver ? undefined : { since, counts };
-    // A statement that `KILL` has ended is held briefly, and has no outcome.
+    // Report nothing unless a session was recovered or closed: the gateway also briefly holds a
+    // statement that `KILL` ended, which is not a failover.
     return isOver && hasOutcome ? counts : undefined;
   }
 }

@@ -24,7 +24,7 @@ const HOSTS = [
   '',
 ];
 
-test('refuses any other Host header, even one with a loopback name as its prefix', () => {
+test('refuses a non-loopback Host header, even one that starts with a loopback name', () => {
   for (const host of HOSTS) {
     const why = refusal({ ...GOOD, host, origin: `http://${host}` }, null) ?? '';
     assert.match(why, /is not allowed\. Open the dashboard at localhost/, host);

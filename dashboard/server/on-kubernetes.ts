@@ -149,7 +149,8 @@ export class OnKubernetes implements Platform {
       const found = await stack.leader(signal).catch(() => null);
       [this.#leader, this.#view] = [found?.pod, found?.status ?? null];
     }
-    // mysqld restarts inside its container, so from here on its state comes from the operator.
+    // Stop tracking a kill once the operator has noticed it. mysqld restarts without a container
+    // restart, so only the operator can report its recovery.
     for (const { name, role } of this.#view?.members ?? []) {
       if (role === 'unreachable' && this.#struck.get(name)?.fault === 'kill') this.#mended(name);
     }

@@ -2,7 +2,7 @@ import type { MemberView, OperatorView } from '../../operator/view.ts';
 import type { Part, State } from '../protocol.ts';
 import type { Seen } from './platform.ts';
 
-/** Information about a component from sources other than the platform. */
+/** What the dashboard knows about a component besides its process or pod state. */
 export interface Known {
   readonly operator: OperatorView | null;
   /** The component's last published state. */
@@ -15,7 +15,10 @@ export interface Known {
 const CLOSE = 500;
 const CLOSE_SECONDS = 3;
 
-/** On a busy machine, a healthy member can be unresponsive for this long. */
+/**
+ * A member that is unreachable for less than this is still shown as up, because a busy machine can
+ * delay a healthy member that long.
+ */
 const GRACE_MS = 1000;
 
 const AWAY = {

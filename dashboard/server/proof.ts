@@ -3,7 +3,10 @@ import { Worker } from 'node:worker_threads';
 import type { TlsPeer } from '../../mysql-client/encryption.ts';
 import type { Load, Moment, DashboardEvent, Verdict } from '../protocol.ts';
 
-/** How the checker reaches the primary of a shard. */
+/**
+ * The connection details of a shard, which the history checker needs to read the test rows from its
+ * primary.
+ */
 export interface ShardAccess {
   readonly operatorPort: number;
   /** Each member's port for sessions with the operator's privileges, by member name. */
@@ -16,11 +19,14 @@ export interface ShardAccess {
 export interface LoadData extends ShardAccess {
   /** Path of the worker that generates the load. */
   readonly program: string;
-  /** Scheme, host and port of each edge. */
+  /** The base URL of each nginx. */
   readonly urls: readonly string[];
   /** The test clients' bearer token. It never appears in events or history files. */
   readonly token: string;
-  /** The multiplier for the clients' pauses. On a cluster, the same CPU cores have more work. */
+  /**
+   * The multiplier for the test clients' pauses between requests. It lightens the load on
+   * Kubernetes, where the CPUs have more other work.
+   */
   readonly patience: number;
   /** The directory in which histories with violations are saved. */
   readonly directory: string;
@@ -62,7 +68,10 @@ export interface EdgeFault {
   readonly addresses?: ReadonlySet<string>;
 }
 
-/** The virtual IP leaves a broken nginx within a second. The rest is slack for a busy machine. */
+/**
+ * The time allowed for the virtual IP to leave a failed nginx: one second, plus slack for a busy
+ * machine.
+ */
 const TAKEOVER_MS = 2000;
 
 /**
@@ -156,7 +165,8 @@ export class Proof {
   }
 
   /**
-   * Registers a shard with the checker. Rounds with rows on that shard are not verified until then.
+   * Gives the history checker access to a shard. Until then, it cannot verify test writes that went
+   * to that shard.
    */
   addShard(shard: number, access: ShardAccess): void {
     const order = { kind: 'shard', shard, access } as const;

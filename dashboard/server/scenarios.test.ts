@@ -17,7 +17,7 @@ const PARTS = [
 const faultsOf = (scenario: Scenario, parts: readonly Part[] = PARTS, random = 0): unknown =>
   actionsOf(scenario, parts, { faults: ['kill', 'freeze'], random: () => random });
 
-test('a scenario selects its targets by role', () => {
+test('a fault scenario selects the processes to kill or freeze by their current role, such as primary', () => {
   assert.deepEqual(faultsOf('primary-kill'), [{ part: 'mysql-2', fault: 'kill' }]);
   assert.deepEqual(faultsOf('primary-freeze'), [{ part: 'mysql-2', fault: 'freeze' }]);
   assert.deepEqual(faultsOf('master-kill'), [{ part: 'redis-1', fault: 'kill' }]);
@@ -39,7 +39,7 @@ test('the surprise scenario picks a running component and a fault that it suppor
   assert.deepEqual(actionsOf('surprise', [part('web-0')], last), [{ part: 'web-0', fault: 'cut' }]);
 });
 
-test('a scenario without a target returns an explanation', () => {
+test('a fault scenario returns an error message if the component that it targets is not running', () => {
   const without = PARTS.filter(({ role }) => role !== 'primary');
   assert.equal(
     faultsOf('primary-kill', without),

@@ -13,7 +13,7 @@ const pod = (name: string, nodeName: string, isEnding = false) =>
 const namesIn = (pods: readonly (Pod | undefined)[]): string =>
   pods.map((one) => one?.metadata.name ?? '-').join(' ');
 
-test('a new pod takes the slot of a terminating pod, and other pods keep their slots', () => {
+test('a replacement pod takes the dashboard position of the terminating pod, and other pods keep theirs', () => {
   const slots = new Slots();
   assert.equal(namesIn(slots.update([pod('b', 'node2'), pod('a', 'node1')], 2)), 'a b');
   assert.equal(namesIn(slots.update([pod('a', 'node1', true), pod('b', 'node2')], 2)), 'a b');
@@ -22,7 +22,7 @@ test('a new pod takes the slot of a terminating pod, and other pods keep their s
   assert.equal(namesIn(slots.update([pod('b', 'node2')], 2)), '- b');
 });
 
-test('the number of slots equals the desired replica count', () => {
+test('a Deployment gets one dashboard card per desired replica, even if pods are missing', () => {
   const slots = new Slots();
   assert.equal(namesIn(slots.update([pod('a', 'node1')], 3)), 'a - -');
   assert.equal(namesIn(slots.update([pod('a', 'node1')], 1)), 'a');
@@ -52,7 +52,7 @@ const cacheOf = (pods: Pod[], counts: Record<string, number>): string[] =>
     .filter(({ server }) => server !== 'mysql')
     .map((slot) => `${slot.name}: ${slot.pod?.metadata.name ?? '-'}`);
 
-test('Redis and Sentinel slots match their StatefulSets, and include draining pods', () => {
+test('Redis and Sentinel get one dashboard card per StatefulSet replica, plus one per pod that is still being scaled down', () => {
   const pods = ['redis-0', 'redis-1', 'redis-2', 'sentinel-0'].map((name) => podOf(name));
   assert.deepEqual(cacheOf(pods, { redis: 2, sentinel: 2 }), [
     'redis-0: redis-0',
@@ -63,7 +63,7 @@ test('Redis and Sentinel slots match their StatefulSets, and include draining po
   ]);
 });
 
-test('gateway slots match their StatefulSet, which has no replicas when disabled', () => {
+test('the gateway gets one dashboard card per StatefulSet replica, and none when it is disabled', () => {
   assert.deepEqual(cacheOf([podOf('gateway-1')], { gateway: 2 }), [
     'gateway-0: -',
     'gateway-1: gateway-1',
@@ -71,7 +71,7 @@ test('gateway slots match their StatefulSet, which has no replicas when disabled
   assert.deepEqual(cacheOf([], { gateway: 0 }), []);
 });
 
-test('shows Sentinel sidecars (0.2.0) only if the Redis pods have them', () => {
+test('shows a Sentinel for a Redis pod only if the pod has a Sentinel sidecar, as in holdfast 0.2.0', () => {
   assert.deepEqual(cacheOf([podOf('redis-0', 'redis', 'sentinel')], { redis: 1 }), [
     'redis-0: redis-0',
     'sentinel-0: redis-0',

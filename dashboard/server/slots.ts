@@ -75,7 +75,7 @@ export class PodSlots {
         pod: own.get(index),
       }));
     };
-    // Up to 0.2.0, Sentinel is a sidecar of Redis.
+    // In holdfast 0.2.0 and earlier, Sentinel is a sidecar, so look for it in the Redis pods too.
     const hasSidecars = pods.some(
       (pod) =>
         componentOf(pod) === WORKLOADS.redis &&

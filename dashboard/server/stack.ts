@@ -34,8 +34,8 @@ const LIVELY_MS = 5000;
 const LIVELY_BACKOFF = 3;
 
 /**
- * For this long after a failover step, the operator's member states are ignored, because they are
- * slightly older than its step events.
+ * For this long after a failover step event, the member states in the operator's status are
+ * ignored, because they lag behind the event and would undo it on screen.
  */
 const STEPS_KNOW_BETTER_MS = 500;
 

@@ -26,7 +26,7 @@ const SCALABLE: ReadonlySet<string> = new Set(['nginx', 'web', 'redis', 'sentine
 export interface MachineOptions {
   readonly statusPort: number;
   readonly operatorPort: number;
-  /** Omitted for shard 0. */
+  /** The number of the shard to observe. Omitted for shard 0. */
   readonly shard?: number;
   /** Whether the stack runs with `--links`, whose proxies make network partitions possible. */
   readonly canCut: boolean;
@@ -208,7 +208,8 @@ export class ThisMachine implements Platform {
   }
 
   #seeClients(): void {
-    // With a virtual IP, each nginx has its sockets in a network namespace of its own.
+    // Skip counting clients with a virtual IP, because each nginx then has its sockets in a
+    // separate network namespace.
     if (this.#virtualIp !== null) return;
     const names = new Set(this.#processes.map(({ name }) => name));
     for (const name of this.#ports.keys()) if (!names.has(name)) this.#ports.delete(name);

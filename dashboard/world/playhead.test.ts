@@ -62,7 +62,7 @@ test('plays a failover 30 times slower, and then catches up with live time', () 
   assert.ok(18_700 - playhead.at < 400, 'it has caught up');
 });
 
-test('without a known fault, slow motion starts just before the failure was detected', () => {
+test('for a failover that no injected fault caused, slow motion starts just before the operator detected the failure', () => {
   const { playhead, run } = live();
   run(10_000, 600);
   playhead.add(step(10_100, 'notice'));

@@ -55,7 +55,7 @@ test('a fault changes the health of its own shard only', () => {
   assert.equal(healths(kill('mysql-0', 1)), 'healthy, failing over');
 });
 
-test("a new shard is reported as 'no primary' only after its operator has an epoch", () => {
+test("a new shard without a primary is shown as 'starting' before its first election, and as 'no primary' after it", () => {
   const parts: DashboardEvent = {
     kind: 'parts',
     at: 1,

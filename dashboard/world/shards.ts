@@ -44,14 +44,18 @@ export type Health =
   | 'starting'
   | 'unknown';
 
-/** @param shard one of {@link World.shards} */
+/**
+ * Summarizes a shard's health for its tile in the dashboard.
+ * @param shard one of {@link World.shards}
+ */
 export function healthOf(shard: World): Health {
   const parts = [...shard.parts.values()].filter(({ name }) => isOfShard(name));
   if (parts.length === 0) return 'unknown';
   if (shard.isFailingOver) return 'failing over';
   if (shard.whoIs('primary') === null) {
     if (parts.some((part) => part.name.startsWith('mysql') && isAway(part))) return 'no primary';
-    // Only the operator knows the roles. It has no epoch before the first election.
+    // A missing primary is an outage only if the operator reports an epoch. Otherwise the operator
+    // is down, or has not elected the first primary yet.
     if (shard.epoch !== null && shard.epoch > 0) return 'no primary';
     return parts.some(isAway) ? 'unknown' : 'starting';
   }

@@ -135,7 +135,8 @@ function aftermath(world: World): Headline {
     verdict === null
       ? ''
       : ` ${failed === 0 ? 'No request' : `${number(failed)} requests`} failed.`;
-  // Faults that are injected together are reported in any order.
+  // Keep the failover as the headline unless a fault came after it ended, because faults that are
+  // injected together are reported in any order.
   const endedAt = (run?.beganAt ?? 0) + (run?.tookMs ?? 0);
   if (run !== null && run.to !== null && (fault === null || fault.at <= endedAt)) {
     const waited =

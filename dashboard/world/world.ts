@@ -22,7 +22,7 @@ export interface Failover {
   readonly from: string;
   /** The fault that was injected into the old primary, or null if the dashboard knows of none. */
   readonly how: Fault | null;
-  /** Milliseconds since 1970. */
+  /** When the failover began, in Unix milliseconds. */
   readonly beganAt: number;
   times: Partial<Record<Step, number>>;
   /** The text of the operator's latest step event. */
@@ -77,7 +77,8 @@ export class World {
   apply(news: DashboardEvent): void {
     switch (news.kind) {
       case 'hello':
-        // A different hint means that a new drill has started, so clear the previous drill's state.
+        // During drills, `hint` describes the running drill. If it changed, a new drill has
+        // started, so clear the previous one's fault and failover.
         if (news.hint !== this.hint) Object.assign(this, { fault: null, failover: null });
         Object.assign(this, { where: news.where, faults: news.faults, hint: news.hint });
         this.log.splice(0, this.log.length, ...news.log);
@@ -153,7 +154,10 @@ export class World {
     return name !== null && this.is(name, 'up', 'ending') ? name : null;
   }
 
-  /** Returns the view model whose `faults` and `hint` apply to a component. */
+  /**
+   * Returns the view model that lists the faults available for a component: the selected shard's
+   * for a per-shard component, otherwise this one.
+   */
   homeOf(name: string): World {
     return (isOfShard(name) ? this.shards[this.shard] : undefined) ?? this;
   }
@@ -199,7 +203,8 @@ export class World {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
     this.fault = { part: name, fault, at };
-    // A primary that terminates gracefully accepts writes until the operator acts.
+    // Show a failover at once, except for a pod deletion: a primary that terminates gracefully
+    // accepts writes until the operator replaces it.
     if (role === 'primary' && fault !== 'delete') this.failover = begun(name, fault, at);
   }
 

@@ -69,7 +69,10 @@ export async function perform(stage: Stage, command: Command): Promise<string> {
   }
 }
 
-/** @returns the members whose locks are held now */
+/**
+ * Tries to acquire the operator's lock on each member, which state-changing commands require.
+ * @returns the indexes of the members whose locks are now held
+ */
 async function takeLocks({ context }: Stage): Promise<readonly number[]> {
   const held = await Promise.all(context.locks.all.map((lock) => lock.take()));
   return held.flatMap((is, member) => (is ? [member] : []));

@@ -22,10 +22,14 @@ suite(
   () => {
     for (const [sequence, what] of SEQUENCES) {
       const { states, seed } = sequence;
-      test(`${states} states, seed ${seed}: ${what}`, { timeout: 170_000 }, async () => {
-        const { lines, difference } = await compareSequence(sequence);
-        assert.equal(difference, undefined, `${lines.join('\n')}\n${difference}`);
-      });
+      test(
+        `simulated members match real MySQL (${states} states, seed ${seed}): ${what}`,
+        { timeout: 170_000 },
+        async () => {
+          const { lines, difference } = await compareSequence(sequence);
+          assert.equal(difference, undefined, `${lines.join('\n')}\n${difference}`);
+        },
+      );
     }
   },
 );

@@ -12,7 +12,7 @@ interface ConformanceOptions {
    * The number of random command sequences. Each runs on three new real members and on the model.
    */
   readonly seeds: number;
-  /** The first seed. */
+  /** The random seed of the first command sequence. Each further sequence uses the next integer. */
   readonly seed: number;
   /** The number of commands per sequence. */
   readonly commands: number;

@@ -38,7 +38,10 @@ export const KINDS: Readonly<Record<'good' | 'bad', readonly Kind[]>> = {
   ],
 };
 
-/** Scripted opening commands for `bad` sequences. The seed selects one, round-robin. */
+/**
+ * Fixed opening commands that put the cluster into a damaged state, for sequences run with `--bad`.
+ * The seed selects one opening, round-robin.
+ */
 const BEGINNINGS: readonly (readonly Command[])[] = [
   [
     { kind: 'stop-receiver', member: 1 },
@@ -141,11 +144,14 @@ function makesSense(command: Command, views: readonly View[]): boolean {
   if (kind === 'start-receiver' || kind === 'start-replica')
     return view.closed && view.source.startsWith('mysql-') && view.source !== name;
   if (kind === 'change-source') return !view.isSource;
-  // A wiped member has no epoch row, and also lacks the table that the test writes to.
+  // Do not promote a wiped member, recognized by its missing epoch row, because it also lacks the
+  // table that the test writes to.
   if (kind === 'promote') return view.hasRow && !view.isReceiving && !view.hasBacklog;
-  // In other states, which the operator avoids, CLONE fails or waits for hung commits.
+  // Clone only into a read-only member without replicas, from a donor with no commit awaiting
+  // acknowledgment. Otherwise CLONE fails or hangs.
   if (kind === 'clone') return view.closed && !isFollowed && views[command.of]?.waiting === 0;
-  // A binary log cannot be rotated while it contains a hung commit.
+  // Purging rotates the binary log, which is impossible while a commit waits for a replica's
+  // acknowledgment.
   if (kind === 'purge') return view.waiting === 0 && view.text !== 'down';
   return kind !== 'break-applier' || (view.closed && view.hasRow);
 }

@@ -13,7 +13,7 @@ import { platformOf, type Stage } from './stage.ts';
 
 const STATUS_MS = 1000;
 
-/** Three real members. */
+/** A test cluster of three real MySQL servers, against which the simulated members are compared. */
 export interface RealStage extends Stage {
   readonly makeTable: () => Promise<void>;
   readonly stop: () => Promise<void>;
@@ -23,7 +23,8 @@ export interface RealStage extends Stage {
 export async function startRealStage(): Promise<RealStage> {
   const cluster = await startCluster();
   const { members, passwords } = cluster;
-  // No operator runs here, so a killed primary must not wait for a rewind command.
+  // Clearing `peers` disables rewinds. Otherwise a killed primary would wait at restart for the
+  // operator's rewind command, and no operator runs here.
   for (const member of members) member.peers = undefined;
   const login = { user: USERS.operator, password: passwords.operator };
   const serviceLogin = { user: USERS.service, password: passwords.service };

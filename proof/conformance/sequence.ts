@@ -76,7 +76,8 @@ async function compare(real: RealStage, { seed, count, states }: Sequence): Prom
     lines.push(`${String(number).padStart(3)}  ${describeCommand(command)}: ${seen}`);
     views = await modelViewer.look();
     difference = await untilSame(views, realViewer);
-    // On a busy machine, a command can time out and still succeed afterward.
+    // A timeout on real MySQL is not a difference if the states match afterward: on a busy machine,
+    // a command can succeed late.
     const isLate = seen === 'no response' && expected === 'ok' && difference === undefined;
     if (expected !== seen && !isLate)
       difference =

@@ -17,7 +17,7 @@ export interface View {
   readonly open: boolean;
   /** Whether the member is read-only and is not a semisynchronous source. */
   readonly closed: boolean;
-  /** Whether the member has an epoch row. */
+  /** Whether the member has an epoch row, the replicated row that records the latest promotion. */
   readonly hasRow: boolean;
   /** The number of commits that are waiting for an acknowledgment. */
   readonly waiting: number;
@@ -48,7 +48,7 @@ const DOWN: View = {
  */
 export class Viewer {
   readonly #stage: Stage;
-  /** Maps each server_uuid to `member.generation`. */
+  /** Maps each random server_uuid to a stable name, such as `1.0` for the first UUID of mysql-1. */
   readonly #names = new Map<string, string>();
   readonly #generations: number[] = [0, 0, 0];
   #before: GtidSet = new Map();
@@ -131,7 +131,10 @@ export class Viewer {
     );
   }
 
-  /** Formats a GTID set without the baseline, renumbered to start after it. */
+  /**
+   * Formats a GTID set for comparison: drops the GTIDs from the test setup, and renumbers the rest
+   * from 1.
+   */
   #text(set: GtidSet): string {
     const shifted = [...subtract(set, this.#before)].map(([uuid, intervals]) => {
       const shift = highest(this.#before, uuid);

@@ -50,7 +50,7 @@ test('accepts a history whose reads and final rows match the acknowledged writes
   });
 });
 
-test('lost: an acknowledged creation, replacement or deletion is missing at the end', () => {
+test('lost: reports an acknowledged create, replace or delete that the final table does not reflect', () => {
   assert.equal(
     wrongIn([CREATED], [])[0],
     'lost: Row a: value 1 was acknowledged; in the final table, the row is missing.',
@@ -85,7 +85,7 @@ test('a delete without a response can explain a missing row, but a rejected dele
   }
 });
 
-test('duplicated: a row or ID appears twice in the final table, on a page, or across responses', () => {
+test('duplicated: reports a row or ID that appears twice in the final table, in a list response, or across responses', () => {
   const twice: readonly Shown[] = [A1, A1_AGAIN];
   const expected = 'duplicated: Row a exists 2 times, as ids 7, 8.';
   assert.ok(wrongIn([CREATED], twice).includes(expected));
@@ -101,7 +101,7 @@ test('duplicated: a row or ID appears twice in the final table, on a page, or ac
   );
 });
 
-test('invented: a value was never written, was rejected, or was read before it was sent', () => {
+test('invented: reports a value that no client wrote, whose write was rejected, or that was read before it was sent', () => {
   const found = (operations: Parameters<typeof wrongIn>[0], final: readonly Shown[]) =>
     wrongIn(operations, final).filter((text) => text.startsWith('invented'));
   const stranger = ['invented: Id 9 is in the final table, but no client wrote it.'];
@@ -124,7 +124,7 @@ test('invented: a value was never written, was rejected, or was read before it w
   ]);
 });
 
-test('vanished: a read returned an unacknowledged write that is missing from the final table', () => {
+test('vanished: reports an unacknowledged write that a client read but the final table lacks', () => {
   for (const fresh of [undefined, 'no-primary']) {
     const more = fresh === undefined ? usual : { ...usual, fresh };
     const seen = [CREATED, NO_RESPONSE, page([40, 50], [A2], more)];
@@ -140,7 +140,7 @@ test('vanished: a read returned an unacknowledged write that is missing from the
   assert.deepEqual(kindsIn(newest, [A1]), ['not linearizable', 'vanished']);
 });
 
-test('stale: a response without X-Freshness lags by more than two seconds', () => {
+test('stale: reports a read that lags by more than two seconds and is not marked stale by an X-Freshness header', () => {
   const written = [CREATED, REPLACED];
   const late = read([2031, 2050], A1, usual);
   assert.deepEqual(wrongIn([...written, late], [A2]), [
@@ -153,7 +153,7 @@ test('stale: a response without X-Freshness lags by more than two seconds', () =
   ]);
 });
 
-test('stale: a no-cache read misses any write acknowledged before it started', () => {
+test('stale: reports a no-cache read that misses a write acknowledged before the read started', () => {
   const checkRead = (fromMs: number, value: number | null) =>
     kindsIn([CREATED, REPLACED, read([fromMs, 50], [7, 'a', value])], [A2]);
   assert.deepEqual(checkRead(40, 1), ['not linearizable', 'stale']);
@@ -161,7 +161,7 @@ test('stale: a no-cache read misses any write acknowledged before it started', (
   assert.deepEqual(checkRead(29, 1), []);
 });
 
-test('stale: a deleted row is still returned, whereas it may be missing during the delete', () => {
+test('stale: reports a row returned over two seconds after its deletion, but accepts a 404 while the delete is in flight', () => {
   const deleted = [CREATED, remove([20, 40], 7)];
   assert.deepEqual(wrongIn([...deleted, read([30, 35], [7, 'a', null])], []), []);
   assert.deepEqual(wrongIn([...deleted, read([2050, 2060], A1, usual)], []), [
@@ -170,7 +170,7 @@ test('stale: a deleted row is still returned, whereas it may be missing during t
   ]);
 });
 
-test('a response with X-Freshness may be stale, and is not counted as a checked read', () => {
+test('a response that the API marks as possibly stale with X-Freshness is exempt from the staleness check', () => {
   for (const fresh of ['edge-stale', 'no-primary']) {
     const old = [CREATED, REPLACED, read([9000, 9010], A1, { fresh })];
     const { reads, wrong } = verdictOf(old, [A2]);
@@ -180,7 +180,7 @@ test('a response with X-Freshness may be stale, and is not counted as a checked 
   }
 });
 
-test("own write: a client with a write's cookie must see that write and all earlier ones", () => {
+test("own write: a read with a write's read-your-writes cookie must see that write and all earlier ones", () => {
   const written = [
     create([0, 10], A1, { position: [1, 5] }),
     replace([20, 30], A2, { position: [1, 6] }),
@@ -198,7 +198,7 @@ test("own write: a client with a write's cookie must see that write and all earl
   assert.deepEqual(checkRead({ seen: [1, 6], fresh: 'no-primary' }), []);
 });
 
-test('stale: a page lacks a row in its middle, at its beginning or at its end', () => {
+test('stale: reports a list response that omits an acknowledged row at its start, middle or end', () => {
   const names = ['a', 'b', 'c', 'd'];
   const rows = names.map((row, index) => create([0, 10], [index + 1, row, 1]));
   const final = names.map((row, index): Shown => [index + 1, row, 1]);
@@ -227,7 +227,7 @@ test('stale: a page lacks a row in its middle, at its beginning or at its end', 
   ]);
 });
 
-test('order: a page has its rows in the wrong order', () => {
+test('order: reports a list response whose rows are not in sort order', () => {
   const rows = [CREATED, create([0, 10], B1)];
   const wrong = wrongIn([...rows, page([20, 30], [B1, A1])], [A1, B1]);
   assert.deepEqual(wrong, ['order: In read 3 of p row a is out of sort order.']);
@@ -272,7 +272,7 @@ test('an attempt without a response and its successful retry count as one write'
   assert.deepEqual(kindsIn([...attempts, read([80, 90], A1)], [A2]), ['not linearizable', 'stale']);
 });
 
-test('not linearizable: a read sees an unacknowledged write, and a later read does not', () => {
+test('not linearizable: reports an unacknowledged write that one read sees and a later read does not', () => {
   const operations = [CREATED, NO_RESPONSE, read([30, 40], A2), read([50, 60], A1)];
   assert.deepEqual(wrongIn(operations, [A2]), [
     'not linearizable: Row a of "drill": no serial order explains read 1 (50–60 ms) after ' +
@@ -280,7 +280,7 @@ test('not linearizable: a read sees an unacknowledged write, and a later read do
   ]);
 });
 
-test('not linearizable: two conditional writes succeed on the same version', () => {
+test('not linearizable: reports two If-Match writes that both succeed on the same ETag', () => {
   const operations = [
     create([0, 10], A1, { etag: '"1"' }),
     replace([20, 50], A2, { ifMatch: '"1"', etag: '"2"' }),
@@ -289,7 +289,7 @@ test('not linearizable: two conditional writes succeed on the same version', () 
   assert.deepEqual(kindsIn(operations, [A3]), ['not linearizable']);
 });
 
-test('not linearizable: a matching If-Match was rejected, or an existing row was not found', () => {
+test('not linearizable: reports a 412 for a matching If-Match, and a 404 for an existing row', () => {
   const created = create([0, 10], A1, { etag: '"1"' });
   const refused = replace([40, 50], A2, { ifMatch: '"1"', type: 'fail', status: 412 });
   const notFound = remove([40, 50], 7, { type: 'fail', status: 404 });

@@ -15,12 +15,12 @@ export type Action = 'create' | 'replace' | 'delete' | 'read' | 'page';
 export type Outcome = 'ok' | 'fail' | 'unknown';
 
 /**
- * A row in a response or in the table. Its name is the part of its `address` column after the
- * marker, or null if the row does not belong to this history.
+ * A test row in a response or in the table. Its name is its `address` column without the prefix
+ * that marks this test run's rows, or null if it lacks that prefix.
  */
 export type Shown = readonly [id: number, name: string | null, value: number];
 
-/** The first line. */
+/** The header line of a history file. */
 interface Head {
   readonly type: 'head';
   /** The prefix of the `address` column in all rows of this history. */
@@ -35,7 +35,7 @@ export interface Invocation {
   readonly type: 'invoke';
   /** Number of the request, from 1. */
   readonly op: number;
-  /** The client. It sends one request at a time. */
+  /** The name of the test client. Each client sends one request at a time. */
   readonly process: string;
   readonly time: number;
   readonly action: Action;

@@ -62,7 +62,7 @@ export function unexplainedIn(
   const all = operations
     .toSorted((a, b) => a.startMs - b.startMs)
     .map((operation, index) => ({ ...operation, bit: 1n << BigInt(index) }));
-  // A stack of order prefixes that remain to be explored.
+  // The depth-first search's stack of partial operation orders that remain to be extended.
   const beginnings = [{ state: 'new' as State, done: 0n, leftOf: () => all }];
   const tried = new Set<string>();
   let latest: Timed | undefined;

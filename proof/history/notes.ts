@@ -92,7 +92,8 @@ function writtenIn(marker: string, body: unknown): Pick<Invocation, 'row' | 'val
 }
 
 /**
- * Whether an address starts with a workload's marker. The space keeps `a 1` from matching `a 12`.
+ * Whether a row's `address` column starts with the prefix that marks a test run's rows. The space
+ * keeps the prefix `a 1` from matching `a 12`.
  */
 export const isMarked = (marker: string, address: string): boolean =>
   address.startsWith(`${marker} `);

@@ -25,7 +25,8 @@ export function checkReads(
 function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
   const { name, shown, startMs, endMs, fresh } = read;
   const value = shown.find(([, other]) => other === row.row)?.[2] ?? null;
-  // A response with `X-Freshness` may be arbitrarily stale.
+  // Skip responses with an `X-Freshness` header, by which the API declares that they may be
+  // arbitrarily stale.
   if (fresh !== null || (value === null && row.mayBeMissing(endMs))) return [];
   const showed = value === null ? 'did not return the row' : `returned value ${value}`;
   const due = row.doneBefore(startMs - (read.newest ? 0 : MAY_LAG_MS));

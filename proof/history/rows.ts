@@ -24,7 +24,10 @@ export class RowWrites {
     );
   }
 
-  /** Whether a read at this time may omit the row. This cheap test settles most rows of a page. */
+  /**
+   * Whether a read at this time may omit the row, because its creation was not acknowledged yet or
+   * its deletion was.
+   */
   mayBeMissing(readMs: number): boolean {
     return this.#createdMs >= readMs || this.#deletedMs < readMs;
   }

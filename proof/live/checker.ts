@@ -19,7 +19,10 @@ import { Primaries, TIMEOUT_MS } from './shards.ts';
  * never delays the clients.
  */
 
-/** Long enough for several operator polls, after which a replaced primary is known. */
+/**
+ * How long to wait after a suspected violation before checking whether the primary has changed. It
+ * spans several of the operator's polls.
+ */
 const KNOWN_MS = 1000;
 /** Test rows older than this are leftovers from an interrupted load, and are deleted. */
 const LEFT_MS = 300_000;
@@ -33,7 +36,10 @@ const kinds: Kind[] = [];
 const primaries = new Primaries();
 primaries.add(0, data);
 
-/** Checks a round against the rows of all shards. It waits for a shard that has no primary. */
+/**
+ * Checks the request history of one round of test load against the rows on all shards. Waits while
+ * a shard has no primary.
+ */
 async function compare({ marker, entries }: CheckOrder) {
   for (;;) {
     const reads = (await primaries.inUse(entries)).map((shard) =>

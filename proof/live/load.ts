@@ -24,7 +24,10 @@ const LOADS: Readonly<Record<Exclude<Load, 'off'>, LoadOptions>> = {
 export const writersOf = (load: Load): number =>
   load === 'off' ? 0 : LOADS[load].writers + LOADS[load].contenders;
 
-/** Rounds are short, so that each history is cheap to check and rows are verified promptly. */
+/**
+ * How long the test clients write one batch of rows (a round) before it is verified. Short rounds
+ * are cheap to check, and reveal errors promptly.
+ */
 const ROUND_MS = 8000;
 
 /** The prefix of the `address` column in all test rows, so that users can recognize them. */
@@ -72,7 +75,10 @@ export class PageLoad {
     return this.#unfinished === 0;
   }
 
-  /** @param isFresh begins a new round even if the load is the same */
+  /**
+   * Sets the level of the test load.
+   * @param isFresh starts new clients even if the level is unchanged
+   */
   set(load: Load, isFresh = false): void {
     if (load === this.#load && !isFresh) return;
     this.#load = load;

@@ -49,7 +49,7 @@ test('the longest write pause includes an ongoing pause, but not time with the l
   assert.equal(counted.counts().longestPauseMs, 40);
 });
 
-test('excuses failed requests only on the connections of a killed nginx', () => {
+test("a request that fails on a killed nginx's connection is an expected loss, and any other failure counts as an error", () => {
   const { traffic: counted, write } = traffic();
   const on = (localPort: number): Ended['connection'] => ({
     id: localPort,
@@ -66,7 +66,7 @@ test('excuses failed requests only on the connections of a killed nginx', () => 
   assert.equal(counted.failures().length, 2);
 });
 
-test('attributes failures to a frozen nginx until it is killed, however late that is', () => {
+test("requests that fail on a frozen nginx's connections are expected losses until that nginx is killed, however late", () => {
   const { traffic: counted, write } = traffic();
   const frozen = { fromMs: 1000, untilMs: Infinity, ports: new Set([50_001]) };
   const connection = { id: 1, openedMs: 0, localPort: 50_001, address: '' };

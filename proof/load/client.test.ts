@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Addresses } from './client.ts';
 
-test('an address that failed is tried last for ten seconds, and then first again', () => {
+test('the load client tries a failed server address last for ten seconds, and then prefers it again', () => {
   let nowMs = 0;
   const addresses = new Addresses(['a', 'b'], () => nowMs);
   assert.deepEqual(addresses.inOrder(), ['a', 'b']);
@@ -13,7 +13,7 @@ test('an address that failed is tried last for ten seconds, and then first again
   assert.deepEqual(addresses.inOrder(), ['a', 'b']);
 });
 
-test('if both addresses have failed, the earlier failure is retried first', () => {
+test('if both server addresses have failed, the load client first retries the one that failed earlier', () => {
   let nowMs = 0;
   const addresses = new Addresses(['a', 'b'], () => nowMs);
   addresses.avoid('b');

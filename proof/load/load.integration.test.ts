@@ -68,21 +68,25 @@ async function ended(load: Load, count: number): Promise<void> {
   while (load.count() < count) await sleep(10);
 }
 
-test('a correct service passes every check, with one connection per client', LIMIT, async () => {
-  const { requests, verdict } = await loaded({}, { options: ALL });
-  assert.deepEqual([verdict.wrong, verdict.undecided], [[], 0]);
-  assert.equal(figuresOf(requests).failed, 0);
-  assert.ok(verdict.reads > 200, `${verdict.reads} reads compared`);
-  for (const role of ['writer', 'contender']) {
-    const its = requests.all.filter(({ worker }) => worker.startsWith(role));
-    const actions = new Set(its.map(({ action }) => action));
-    for (const action of ['create', 'replace', 'delete'] as const) {
-      assert.ok(actions.has(action), `${role}: ${action}`);
+test(
+  'load against a bug-free mock API yields no consistency violations, and uses one connection per client',
+  LIMIT,
+  async () => {
+    const { requests, verdict } = await loaded({}, { options: ALL });
+    assert.deepEqual([verdict.wrong, verdict.undecided], [[], 0]);
+    assert.equal(figuresOf(requests).failed, 0);
+    assert.ok(verdict.reads > 200, `${verdict.reads} reads compared`);
+    for (const role of ['writer', 'contender']) {
+      const its = requests.all.filter(({ worker }) => worker.startsWith(role));
+      const actions = new Set(its.map(({ action }) => action));
+      for (const action of ['create', 'replace', 'delete'] as const) {
+        assert.ok(actions.has(action), `${role}: ${action}`);
+      }
     }
-  }
-  assert.equal(new Set(requests.all.map((one) => one.connection?.id)).size, 16);
-  assert.ok(requests.all.every((one) => (one.connection?.localPort ?? 0) > 0));
-});
+    assert.equal(new Set(requests.all.map((one) => one.connection?.id)).size, 16);
+    assert.ok(requests.all.every((one) => (one.connection?.localPort ?? 0) > 0));
+  },
+);
 
 const isRow =
   (row: number) =>
@@ -108,7 +112,7 @@ const MISTAKES: readonly (readonly [does: string, Faults, Run, found: readonly K
 ];
 
 for (const [does, faults, run, found] of MISTAKES) {
-  test(`detects a service that ${does}`, LIMIT, async () => {
+  test(`the history checker detects an API that ${does}`, LIMIT, async () => {
     const {
       verdict: { wrong },
     } = await loaded(faults, run);
@@ -149,7 +153,7 @@ test('every request fails when the service is down', LIMIT, async () => {
 });
 
 test(
-  'clients spread over two addresses, and losing one fails only its own connections',
+  'load clients spread over two servers, and stopping one fails only the requests on its connections',
   LIMIT,
   async () => {
     const there = await MemoryService.start();

@@ -4,7 +4,7 @@ import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import { figuresOf, isOnBroken } from './requests.ts';
 import { connection, failed, request, requestsOf } from './testing.ts';
 
-test("excuses failures only on a killed nginx's connections, and only for three seconds", () => {
+test('a failed request is attributed to a killed nginx only if it used that nginx and failed within three seconds', () => {
   const broken: EdgeFault = { fromMs: 1000, untilMs: 1000, ports: new Set([5001]) };
   const isExcused = (port: number, openedMs: number, endedMs: number): boolean =>
     isOnBroken(failed(endedMs - 10, endedMs, connection(port, openedMs)), broken);
@@ -15,7 +15,7 @@ test("excuses failures only on a killed nginx's connections, and only for three 
   assert.equal(isExcused(5001, 100, 4001), false, 'too late');
 });
 
-test("excuses failures on a frozen nginx's connections until it is killed, however late", () => {
+test("a failed request on a frozen nginx's connection is attributed to the freeze, however long the freeze lasts", () => {
   const frozen: EdgeFault = { fromMs: 1000, untilMs: Infinity, ports: new Set([5001]) };
   const request = failed(900, 11_020, connection(5001, 100));
   assert.equal(isOnBroken(request, frozen), true);
@@ -23,7 +23,7 @@ test("excuses failures on a frozen nginx's connections until it is killed, howev
   assert.equal(isOnBroken(request, { ...frozen, untilMs: 8000 }), false);
 });
 
-test('without client ports, excuses failures by the address of the failed nginx', () => {
+test("if a failed nginx's client ports are unknown, failed requests are attributed to it by server address", () => {
   const ours = 'http://127.0.0.1:8000';
   const broken: EdgeFault = {
     fromMs: 1000,

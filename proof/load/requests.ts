@@ -55,7 +55,8 @@ export function isOnBroken(
   }
   if (endedMs > untilMs + NOTICED_MS) return false;
   const port = connection?.localPort ?? null;
-  // The kernel gives a frozen nginx its share of the new connections, too.
+  // Connections opened during the fault count too, because the kernel keeps assigning some to a
+  // frozen nginx.
   const isNew = connection !== null && connection.openedMs >= fromMs;
   return port === null || ports === null || ports.has(port) || isNew;
 }
@@ -75,7 +76,10 @@ export interface Figures {
   readonly slowestReadMs: number;
 }
 
-/** @param broken the nginx whose connections may fail */
+/**
+ * Computes the failure counts, write gap and latencies of a load.
+ * @param broken an injected nginx fault, whose failed requests are counted separately
+ */
 export function figuresOf(requests: Requests, broken?: EdgeFault): Figures {
   const { all } = requests;
   const others = broken === undefined ? all : all.filter((one) => !isOnBroken(one, broken));

@@ -20,7 +20,7 @@ function workload(): { readonly load: Workload; readonly dice: { at: number } } 
   return { load: new Workload('drill', () => dice.at), dice };
 }
 
-test('a later row sorts before the earlier ones, and no value is written twice', () => {
+test('each row that the workload creates has a unique value, and sorts before the rows created earlier', () => {
   const { load } = workload();
   const [first, second] = [load.write(), load.write()].map(({ request }) => request.body);
   const plain = { suburb_name: 'Drill', property_type: 'House', price: 100_000 };
@@ -38,7 +38,7 @@ test('a later row sorts before the earlier ones, and no value is written twice',
   });
 });
 
-test('one writer at a time updates a row, and none does after an unknown outcome', () => {
+test('only one writer at a time updates a row, and the row is not updated again after an update gets no response', () => {
   const { load, dice } = workload();
   load.onResponse('writer-0', load.write(), respond(201));
   dice.at = 0.2;
@@ -69,7 +69,7 @@ test("a reader sends the last write's cookie, and does not request a deleted row
   assert.equal(sent(load.read()), 'GET /api/property?start=0&limit=1');
 });
 
-test('a contender sends a write up to three times with the same key if it gets no response', () => {
+test('a client that writes contended rows sends a write up to three times with the same idempotency key if it gets no response', () => {
   const { load } = workload();
   const write = load.contend('contender-0');
   for (const isRepeated of [true, true, false]) {

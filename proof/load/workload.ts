@@ -20,7 +20,7 @@ interface Row {
   etag: string | null;
 }
 
-/** Per-client state, which only contenders use. */
+/** Per-client state. Only contenders, the clients that compete to write the same rows, use it. */
 interface Memory {
   /** The client's last write that got a response, to be repeated with the same idempotency key. */
   completed: Move | null;

@@ -93,7 +93,8 @@ export class Contention {
   }
 
   /**
-   * Inserts rows in a loop. Workers 0 and 1 use transactions, and all compete for every fourth tag.
+   * Inserts rows in a loop. Workers 0 and 1 always use explicit transactions. In the `tag` table,
+   * every fourth insert uses the same unique name in all workers, so that they conflict.
    */
   async #write(connection: Connection, table: Attempt['table'], worker: number): Promise<void> {
     const isTransaction = worker < 2 || table === 'transfer';
@@ -116,7 +117,10 @@ export class Contention {
     }
   }
 
-  /** If the waiter gets the lock before the holder sends COMMIT, they cannot both commit. */
+  /**
+   * Checks that a row lock stays exclusive across the fault: if `waiter` gets the lock before
+   * `holder` sends COMMIT, at most one of them may commit.
+   */
   async #compete(holder: Connection, waiter: Connection, lock: string): Promise<void> {
     const order: string[] = [];
     const outcomes = await Promise.all([

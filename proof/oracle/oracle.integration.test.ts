@@ -15,7 +15,7 @@ before(async () => {
 after(() => oracle.stop());
 
 for (const [index, mode] of MODES.entries())
-  test(`generated sessions get the results of a stock server: ${mode}`, async (t) => {
+  test(`generated SQL sessions get the same results through the gateway as on a stock MySQL server: ${mode}`, async (t) => {
     const plan = { seed: 1, round: index + 1, mode, sessions: 96, points: 6 };
     const round = await oracle.round(mode, await planRound(oracle.stock, plan));
     t.diagnostic(summary([round]));
@@ -27,7 +27,7 @@ for (const [index, mode] of MODES.entries())
     assert.ok(((await oracle.bed.recoveries())['replay'] ?? 0) > 0);
   });
 
-test('accepts only final table contents that are consistent with the reported error', async () => {
+test('after an interrupted multi-statement query, the oracle accepts only table contents consistent with the error that the client got', async () => {
   const one = 'INSERT INTO t VALUES (1)';
   const two = 'INSERT INTO t VALUES (2)';
   const file = `-- SCHEMA\nCREATE TABLE t (n INT)\n-- ROWS\n-- SESSION kill MULTI_STATEMENTS\n-- FAULT replicated\n${one}\n; ${two}`;
@@ -50,7 +50,7 @@ test('accepts only final table contents that are consistent with the reported er
   assert.equal(await findingAfter(aborted, one), 'silent');
 });
 
-test('accepts a rollback only if error 1213 reaches the client where it cannot be ignored', async () => {
+test('the oracle accepts an aborted transaction only if the deadlock error (1213) is returned for a statement whose errors the client cannot ignore', async () => {
   const one = 'INSERT INTO t VALUES (1)';
   const two = 'INSERT INTO t VALUES (2)';
   const deadlock: Response = [['error', '1213 #40001Rolled back']];

@@ -50,5 +50,8 @@ export interface ScriptedSession {
   readonly timing: Timing;
 }
 
-/** Each table has a block of IDs, so that a number in a response reveals its table. */
+/**
+ * The layout of test row IDs. Each test round and table has its own range, so that an ID in a
+ * response reveals its table.
+ */
 export const IDS = { perRound: 10_000, perTable: 1000, lastSeeded: 10 } as const;

@@ -53,8 +53,8 @@ interface Candidate {
 }
 
 /**
- * Runs all candidates across one fault.
- * @returns the candidates that fail in the same way as their original
+ * Runs reduced versions of failing sessions through one fault.
+ * @returns those that still fail in the same way as their original
  */
 async function stillFailing(
   oracle: Oracle,

@@ -15,7 +15,10 @@ export function formatStep(step: Step): string {
   ].join(' ');
 }
 
-/** The format is described in docs/internals/oracle.md. */
+/**
+ * Serializes a test session as a .sql file that the oracle can rerun. See docs/internals/oracle.md
+ * for the format.
+ */
 export function formatSession(
   { script, mode, at, timing }: ScriptedSession,
   comment: string,

@@ -10,14 +10,18 @@ import { Violation, type Rule } from './violation.ts';
 const COPIES = 1 + acknowledgments(N);
 /** The maximum time that an acknowledgment is in flight. */
 const ON_THE_WAY_MS = 200;
-/** The maximum time from fencing to the write of the epoch row. */
+/**
+ * The maximum time in a failover from fencing the members until the new primary records its epoch.
+ */
 const ROW_MS = 1000;
 
 const has = ({ disk }: ModelMember, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
 
 /**
- * Counts a transaction's copies as the durability mode defines them, ignoring the `except` bitmask.
+ * Counts the members whose copy of a transaction is sufficient under the `mysql.durability`
+ * setting.
+ * @param except a bitmask of members to leave out
  */
 const promisedCopies = ({ holders, receivers }: Transaction, except = 0): number =>
   countOf((holders | receivers) & ~except);
@@ -181,8 +185,8 @@ export class SafetyChecks implements Checks {
     const { members, addresses } = this.#world;
     const held = members.filter((one) => {
       const { disk } = one;
-      // A member that has just lost its disk may have been fenced and have promised before that. It
-      // counts, because it can no longer acknowledge writes.
+      // Count a member that has just lost its disk as fenced: the disk may have held the record of
+      // its fencing, and it can no longer acknowledge writes.
       if (this.#world.timeline.now - one.lostDiskAt < ROW_MS && one.mysqld === undefined)
         return true;
       return (
@@ -223,7 +227,8 @@ export class SafetyChecks implements Checks {
   letIn(member: ModelMember): void {
     const newest = this.#newestBeside(member);
     if (newest === undefined || member.mysqld?.superReadOnly !== true) return;
-    // Ignore epoch rows: one can be acknowledged although its writer stops before it opens.
+    // Ignore epoch rows (the records of promotions): a candidate can replicate one and then fail
+    // before it accepts writes, so a later primary may lack it.
     const strange = [...member.disk.content].find(
       (one) => one.kind !== 'epoch' && !has(newest, one),
     );

@@ -21,9 +21,9 @@ const BAR = 30;
 const SHOWN_EVERY = 50;
 
 interface SimulateOptions {
-  /** The number of schedules to run. Each is generated from its own seed. */
+  /** The number of random fault schedules to simulate. Each is generated from its own seed. */
   readonly seeds: number;
-  /** The first seed. */
+  /** The random seed of the first fault schedule. Each further schedule uses the next integer. */
   readonly seed: number;
   /** The number of worker threads. Defaults to one per CPU core. */
   readonly workers?: number;
@@ -69,7 +69,9 @@ export async function simulate({
   return 1;
 }
 
-/** Prints the history of a schedule. */
+/**
+ * Simulates a fault schedule, and prints its event log with a link that replays it in the browser.
+ */
 async function printHistory(scheduleOf: () => Schedule): Promise<void> {
   const text = await outside(() => {
     const schedule = scheduleOf();

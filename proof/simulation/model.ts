@@ -67,7 +67,10 @@ export interface ModelMember {
   applyMs: number;
   /** The MySQL version. */
   version: string;
-  /** Whether the member's supervisor supports rewinds. That of release 0.3.0 does not. */
+  /**
+   * Whether the member's supervisor can rewind a failed primary (drop its unreplicated
+   * transactions) instead of cloning it. False simulates holdfast 0.3.0.
+   */
   rewinds: boolean;
   /** Whether relay_log_recovery is ON, which discards the relay log at each start. */
   isForgetful: boolean;
@@ -87,7 +90,10 @@ export interface ModelMember {
    * delete its relay log. With skip_replica_start, the receiver stays stopped even after a restart.
    */
   readonly standsStill: boolean;
-  /** When the member last responded to the session that held its lock, by operator host. */
+  /**
+   * For each operator host, when this member last responded to that operator's lock-holding
+   * session.
+   */
   readonly respondedAt: Map<number, number>;
   /** Whether `host` can reach this member, or could within the last `withinMs`. */
   reachable(host: number, withinMs: number): boolean;
@@ -157,7 +163,7 @@ export interface Mysqld {
   readOnly: boolean;
   superReadOnly: boolean;
   offline: boolean;
-  /** rpl_semi_sync_source_enabled */
+  /** Whether commits wait for replica acknowledgments (rpl_semi_sync_source_enabled). */
   source: boolean;
   waitCount: number;
   trace: number;
@@ -232,9 +238,9 @@ export type Handler = (mysqld: Mysqld, session: ServerSession, statement: Statem
 export interface Replication {
   receiver: 'on' | 'connecting' | 'off';
   receiverError: ReceiverError;
-  /** rpl_semi_sync_replica_enabled */
+  /** Whether this replica acknowledges transactions (rpl_semi_sync_replica_enabled). */
   isSemiSync: boolean;
-  /** sync_relay_log */
+  /** The number of events between syncs of the relay log to disk (sync_relay_log). */
   syncPeriod: number;
   readonly durability: Durability;
   /** Since when the receiver has been waiting for the disk. */
@@ -245,7 +251,8 @@ export interface Replication {
    */
   stoppedWithBacklog: boolean;
   /**
-   * When the receiver was stopped. That is a fence's first step, and its next one may be delayed.
+   * When the replication receiver was stopped. This marks the start of fencing, whose later
+   * statements may arrive with a delay.
    */
   stoppedAt: number;
   /** The outgoing binary log streams, by replica index. */
@@ -289,7 +296,10 @@ export interface Stream {
   /** Whether the source's end of the connection is open. */
   sending: boolean;
   readonly connectedAt: number;
-  /** Negotiated at connect time. Later changes of rpl_semi_sync_replica_enabled have no effect. */
+  /**
+   * Whether this connection is semisynchronous. It is fixed at connect time, so later changes of
+   * rpl_semi_sync_replica_enabled have no effect.
+   */
   readonly isSemiSync: boolean;
   /** The GTIDs that the replica had when it connected. The source skips them. */
   readonly had: Gtids;
@@ -322,7 +332,10 @@ export interface Applier {
   /** How long the applier has been working on its current transaction. */
   readonly applyingMs: number | undefined;
   start(): void;
-  /** How long an incomplete transaction would delay a stop that begins now, ms. */
+  /**
+   * How many milliseconds stopping the applier now would be delayed by a partially received
+   * transaction.
+   */
   readonly stopDelayMs: number;
   /** Keeps the applier from starting another transaction before it is stopped. */
   beginNothing(): void;

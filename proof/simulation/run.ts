@@ -20,7 +20,10 @@ const EQUAL_MS = 150_000;
 const POLL_MS = 100;
 /** The interval at which the simulated administrator retries `--accept-loss`. */
 const ACCEPT_LOSS_RETRY_MS = 5000;
-/** A failover that has not happened this long after the last fault counts as refused. */
+/**
+ * If writes have not resumed this long after the last fault, the operator is assumed to be refusing
+ * a failover until an administrator acts.
+ */
 const REFUSED_MS = 20_000;
 /** The minimum simulated duration of a run. */
 const LEAST_MS = 30_000;
@@ -154,8 +157,8 @@ export class Simulation {
       );
     history?.note('fault', 'all faults have ended');
     this.#faults.heal();
-    // A wiped member may have no donor of its MySQL series, so finish the upgrade first. In all
-    // other cases, writes must resume with mixed versions.
+    // If disks were lost, bring all members to one MySQL version first, because CLONE needs a donor
+    // of the same release series. Otherwise, writes must resume with mixed versions.
     if (this.#losesDisks) this.#finishUpgrade();
     const healed = timeline.now;
     this.#until(
@@ -238,7 +241,8 @@ export class Simulation {
     // Detects an old primary that resumed after all members with newer data lost their disks.
     const isOld = ({ content, row }: Disk): boolean =>
       (row?.epoch ?? 0) < checks.newestWritten || checks.kept.some((one) => !content.has(one));
-    // An errant member cannot be elected, so it counts only if its epoch row's writer has its data.
+    // A member with errant transactions cannot be elected, so it counts toward the quorum only if
+    // the primary named in its epoch row still has its data.
     const hasPromised = ({ promise, uuid, row }: Disk): boolean =>
       isSameLineage(promise?.user ?? '', uuid) ||
       (promise?.user === errantPromiserOf(uuid) &&

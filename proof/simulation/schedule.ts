@@ -64,7 +64,10 @@ export type FaultKind =
   | 'reset-gtids'
   /** An acknowledgment arrives for a binary log position from before a `reset-gtids`. */
   | 'stale-ack'
-  /** `holdfast data keep` and `holdfast data discard`. */
+  /**
+   * An administrator keeps or discards rows written without binary logging (`holdfast data keep` or
+   * `discard`).
+   */
   | 'keep-data'
   | 'discard-data';
 
@@ -113,17 +116,20 @@ export interface Schedule {
   readonly forgetful?: 0 | 1 | 2;
   /** Members that run MySQL 8.4 until the faults are over, as during an upgrade. */
   readonly older?: readonly number[];
-  /** Every connection from a replica to a primary ends in the middle of a transaction. */
+  /** If set, a replica's connection to the primary always breaks in the middle of a transaction. */
   readonly incomplete?: boolean;
-  /** Default: synced. With `to-`, members begin in the other mode, and change when they restart. */
+  /**
+   * The `mysql.durability` setting, by default `synced`. With `to-`, members start in the opposite
+   * mode, and switch to the named one when they restart.
+   */
   readonly durability?: 'received' | 'to-received' | 'to-synced';
   /** The maximum allowed time without an acknowledged write. */
   readonly gapMs?: number;
   /** The maximum allowed number of failovers. */
   readonly failovers?: number;
   /**
-   * `unsupported`: members cannot rewind, as in release 0.3.0. `required`: any re-seed fails the
-   * run.
+   * How a failed primary rejoins. `unsupported`: it cannot rewind its binary log, as in holdfast
+   * 0.3.0. `required`: it must rewind, and any CLONE fails the run.
    */
   readonly rewind?: 'unsupported' | 'required';
 }

@@ -15,7 +15,10 @@ import {
 const FIRST_MS = 2500;
 const LAST_MS = 20_000;
 
-/** A scenario's `gapMs` below this depends on its exact timing, so variations do not enforce it. */
+/**
+ * Random variations of a scenario keep its limit on write downtime (`gapMs`) only if it is at least
+ * this long, because tighter limits depend on exact timing.
+ */
 const LONG_GAP_MS = 10_000;
 
 /** The share of schedules that are variations of a scripted scenario. */
@@ -89,13 +92,15 @@ const NEAR_DURABILITY = 0.15;
  * The scenarios that random schedules vary. Those that cannot recover automatically are excluded.
  */
 const PATTERNS = SCENARIOS
-  // Bypass scenarios need a well-timed administrator action, which another fault would disrupt.
+  // Exclude scenarios in which root bypasses replication: they need a well-timed administrator
+  // action, which another fault would disrupt.
   .filter((scenario) => scenario.ends !== 'refused' && !BYPASSES.includes(scenario))
   .filter((scenario) => !RESEEDS.includes(scenario) && !DURABILITY.includes(scenario))
   .map(({ schedule }) => schedule)
-  // The limits in `busy` scenarios hold only with their exact timing.
+  // Exclude scenarios with a busy primary, whose pass criteria hold only with their exact timing.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'busy'))
-  // A stale acknowledgment allows unreplicated commits, which other timings could lose.
+  // Exclude scenarios with a stale acknowledgment: it lets commits succeed unreplicated, so another
+  // timing could lose them.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
 
 /** Generates the schedules for `count` consecutive seeds. */
@@ -120,7 +125,8 @@ function syncedSchedule(seed: number): Schedule {
   const schedule = random.chance(NEAR)
     ? near(random.pick(PATTERNS), seed, random)
     : anySchedule(seed, random);
-  // The variations below could delay writes beyond the scenario's `gapMs`.
+  // Leave a schedule with a limit on write downtime (`gapMs`) as it is, because the variations
+  // below could exceed that limit.
   if (schedule.gapMs !== undefined) return schedule;
   return {
     ...schedule,

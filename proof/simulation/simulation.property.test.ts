@@ -13,7 +13,7 @@ const first = Number(process.env['SIMULATION_SEED'] ?? 795_380_608);
 const count = Number(process.env['SIMULATION_SEEDS'] ?? 2000);
 
 test(
-  `the schedules of seeds ${first} to ${first + count - 1} violate no invariant`,
+  `the simulated cluster violates no invariant under the random faults of seeds ${first} to ${first + count - 1}`,
   { timeout: 180_000 },
   async () => {
     const { done, simulatedMs, violations } = await runAll(seededSchedules(first, count));
@@ -39,8 +39,9 @@ const REPAIRED_AT_ONCE: readonly Fault[] = [
   fault(7313, 'lose-disk', 2, 59),
 ];
 
-test('a repair waits until the promotion has made the member a follower', async () => {
-  // Seeds in which a repair and a promotion overlap.
+test('the operator delays the repair of an old primary until a concurrent promotion has made it a replica of the new one', async () => {
+  // Pairs of [seed, pause between writes in ms] with which the old primary's repair overlaps the
+  // promotion.
   const times = [
     [79, 310],
     [1827, 290],

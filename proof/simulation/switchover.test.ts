@@ -48,12 +48,12 @@ for (const [what, kind, forMs] of [
   });
 }
 
-test('a switchover waits for a primary whose last poll is late', async () => {
+test('a switchover succeeds if it is requested while the primary is briefly not responding to status polls', async () => {
   const { writable } = await switchover('mysql-2', fault(REQUEST_AT - 620, 'freeze', 0, 700));
   assert.deepEqual(writable, ['mysql-2']);
 });
 
-test('a switchover that leaves no primary is not reported as a success', async () => {
+test('a switchover reports a timeout if both replicas die during it and no primary is left', async () => {
   const kills = ([1, 2] as const).map((member) =>
     at(REQUEST_AT, ['after', 'offline_mode = ON'], ['kill', member, 100_000]),
   );
@@ -73,7 +73,7 @@ test('a switchover without a primary is refused', async () => {
   assert.equal(response, 'NO_PRIMARY');
 });
 
-test('unlogged data on the primary prevents a switchover, even if its poll is late', async () => {
+test('a switchover is refused if the primary has rows written without binary logging, even while it is briefly unresponsive', async () => {
   const unlogged = fault(2500, 'unlogged-write', 0, 1);
   const refused = await switchover('mysql-2', unlogged);
   assert.deepEqual(refused.writable, ['mysql-0']);

@@ -10,7 +10,7 @@ const COUNT = Number(process.env['SIMULATION_SEEDS'] ?? 200);
 
 for (const older of [[0, 1], [0]]) {
   test(
-    `no invariant is violated with MySQL 8.4 on ${older.length} of 3 members`,
+    `random faults violate no invariant mid-upgrade, with ${older.length} of 3 members on MySQL 8.4 and the rest on 9.7`,
     { timeout: 900_000 },
     async () => {
       const schedules = [...seededSchedules(1, COUNT)].map((schedule) => ({ ...schedule, older }));
@@ -39,14 +39,14 @@ const ONLY_THE_LAST_HAS_ALL: readonly Fault[] = [
   { at: 4900, kind: 'kill', target: 0, operator: 0, forMs: 8000 },
 ];
 
-test("a failover stays on the primary's MySQL series, even if another member is further ahead", async () => {
+test("with mixed MySQL versions, a failover promotes a replica of the old primary's release series, even if the other replica has more transactions", async () => {
   assert.deepEqual(await primaries([], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-2']);
   assert.deepEqual(await primaries([0, 1], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
   assert.deepEqual(await primaries([2], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
 });
 
 test(
-  'the simulation detects a CLONE between different MySQL series',
+  'the simulation reports a violation if the operator is mutated to clone between MySQL 8.4 and 9.7',
   { timeout: 900_000 },
   async () => {
     const edit = {

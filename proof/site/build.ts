@@ -15,8 +15,8 @@ const ROOT = join(import.meta.dirname, '../..');
 const IN_BROWSER = './proof/site/browser/node.ts';
 
 /**
- * In a worker named "unfenced", the operator skips its fence. The checks of its steps are skipped
- * too, so that the simulation continues until a write is lost.
+ * Source edits for the demo of a failover without fencing. In a web worker named "unfenced", they
+ * skip fencing and the two invariant checks that would stop the simulation before a write is lost.
  */
 const OPTIONAL_FENCE: readonly Edit[] = [
   { file: 'operator/act/fence.ts', find: 'await control.fence(member.status)' },

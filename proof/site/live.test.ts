@@ -42,14 +42,15 @@ test('a member that the user kills stays down until the user restarts it', async
 
 for (const fault of ['freeze', 'cut'] as const) {
   for (const part of ['mysql-0', 'operator', 'clients']) {
-    test(`${fault} of ${part} lasts until the user recovers it`, async () => {
+    test(`in the demo simulation, a ${fault} fault on ${part} lasts until the user recovers that component`, async () => {
       const live = await liveAt(CALM, 5000);
       await live.obey({ do: fault, part });
       await live.go(12_000);
       const state = { freeze: 'frozen', cut: 'cut' }[fault];
       assert.equal(worldOf(live).parts.get(part)?.state, state);
       await live.obey({ do: 'back', part });
-      // A re-seed restarts mysqld twice, and each simulated shutdown may take seconds.
+      // Allow plenty of time: recovery by CLONE restarts mysqld twice, and each simulated shutdown
+      // may take seconds.
       await live.go(35_000);
       const world = worldOf(live);
       assert.equal(world.parts.get(part)?.state, 'up');
@@ -58,7 +59,7 @@ for (const fault of ['freeze', 'cut'] as const) {
   }
 }
 
-test('refuses an invalid command without recording it', async () => {
+test('the demo simulation refuses an impossible fault, such as freezing a dead member, and does not record it for replay', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-1' });
   assert.equal(await live.obey({ do: 'freeze', part: 'mysql-1' }), 'mysql-1 is not running.');
@@ -78,7 +79,7 @@ test('with two members down, no write is acknowledged and none is lost', async (
   assert.deepEqual([verdict?.acknowledged, verdict?.lost], [before, 0]);
 });
 
-test('seeking back and forward, or opening a link, reproduces the same history', async () => {
+test('seeking back and forward in the demo simulation, or opening a shared link to it, reproduces the same events', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'freeze', part: 'mysql-0' });
   await live.go(9000);
@@ -98,7 +99,7 @@ test('seeking back and forward, or opening a link, reproduces the same history',
   assert.throws(() => startOf(linkOf(live.start).slice(0, -20)), /link is invalid/);
 });
 
-test('an action after seeking back discards the later actions', async () => {
+test('injecting a fault after seeking back in time discards the faults that the user had injected at later times', async () => {
   const live = await liveAt(CALM, 8000);
   await live.obey({ do: 'kill', part: 'mysql-0' });
   await live.go(10_000);
@@ -109,7 +110,7 @@ test('an action after seeking back discards the later actions', async () => {
   assert.equal(worldOf(live).parts.get('mysql-0')?.role, 'primary');
 });
 
-test('stepping moves to the next or previous event', async () => {
+test('stepping forward or back moves the demo simulation to its next or previous event', async () => {
   const live = await liveAt(CALM, 5000);
   await live.obey({ do: 'kill', part: 'mysql-0' });
   const seen = [live.now];
@@ -132,7 +133,8 @@ for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   test(`the narration of scenario ${name} appears in order and matches the simulation`, async () => {
     const live = new Live({ schedule, actions: [], at: 0, story: name }, turn);
     const world = new World();
-    // Fencing cannot be disabled here, so site.integration.test.ts covers the unfenced ending.
+    // Skip the last sentence of the no-fencing scenario: only the browser build can disable
+    // fencing, so site.integration.test.ts covers it.
     const count = isUnfenced === true ? sentences.length - 1 : sentences.length;
     for (let told = 0; told < count; told += 1) {
       await live.go(30_000);
@@ -148,7 +150,7 @@ for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   });
 }
 
-test("opens links from 0.2.0, whose actions are in a field named 'deeds'", () => {
+test("decodes demo links from holdfast 0.2.0, which store the user's actions in a field named 'deeds'", () => {
   const deeds = [{ at: 7000, do: 'kill', part: 'mysql-1' }];
   const start = startOf(`#${btoa(JSON.stringify({ schedule: CALM.schedule, deeds, at: 0 }))}`);
   assert.deepEqual(start?.actions, [{ at: 7000, do: 'kill', part: 'mysql-1' }]);

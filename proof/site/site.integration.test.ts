@@ -86,7 +86,7 @@ test('another member takes over when the user kills the primary', OPTIONS, async
   await page.click('#mysql-0');
   await page.click('#actions [data-do=kill]');
   await page.waitForSelector('#mysql-0[data-state=dead]');
-  // The slow motion may be over already.
+  // Ignore a failed click: the button disappears when the failover's slow-motion playback ends.
   await page
     .click('#explanation button:has-text("Back to live")', { timeout: 5000 })
     .catch(() => undefined);
@@ -96,30 +96,34 @@ test('another member takes over when the user kills the primary', OPTIONS, async
   await page.waitForSelector('#mysql-0[data-state=up][data-role=replica]');
 });
 
-test('the user can step through time, and a link restores the same position', OPTIONS, async () => {
-  await page.goto(url);
-  await titled('Go on, break it');
-  await page.click('[data-time=pause]');
-  await page.waitForSelector('#pause-button:has-text("Continue")');
-  const moments: string[] = [];
-  for (const way of ['back', 'back', 'on']) {
-    const before = await textOf('moment');
-    await page.click(`[data-time=${way}]`);
-    await page.waitForFunction(`document.getElementById('moment').textContent !== '${before}'`);
-    moments.push(await textOf('moment'));
-  }
-  assert.ok(Number.parseFloat(moments[1] ?? '') < Number.parseFloat(moments[0] ?? ''));
-  assert.equal(moments[2], moments[0]);
-  await titled('Back at');
-  await page.click('[data-time=link]');
-  await page.waitForFunction('location.hash.length > 100');
-  const other = await newPage();
-  await other.goto(page.url());
-  await other.waitForSelector(`#moment:has-text("${moments[2]}")`);
-  assert.equal(await textOf('line', other), await textOf('line'));
-  assert.equal(await textOf('lost-of', other), await textOf('lost-of'));
-  await other.close();
-});
+test(
+  'the user can step through simulated time, and a copied link reopens the demo at the same moment',
+  OPTIONS,
+  async () => {
+    await page.goto(url);
+    await titled('Go on, break it');
+    await page.click('[data-time=pause]');
+    await page.waitForSelector('#pause-button:has-text("Continue")');
+    const moments: string[] = [];
+    for (const way of ['back', 'back', 'on']) {
+      const before = await textOf('moment');
+      await page.click(`[data-time=${way}]`);
+      await page.waitForFunction(`document.getElementById('moment').textContent !== '${before}'`);
+      moments.push(await textOf('moment'));
+    }
+    assert.ok(Number.parseFloat(moments[1] ?? '') < Number.parseFloat(moments[0] ?? ''));
+    assert.equal(moments[2], moments[0]);
+    await titled('Back at');
+    await page.click('[data-time=link]');
+    await page.waitForFunction('location.hash.length > 100');
+    const other = await newPage();
+    await other.goto(page.url());
+    await other.waitForSelector(`#moment:has-text("${moments[2]}")`);
+    assert.equal(await textOf('line', other), await textOf('line'));
+    assert.equal(await textOf('lost-of', other), await textOf('lost-of'));
+    await other.close();
+  },
+);
 
 test('the site reports a lost acknowledged write when fencing is disabled', OPTIONS, async () => {
   await page.goto(url);
@@ -157,27 +161,32 @@ test('the site is usable by keyboard, on a phone and in dark mode', OPTIONS, asy
   }
 });
 
-test('100 seeds give the same histories in Node and in Chromium', OPTIONS, async () => {
-  // By 12 s, most faults have started, and the final healing phase has not.
-  const seeds = 100;
-  const until = 12_000;
-  const one = await newPage();
-  await one.addScriptTag({ content: await bundle('proof/site/browser/testing/histories.ts') });
-  const there = one.evaluate<readonly string[]>(`historiesOf(${seeds}, ${until})`);
-  const here: string[] = [];
-  for (let seed = 1; seed <= seeds; seed += 1) {
-    const lines: string[] = [];
-    await outside(() =>
-      run(seededSchedule(seed), (at, who, what) => {
-        if (at <= until) lines.push(`${at} ${who}: ${what}`);
-      }),
-    );
-    assert.ok(lines.length > 30);
-    here.push(lines.join('\n'));
-  }
-  for (const [index, history] of (await there).entries()) {
-    assert.equal(history, here[index], `seed ${index + 1}`);
-  }
-  assert.equal((await there).length, seeds);
-  await one.close();
-});
+test(
+  'the simulation produces identical event logs in Node.js and Chromium for 100 seeds',
+  OPTIONS,
+  async () => {
+    // Compare the first 12 simulated seconds: most faults have started by then, and the final
+    // recovery phase, which the browser does not run, has not.
+    const seeds = 100;
+    const until = 12_000;
+    const one = await newPage();
+    await one.addScriptTag({ content: await bundle('proof/site/browser/testing/histories.ts') });
+    const there = one.evaluate<readonly string[]>(`historiesOf(${seeds}, ${until})`);
+    const here: string[] = [];
+    for (let seed = 1; seed <= seeds; seed += 1) {
+      const lines: string[] = [];
+      await outside(() =>
+        run(seededSchedule(seed), (at, who, what) => {
+          if (at <= until) lines.push(`${at} ${who}: ${what}`);
+        }),
+      );
+      assert.ok(lines.length > 30);
+      here.push(lines.join('\n'));
+    }
+    for (const [index, history] of (await there).entries()) {
+      assert.equal(history, here[index], `seed ${index + 1}`);
+    }
+    assert.equal((await there).length, seeds);
+    await one.close();
+  },
+);

@@ -30,7 +30,7 @@ export const CALM: Start = {
     load: { writers: 6, pauseMs: 100, readers: 20 },
   },
   actions: [],
-  // The members have started by this time.
+  // Begin playback at 5 s, when the simulated members have finished starting.
   at: 5000,
 };
 
@@ -52,7 +52,7 @@ export const linkOf = (start: Start): string =>
 export function startOf(link: string): Start | undefined {
   if (link.length < 2) return undefined;
   try {
-    // Links of 0.2.0 call the actions `deeds`.
+    // Also accept links created by holdfast 0.2.0, in which the `actions` field is named `deeds`.
     const { deeds, ...start } = JSON.parse(atob(link.slice(1))) as Start & {
       readonly deeds?: Start['actions'];
     };

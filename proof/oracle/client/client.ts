@@ -53,7 +53,10 @@ export class Client {
     return client;
   }
 
-  /** If the connection ends, the response's last field is `closed` or `protocol error`. */
+  /**
+   * Sends one command and decodes its response. If the connection ends, the response's last field
+   * is `closed` or `protocol error`.
+   */
   async run(step: Step): Promise<Response> {
     if (this.#wire.isClosed) return [['closed', 'idle']];
     const reader = new ResponseReader(this.#wire, !this.capabilities.includes('DEPRECATE_EOF'));

@@ -13,7 +13,10 @@ const CAPABILITIES = {
 export type Capability = keyof typeof CAPABILITIES;
 export const CAPABILITY_NAMES = Object.keys(CAPABILITIES) as readonly Capability[];
 
-/** LONG_PASSWORD, LONG_FLAG, CONNECT_WITH_DB, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, PLUGIN_AUTH */
+/**
+ * The MySQL capability flags that this client always sends: LONG_PASSWORD, LONG_FLAG,
+ * CONNECT_WITH_DB, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION and PLUGIN_AUTH.
+ */
 const REQUIRED = 0x8_a20d;
 const UTF8MB4 = 255;
 export const PASSWORD = 'oracle-password';

@@ -56,7 +56,8 @@ const OBJECTS = {
     const row = event === 'DELETE' ? 'OLD' : 'NEW';
     const body = write(random, names, `${row}.k`, time === 'AFTER' ? `${row}.id` : 'NULL');
     const extra = random.pick([
-      // A trigger keeps the types that its variables had in the first session that ran it.
+      // Cast explicitly, because a trigger keeps the types that its user variables had in the first
+      // session that ran it.
       'SET @c = CAST(COALESCE(@c, 0) AS SIGNED) + 1; SET @a = CAST(@c AS SIGNED)',
       `SELECT ${row}.${names.column} INTO @b`,
       `IF ${row}.k = 'e' AND ${row === 'NEW'} THEN SIGNAL SQLSTATE '45000'; END IF`,

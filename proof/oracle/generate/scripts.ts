@@ -25,7 +25,10 @@ const prepared =
     return [{ kind: 'prepare', name, sql: sentences.sql(template) }, ...executions, ...close];
   };
 
-/** Sends the queries of a feature in the binary protocol, and prepares them all in advance. */
+/**
+ * Converts text queries to prepared statements (the binary protocol), which are all prepared before
+ * the first one runs.
+ */
 function binary(sentences: Sentences, steps: readonly Step[]): readonly Step[] {
   const preparations: Step[] = [];
   const executions = steps.map((step): Step => {
@@ -182,7 +185,10 @@ function block(
   return [...sentences.steps(begin), ...body, ...sentences.steps('<end>')];
 }
 
-/** Whether a plain script contains a statement that the gateway is not guaranteed to recover. */
+/**
+ * Whether the steps include an exception to the gateway's failover guarantee: CREATE TABLE ...
+ * SELECT, or UPDATE ... LIMIT under READ COMMITTED.
+ */
 function hasException(steps: readonly Step[]): boolean {
   const has = (pattern: RegExp): boolean =>
     steps.some((step) => step.kind === 'query' && pattern.test(step.statements.join()));
@@ -212,7 +218,8 @@ export function generateScript(
   while (random.chance(0.35)) {
     const kind = random.pick(['ping', 'ping', 'reset', isPlain ? 'ping' : 'use'] as const);
     const at = random.whole(1, steps.length);
-    // FOUND_ROWS() is defined only after a SELECT of the same session.
+    // Do not add a connection reset to a script that calls FOUND_ROWS(), whose result would then be
+    // undefined.
     const isUndefined = kind === 'reset' && /FOUND_ROWS\(\)/i.test(JSON.stringify(steps));
     if (!isUndefined) steps.splice(at, 0, { kind });
   }

@@ -41,7 +41,10 @@ function riskOf({ schema }: Script, sql: string, isAutocommit: boolean): Risk {
   return WRITING_FUNCTION.test(schema.join('\n')) ? 'write' : 'read';
 }
 
-/** @param earlier the responses before this command */
+/**
+ * Classifies how a command can end a transaction (see `RISKS`).
+ * @param earlier the responses before this command, which show whether autocommit is on
+ */
 export function riskOfStep(script: Script, step: Step, earlier: readonly Response[]): Risk {
   if (step.kind === 'reset') return 'rollback';
   const texts = textsOf(script, step);
@@ -79,7 +82,8 @@ export function unwittingWrite(outcomes: readonly Outcome[]): number {
 }
 
 /**
- * Finds an error 1213 that recurs after the abort was reported to a write or ended by a rollback.
+ * Finds a deadlock error (1213) that the gateway repeats although the aborted transaction is over:
+ * a write already got the error, or the client rolled back.
  * @returns its index, or -1
  */
 export function repeatedAbort(outcomes: readonly Outcome[]): number {

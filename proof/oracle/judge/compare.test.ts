@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Comparison } from './compare.ts';
 
-/** The stock server has allocated 10012 without committing it. */
+/**
+ * A fixture in which the reference MySQL server allocated the AUTO_INCREMENT ID 10012 but never
+ * committed it.
+ */
 const comparison = () =>
   new Comparison([
     ['table rows', '`t` [10011,"d"]'],
@@ -13,7 +16,7 @@ const comparison = () =>
 const accepts = (one: Comparison, stock: number, gateway: number, isAfterFault = true) =>
   !one.difference([['insert ID', `${stock}`]], [['insert ID', `${gateway}`]], isAfterFault);
 
-test("an ID may be lower than the stock server's only after a fault, and only by the uncommitted IDs", () => {
+test("an AUTO_INCREMENT ID from the gateway may be lower than stock MySQL's only after a failover, by at most the number of uncommitted IDs", () => {
   assert.equal(accepts(comparison(), 10013, 10012), true);
   assert.equal(accepts(comparison(), 10013, 10012, false), false);
   assert.equal(accepts(comparison(), 10013, 10011), false);
@@ -21,7 +24,7 @@ test("an ID may be lower than the stock server's only after a fault, and only by
   assert.equal(accepts(comparison(), 10012, 10011), false);
 });
 
-test('an ID that the client has seen cannot change', () => {
+test('an AUTO_INCREMENT ID that the client saw before a failover must be the same after it', () => {
   const one = comparison();
   assert.equal(accepts(one, 10013, 10013, false), true);
   assert.equal(accepts(one, 10013, 10012), false);

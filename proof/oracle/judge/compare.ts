@@ -12,7 +12,10 @@ const FIELDS_WITH_IDS = new Set(['row', 'insert ID', 'error', 'table rows']);
 const lastSeeded = (id: number): number => id - (id % IDS.perTable) + IDS.lastSeeded;
 const NOTHING: Field = ['nothing', ''];
 
-/** The IDs that AUTO_INCREMENT tables hold. Row `a` is seeded with an ID of another table. */
+/**
+ * Returns the IDs stored in AUTO_INCREMENT tables. Skips the initial row with key `a`, whose ID is
+ * taken from another table's range.
+ */
 function storedIds(tables: Response): ReadonlySet<number> {
   const rows = tables.flatMap(([, value]) => {
     const [, table, id] = /^(`.*?`) \[(\d+),(?!"a")/.exec(value) ?? [];

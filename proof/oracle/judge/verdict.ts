@@ -69,7 +69,10 @@ const withoutCounts = (response: Response): Response =>
     { 'affected rows': '0', warnings: '0', info: '' }[name] ?? value,
   ]);
 
-/** On the read port, each open transaction (flag 0x1) is read-only (flag 0x2000). */
+/**
+ * Adds the read-only status flag (0x2000) wherever a transaction is open (0x1), which is the
+ * response expected from the gateway's read-only port.
+ */
 const asReadOnly = (response: Response): Response =>
   response.map(([name, value]): Field => {
     const isOpen = name === 'status' && Number(value) % 2 === 1;

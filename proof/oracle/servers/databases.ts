@@ -56,7 +56,10 @@ export async function readTables(root: Connection, database: string): Promise<re
   }));
 }
 
-/** Lends a database to each session. DDL is the main cost of a run, so databases are reused. */
+/**
+ * A pool that gives each test session its own database. Databases are reused, because DDL is the
+ * main cost of a run.
+ */
 export class Databases {
   readonly #families = new Map<string, Family>();
   #names = 0;
@@ -95,7 +98,10 @@ export class Databases {
     lent.idBase = script.idBase ?? Infinity;
   }
 
-  /** @returns the rows and the definitions of all tables */
+  /**
+   * Returns a session's database to the pool, or drops it if it cannot be reused.
+   * @returns the final rows and definitions of all its tables
+   */
   async release(root: Connection, lent: Database): Promise<Response> {
     const tables = await readTables(root, lent.database);
     const { initial = [], free } = lent.family;

@@ -9,7 +9,8 @@ import { asRoot } from './cluster.ts';
 import { select } from './databases.ts';
 
 /**
- * Makes the sessions with this timing send their next command.
+ * Sends the next command of every session whose command the fault should interrupt at this stage,
+ * such as `unreplicated`.
  * @returns the number of those sessions
  */
 export type Send = (timing: Timing) => number;
@@ -67,7 +68,10 @@ export async function kill(bed: GatewayBed, send: Send): Promise<void> {
   bed.cluster.down.delete(primary.name);
 }
 
-/** A switchover cannot be paused, so commands race with its start, its drain and its fence. */
+/**
+ * Runs a switchover while sessions send commands. It cannot be paused at exact points, so commands
+ * are sent at its start, 500 ms later, and when the old primary loses its role.
+ */
 export async function switchover(bed: GatewayBed, send: Send): Promise<void> {
   const { name } = await bed.primary();
   const timers: NodeJS.Timeout[] = [];

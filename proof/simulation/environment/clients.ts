@@ -136,7 +136,8 @@ export class Clients {
   }
 
   /**
-   * Reads a random replica if it follows the latest known primary. Data read must never be lost.
+   * Reads from a random replica if it follows the latest known primary. The invariant checks then
+   * require that the data read is never lost.
    */
   #read(): void {
     const { members, timeline, checks } = this.#world;

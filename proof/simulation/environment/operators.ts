@@ -132,7 +132,10 @@ export class OperatorHost {
     this.#world.timeline.after(0, () => void accept().catch(nothing), process);
   }
 
-  /** An administrator keeps the primary's unlogged data, or discards a replica's. */
+  /**
+   * Simulates an administrator's decision about rows written without binary logging: keep the
+   * primary's, or discard a replica's.
+   */
   decideOnData(order: typeof keep, member: string): void {
     const { context, loop, process } = this;
     if (context === undefined || loop === undefined) return;

@@ -6,7 +6,10 @@ import { REWIND_MUTANTS } from './rewind.ts';
 /** A code change that removes one of the operator's safety rules. The simulation must detect it. */
 interface Mutant {
   readonly name: string;
-  /** The scenario that is expected to catch this mutant. It runs before all others. */
+  /**
+   * The simulation scenario that is expected to fail once this safety rule is removed. It runs
+   * before all other scenarios.
+   */
   readonly scenario: string;
   /** The safety rule that this mutant removes. */
   readonly rule: string;

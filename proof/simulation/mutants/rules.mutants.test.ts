@@ -13,7 +13,10 @@ const ALONE = Number(process.env['MUTANT_SEEDS'] ?? 0);
 /** The seeds that vary each scenario's timing. */
 const TIMES = [1, 2, 3, 4, 5];
 
-/** Returns the scenarios' schedules with every timing, first with rewind and then without. */
+/**
+ * Returns each scenario's fault schedule with every timing seed: first as defined, then with
+ * rewinds disabled, so that a diverged old primary must be cloned.
+ */
 function variantsOf(scenarios: typeof SCENARIOS) {
   const timings = scenarios.flatMap(({ schedule }) =>
     [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),

@@ -19,7 +19,10 @@ const donorError = (message: string): Outcome => ({
   message: `Clone Donor Error: ${message}`,
 });
 
-/** Models the operator's trial CLONE into an invalid directory (verified on MySQL 9.7.4). */
+/**
+ * Models the CLONE into an invalid directory with which the operator tests a donor without deleting
+ * data. The errors were verified on MySQL 9.7.4.
+ */
 export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
   const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
   if (receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
@@ -47,8 +50,8 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
         'no clone across MySQL series',
         `${member.name} (${member.version}) is cloned from ${donor.name} (${donor.version})`,
       );
-    // Run the checks even if the donor is busy with another CLONE and refuses. With different
-    // timing, that CLONE could have failed, and this one would have proceeded.
+    // Check the safety invariants even if the donor is about to refuse because another CLONE is
+    // running. With different timing, this CLONE would have proceeded.
     world.checks.wiped(member);
     checkUnloggedStays(member);
     checkRoom(member);

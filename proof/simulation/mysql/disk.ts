@@ -140,6 +140,9 @@ export function lateWrite({ content }: Disk): Transaction | undefined {
   return undefined;
 }
 
-/** The epoch that a member has promised, or 0 if it has no promise. */
+/**
+ * The epoch (promotion number) that this member has durably promised to honor, or 0 if it has
+ * recorded none.
+ */
 export const promisedBy = ({ promise }: Disk): number =>
   Number(/^epoch-(\d+)/.exec(promise?.host ?? '')?.[1] ?? 0);

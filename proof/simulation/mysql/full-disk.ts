@@ -6,7 +6,10 @@ export const fullDisks = new WeakMap<ModelMember, number>();
 
 export const TABLE_FULL = 'The table is full';
 
-/** A grace period, because a disk can fill up between the operator's check and its CLONE. */
+/**
+ * A CLONE onto a disk that has been full for less than this is not a violation, because the disk
+ * may have filled after the operator checked it.
+ */
 const NOTICED_MS = 1000;
 
 /**

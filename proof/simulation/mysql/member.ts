@@ -149,8 +149,8 @@ export class SimulatedMember implements ModelMember {
     );
     this.mysqld = undefined;
     this.#isTorn ||= mysqld.receivesCopy !== undefined;
-    // Crash recovery removes an incomplete transaction, but a clean shutdown keeps it (verified on
-    // MySQL 9.7.4).
+    // Crash recovery removes a partially received transaction from the relay log, but a clean
+    // shutdown keeps it (verified on MySQL 9.7.4).
     if (!mysqld.stopping) this.disk.endsIncomplete = false;
     this.disk.awaitsRecovery = !mysqld.stopping;
     this.downSince = this.world.timeline.now;

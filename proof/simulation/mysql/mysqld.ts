@@ -104,7 +104,10 @@ export class SimulatedMysqld implements Mysqld {
       );
   }
 
-  /** Enforces wait_timeout. It is modeled only for the lock holder, where it releases the lock. */
+  /**
+   * Closes an idle session after wait_timeout. This is modeled only for the session that holds the
+   * operator's lock, because closing it releases that lock.
+   */
   #watchIdle(session: ServerSession): void {
     if (this.#watched === session) return;
     this.#watched = session;
@@ -198,8 +201,8 @@ export class SimulatedMysqld implements Mysqld {
       // statement fails, so the client does not treat that commit as acknowledged.
       const reachesClient =
         first.session?.alive === true && !first.session.killed && !this.stopping;
-      // Only client commits are checked here. The operator trusts its epoch row only while it holds
-      // the lock, so that row is checked when the member opens.
+      // Check the durability invariants only for client commits. The operator's own commit, the
+      // epoch row, is checked later, when the member starts to accept writes.
       if (first.session?.user === USERS.service && reachesClient && !this.hasStaleAck)
         this.world.checks.acknowledged(this.member, first);
       first.finished('committed');

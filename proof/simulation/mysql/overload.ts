@@ -36,7 +36,10 @@ function starve({ members, timeline }: World): void {
   }
 }
 
-/** Runs work that needs the disk, and a lock that all sessions contend for. */
+/**
+ * Runs `work` once the simulated disk accepts writes. Under overload, it first waits in a queue
+ * that models lock contention.
+ */
 export function whenAdmitted(mysqld: Mysqld, work: () => void): void {
   const { world, member, process } = mysqld;
   if (loadOn(mysqld) !== 'overload') return member.whenDisk(work);

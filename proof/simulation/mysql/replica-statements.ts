@@ -2,9 +2,15 @@ import { EPOCH_CHANNEL, FENCED_HOST } from '../../../common/names.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import { OK, type Done, type Outcome } from './protocol.ts';
 
-/** A member that was reachable this recently may have counted toward the quorum for a fence. */
+/**
+ * When checking that the operator had a quorum for fencing, a member counts if it was reachable
+ * this recently.
+ */
 const LATELY_MS = 3000;
-/** A fence that was delayed by more than this was based on an older poll, and is not checked. */
+/**
+ * A fencing statement that is delayed by more than this skips the quorum check, because
+ * reachability may have changed since the operator sent it.
+ */
 const LATE_MS = 1000;
 const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
   errno: 3021,

@@ -87,7 +87,8 @@ export class SimulatedReplication implements Replication {
     const host = member.disk.source?.host ?? '';
     const source = member.world.addresses.findIndex(({ host: name }) => name === host);
     const target = member.world.members[source];
-    // A fenced member's source is a placeholder host that does not exist.
+    // A fenced member's source is a placeholder host that does not exist, so its receiver never
+    // connects.
     if (target === undefined) return;
     this.#retry = this.#world.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
     const [up, down]: [Way, Way] = [

@@ -3,15 +3,18 @@ import { Violation } from '../violation.ts';
 import { OK } from './protocol.ts';
 import { describe, type Transaction } from './transaction.ts';
 
-/* The model of servers/mysql/rewind.sh. The operator's side is the real code. */
+/*
+ * Simulates servers/mysql/rewind.sh, which removes unreplicated transactions from a crashed
+ * primary's binary log. The real operator code decides where to truncate.
+ */
 
 const WAIT_MS = { order: 5000, outage: 1000, partition: 600_000 };
 const POLL_MS = 200;
 const STEP_MS = [1, 60] as const;
 const KILL_MS = [1, 1000] as const;
 /**
- * The number of transactions in the first request. It is lower than in the real script, so that the
- * operator has to request more.
+ * How many of its last transactions a member lists in its first rewind request to the operator. It
+ * is lower than in rewind.sh, to exercise the path on which the operator requests more.
  */
 const LISTED = 2;
 /** The simulated sizes of a transaction and of its GTID event in the binary log. */
@@ -66,14 +69,17 @@ function isLagging({ member, replication, superReadOnly, world }: Mysqld): boole
   return world.timeline.now - applying.loggedAt >= WAIT_MS.order;
 }
 
-/** One run of the script, before a start of mysqld. */
+/**
+ * One simulated run of rewind.sh, which truncates a crashed primary's binary log before mysqld
+ * restarts.
+ */
 export class Rewind {
   readonly #member: ModelMember;
   readonly #done: () => void;
   readonly #wasRequested: boolean;
   #isOver = false;
 
-  /** @param done called once, also after an interruption */
+  /** @param done called once when the rewind ends, even if it is interrupted */
   constructor(member: ModelMember, done: () => void) {
     this.#member = member;
     this.#done = done;
@@ -124,7 +130,10 @@ export class Rewind {
     this.#done();
   }
 
-  /** @returns the peers that respond */
+  /**
+   * Posts the rewind request on every reachable member, where the operator reads it.
+   * @returns the servers that received it
+   */
   #send(request: string): readonly Mysqld[] {
     const { world, index } = this.#member;
     const peers = world.members.flatMap((one) =>

@@ -116,7 +116,9 @@ const clients: Handler = ({ sessions }, _, { done }) => {
 };
 
 /**
- * Handles the query in `half-received.ts`. A transaction without row events has reached no worker.
+ * Handles the operator's query for a partially received transaction (`half-received.ts`). A
+ * simulated one never reaches an applier worker, so only the queueing and processing columns show
+ * it.
  */
 const leftOver: Handler = ({ member }, _, { sql, done }) => {
   const isSeen = member.disk.endsIncomplete && /(?:QUEUEING|PROCESSING)_TRANSACTION/.test(sql);
@@ -137,7 +139,10 @@ const flushRelayLog: Handler = ({ member }, _, { done }) => {
   done(OK);
 };
 
-/** A transaction counts as 1 MB, so that both short and long logs occur. */
+/**
+ * Models SHOW BINARY LOG STATUS. Each transaction counts as 1 MB, so that the operator sees both
+ * small and large binary logs.
+ */
 const binlogStatus = respond(({ member: { disk } }) => ({
   Position: (disk.log.length - disk.lastLogFrom) * 1e6,
 }));
@@ -161,18 +166,20 @@ const restart: Handler = (mysqld, _, { done }) => {
 /** Statements that run without a simulated delay, and do not require the member's lock. */
 const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [STATUS_STATEMENT, status(wholeStatus)],
-  // Simulated members never have the epoch row in its legacy location.
+  // This query reads the epoch table of older holdfast releases, which simulated members never
+  // have.
   [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
   [
     STATUS_STATEMENT_WITHOUT_ROW,
     status(respond(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
   ],
   [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
-  // All tables of the model are InnoDB tables with a primary key.
+  // The operator's search for unsafe tables finds none, because all simulated tables are InnoDB
+  // with a primary key.
   [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
-  // The model has no gateways.
+  // The simulation has no gateways, so none is ever reported as busy.
   [BUSY_GATEWAY_STATEMENT, respond(() => ({ busy: 0 }))],
   [REQUESTS_STATEMENT, listRequests],
   ['DO 0', (_, __, { done }) => done(OK)],
@@ -219,7 +226,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
       }) => ({ service: Number(hasTable), operator: Number(hasTable) }),
     ),
   ],
-  // The model has no privileged clients to keep out, and no readers that hold locks.
+  // The global read lock succeeds at once and blocks nothing, because the simulation has no
+  // privileged clients and no readers that hold locks.
   ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
   ['SELECT COUNT(*) AS queued', afterDisk(respond(() => ({ queued: 0 })))],
   [

@@ -41,7 +41,8 @@ export function statusOf(member: ModelMember): RawStatus {
     source: Number(mysqld.source),
     trace: mysqld.trace,
     sourceTrace: replication.durability === 'received' ? RECEIVED_TRACE_LEVEL : 32,
-    // Simulated transactions are small, so a poll never sees one partly sent.
+    // `sending` is always 0: simulated transactions are small, so none is ever partly sent to a
+    // replica.
     sessions: mysqld.source
       ? { waiting: waiting(mysqld), unacknowledged: mysqld.hung.length, sending: 0 }
       : null,

@@ -53,8 +53,8 @@ export const find: Handler = (mysqld, _, { done }) => {
 };
 
 /**
- * Models a client's write with an idempotency key. A retry that finds its key still commits an
- * empty transaction before it responds.
+ * Models a client's write with an idempotency key. A retry that finds its key commits an empty
+ * transaction instead, so that it too waits for a replica's acknowledgment.
  */
 export const write: Handler = (mysqld, session, { values, done }) => {
   const { world, member } = mysqld;

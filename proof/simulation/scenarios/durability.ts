@@ -1,7 +1,7 @@
 import { at, fault, scenario, type Scenario } from './scenario.ts';
 
 const RECEIVED = { durability: 'received' } as const;
-/** The last writes are only in the replicas' relay logs. */
+/** Slows both replicas' appliers, so that they have the latest writes only in their relay logs. */
 const LAGGING = [fault(4000, 'lag', 1, 3000), fault(4000, 'lag', 2, 3000)];
 const REPLICAS_OFF = [fault(6000, 'power', 1, 500), fault(6000, 'power', 2, 500)];
 const PRIMARY_LAST = [...LAGGING, ...REPLICAS_OFF, fault(6000, 'power', 0, 8000)];

@@ -1,7 +1,8 @@
 import { fault, scenario, type Scenario } from './scenario.ts';
 
 /**
- * Full disks are modeled only as far as these scenarios need, so random schedules do not vary them.
+ * Scenarios in which replicas run out of disk space. The random fault generator does not use them,
+ * because the full-disk model covers only these cases.
  */
 export const RESEEDS: readonly Scenario[] = [
   scenario('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [

@@ -27,14 +27,14 @@ for (const { name, text, schedule, ends } of SCENARIOS) {
   );
 }
 
-test('two-broken-appliers recovers without an administrator with seed 5055195', async () => {
+test('the cluster recovers without an administrator after the primary loses its disk and two appliers fail (seed 5055195)', async () => {
   const { schedule } =
     SCENARIOS.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
   const { violation, refused } = await outside(() => run(schedule));
   assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
 });
 
-test('waits for an administrator when only the relay log of an errant member has the last writes', async () => {
+test('the operator refuses to fail over if the last writes survive only in the relay log of a member with errant transactions', async () => {
   const faults = [
     fault(3952, 'isolate', 0, 1404),
     fault(8000, 'kill', 1, 155),

@@ -414,8 +414,9 @@ const CHAIN: readonly Fault[] = [
   },
 ];
 /**
- * Few seeds produce the required event order. If the mutant `unmarked-errant-wins` survives, search
- * for a new seed that catches it.
+ * The seed and load with which the faults in `CHAIN` spread errant transactions from one member to
+ * another. Few seeds do that: if the mutation test `unmarked-errant-wins` starts to fail, search
+ * for a new one.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
   seed: 88,

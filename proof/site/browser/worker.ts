@@ -9,7 +9,10 @@ Error.stackTraceLimit = 0;
 
 let live = new Live(CALM, turn);
 
-/** Builds a narrated scenario's start, one second before its first sentence. */
+/**
+ * Returns the simulation inputs for a narrated demo scenario. Playback begins one second before the
+ * narration.
+ */
 function startOfScenario(name: string): Start {
   const scenario = NARRATED_SCENARIOS.find((one) => one.name === name);
   if (scenario === undefined) throw new Error(`There is no scenario ${name}.`);
