@@ -67,7 +67,10 @@ export const CASES: readonly Case[] = [
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {
   /** Whether the figures are also recorded for the documentation. */
   readonly keep: boolean;
-  /** Another checkout to compare with. It has its own list of cases. */
+  /**
+   * The directory of another holdfast checkout to compare with. If set, the cases in
+   * cases/baseline.ts replace the standard cases.
+   */
   readonly baseline?: string;
   readonly production?: boolean;
 }

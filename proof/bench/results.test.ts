@@ -48,7 +48,7 @@ test('the table rows of a case show the measurements, and whether each target is
   assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.']]);
 });
 
-test('shows both ratios, and never rounds a ratio so that a missed target appears met', () => {
+test('shows the ratio of medians and the median per-round ratio, without rounding that makes a missed target appear met', () => {
   const limit = { what: 'static', values: [10_000, 9000, 20_000], target: ['≥', 0.85] } as const;
   const rows = [rowOf('GET', 'requests/s', [8498, 9700, 12_000], limit)];
   assert.deepEqual(rowsOf({ name: 'case', rows })[0]?.slice(3), [

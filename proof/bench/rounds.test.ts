@@ -9,7 +9,7 @@ const result = (perSecond: number, failed = 0): LoadResult => ({
   failed,
 });
 
-test('warms up each subject, then runs it once per round, in alternating order', async () => {
+test('warms up each side of a comparison, then runs it once per round, reversing the order every round', async () => {
   const loads: string[] = [];
   const subject = (what: string) => {
     const run = (seconds: number) => Promise.resolve(result(loads.push(`${what} ${seconds}`)));

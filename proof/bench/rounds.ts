@@ -8,7 +8,7 @@ import type { TestBed } from './servers/test-bed.ts';
 /** The test bed and the options that every benchmark case receives. */
 export interface BenchContext {
   readonly testBed: TestBed;
-  /** The number of measured runs per subject, excluding the warm-up. */
+  /** The number of measured runs for each side of a comparison, excluding the warm-up. */
   readonly pairs: number;
   /** The duration of each run. */
   readonly seconds: number;

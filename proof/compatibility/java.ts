@@ -7,7 +7,10 @@ import type { Context } from './row.ts';
 
 const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
 
-/** @param name a directory in `applications/` with `pom.xml` and `App.java` */
+/**
+ * Compiles a Java test application, and returns the command that runs it.
+ * @param name a directory in `applications/` with `pom.xml` and `App.java`
+ */
 export async function buildJava(context: Context, title: string, name: string): Promise<Launch> {
   const sources = [`${name}/pom.xml`, `${name}/App.java`].map(sourceOf);
   const directory = await installed(context, {

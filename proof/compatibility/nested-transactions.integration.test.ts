@@ -20,7 +20,11 @@ const DRIVER_OPTIONS = {
   'local transaction state': '&useLocalSessionState=true&useLocalTransactionState=true',
 };
 const ALL = 'ok: 12356';
-/** After a deadlock, Spring reports the failed rollback to its savepoint, as on a stock server. */
+/**
+ * Matches the result of an aborted transaction that committed nothing. The error is a deadlock
+ * (1213), or Spring's failed rollback to a savepoint after the deadlock (1305), as on a stock
+ * server.
+ */
 const NOTHING = /^error (1213|1305): $/;
 
 interface Worker {
@@ -71,7 +75,10 @@ async function runWorkers<T extends Worker>(
   });
 }
 
-/** Plans two workers for each statement that the frameworks send to a stock server. */
+/**
+ * Plans two workers that pause for the fault before each statement. A run against a stock server
+ * shows which statements the frameworks send.
+ */
 async function planWorkers(stock: Target) {
   const controls = await runWorkers(
     stock,
@@ -92,7 +99,7 @@ async function planWorkers(stock: Target) {
 }
 
 test(
-  'nested transactions either commit completely, or throw and commit nothing',
+  'nested Spring and jOOQ transactions that a fault interrupts either commit completely, or throw and commit nothing',
   { timeout: 900_000 },
   async (t) => {
     const [missing] = await missingToolchains([JDK, MAVEN]);
@@ -112,22 +119,27 @@ test(
       // those transactions gets a different result.
       const visits = workers.flatMap(({ isVisited }, id) => (isVisited ? [`(${id})`] : []));
       for (const [name, inject] of Object.entries(faults))
-        await t.test(`${title}: a ${name} before each of ${visits.length} statements`, async () => {
-          const ended = await runWorkers(
-            { launch, options, port: bed.port },
-            workers,
-            async (observer) => {
-              await run(observer, `INSERT INTO visit VALUES ${visits.join()}`);
-              await inject();
-            },
-          );
-          const wrong = ended
-            .filter(({ isAborted, result }) => (isAborted ? !NOTHING.test(result) : result !== ALL))
-            .map(
-              ({ framework, point, sql, result }) => `${framework}, ${point}. ${sql} → ${result}`,
+        await t.test(
+          `${title}: transactions stay atomic when a ${name} occurs before any of ${visits.length} statements`,
+          async () => {
+            const ended = await runWorkers(
+              { launch, options, port: bed.port },
+              workers,
+              async (observer) => {
+                await run(observer, `INSERT INTO visit VALUES ${visits.join()}`);
+                await inject();
+              },
             );
-          assert.deepEqual(wrong, []);
-        });
+            const wrong = ended
+              .filter(({ isAborted, result }) =>
+                isAborted ? !NOTHING.test(result) : result !== ALL,
+              )
+              .map(
+                ({ framework, point, sql, result }) => `${framework}, ${point}. ${sql} → ${result}`,
+              );
+            assert.deepEqual(wrong, []);
+          },
+        );
     }
   },
 );

@@ -18,7 +18,7 @@ test('shows a dash instead of an error count for a fault that the client was not
   );
 });
 
-test('any difference, error, lost write or duplicate fails the row', () => {
+test('marks a client as failed for any difference from stock MySQL, error, lost write or duplicated write', () => {
   const changes: readonly Partial<Result>[] = [
     { comparison: 'differs' },
     { errors: { start: 1 } },

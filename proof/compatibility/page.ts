@@ -39,7 +39,10 @@ export function tableOf(results: readonly Result[]): string {
   );
 }
 
-/** @param circumstances versions and hardware */
+/**
+ * Renders the compatibility page as Markdown.
+ * @param circumstances the MySQL version and hardware of the run
+ */
 export const pageOf = (
   results: readonly Result[],
   faults: FaultCounts,

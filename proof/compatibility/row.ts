@@ -18,7 +18,10 @@ export interface Database extends Context {
   readonly asRoot: (sql: string) => Promise<RowDataPacket[]>;
 }
 
-/** Runs `holdfast ARGS` on the row's stack. @returns its standard output, trimmed */
+/**
+ * Runs `holdfast ARGS` on the stack that the client is tested against.
+ * @returns the command's standard output, trimmed
+ */
 export type Holdfast = (...args: readonly string[]) => Promise<string>;
 
 export interface Totals {

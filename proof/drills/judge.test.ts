@@ -82,7 +82,7 @@ test('a run without an acknowledged write is invalid', () => {
   assert.deepEqual(complaints, ['No write was acknowledged, so this run is invalid.']);
 });
 
-test('a drill can allow no failed requests, only those on the broken nginx, or all', () => {
+test('a drill can tolerate no failed requests, only failures on the nginx that it broke, or all failures', () => {
   const broken = { fromMs: 500, untilMs: 500, ports: new Set([5001]) };
   const onBroken = failed(500, 510, connection(5001, 100));
   const elsewhere = failed(500, 510, connection(5002, 100));
@@ -102,7 +102,7 @@ test('a drill can allow no failed requests, only those on the broken nginx, or a
   ]);
 });
 
-test('reports a violation when a median exceeds its limit', () => {
+test('reports a violation when the median write gap or outage of several runs exceeds its limit', () => {
   const runs = [100, 250, 260, 270, 120].map((longestWriteGapMs) => {
     const verdict = judge(BOUNDS, SEEN);
     const figures = { ...verdict.figures, longestWriteGapMs };
@@ -115,7 +115,7 @@ test('reports a violation when a median exceeds its limit', () => {
   assert.deepEqual(judgeMedians({ ...BOUNDS, medianWriteGapMs: 250 }, runs), []);
 });
 
-test('slack multiplies every timing limit, and leaves the allowed failures unchanged', () => {
+test('--slack multiplies every timing limit of a drill, but does not change which requests may fail', () => {
   assert.deepEqual(slackened({ ...BOUNDS, slowestRequestMs: null }, 2), {
     failures: 'none',
     longestWriteGapMs: 600,
@@ -125,7 +125,7 @@ test('slack multiplies every timing limit, and leaves the allowed failures uncha
   });
 });
 
-test("relaxing the timing limits relaxes the lock wait limit, but not the clients' own checks", () => {
+test('relaxed timing limits allow a longer lock wait, but wrong data found by the clients still fails the drill', () => {
   const bounds = { ...BOUNDS, lockedMs: 10_000 };
   const findings = [{ evidence: [], complaints: ['Counter 1 is wrong.'] }];
   const seen = { ...SEEN, damage: { ...SEEN.damage, lockedMs: 12_000 }, findings };

@@ -51,31 +51,35 @@ async function install(t: TestContext, checkout?: string) {
   };
 }
 
-slowTest('a rotation finishes when the supervisor is killed at each step', OPTIONS, async (t) => {
-  const { own, paths, record, requestUntil, finished } = await install(t);
-  await requestUntil('generating');
-  let started: Promise<unknown> = Promise.resolve();
-  for (const step of ['add', 'publish', 'web-0', 'operator', 'switch over', 'revoke']) {
-    const completed = async () => {
-      const checkpoint: Partial<Checkpoint> = (await record())?.checkpoint ?? {};
-      return checkpoint.completed ?? [];
-    };
-    await waitFor(step, async () => (await completed()).includes(step), STEP_MS);
-    process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
-    await own.end();
-    // Simulate the worst case: the step has taken effect, but is missing from the checkpoint.
-    const checkpoint = { completed: (await completed()).filter((one) => one !== step) };
-    writeJson(paths.operation, { ...(await record()), checkpoint });
-    started = own.start(t.signal);
-    // Ignore a failed start, because the next kill may come before its health check passes.
-    started.catch(() => undefined);
-  }
-  await started;
-  await finished();
-});
+slowTest(
+  'a password rotation finishes although the supervisor is killed at each step',
+  OPTIONS,
+  async (t) => {
+    const { own, paths, record, requestUntil, finished } = await install(t);
+    await requestUntil('generating');
+    let started: Promise<unknown> = Promise.resolve();
+    for (const step of ['add', 'publish', 'web-0', 'operator', 'switch over', 'revoke']) {
+      const completed = async () => {
+        const checkpoint: Partial<Checkpoint> = (await record())?.checkpoint ?? {};
+        return checkpoint.completed ?? [];
+      };
+      await waitFor(step, async () => (await completed()).includes(step), STEP_MS);
+      process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
+      await own.end();
+      // Simulate the worst case: the step has taken effect, but is missing from the checkpoint.
+      const checkpoint = { completed: (await completed()).filter((one) => one !== step) };
+      writeJson(paths.operation, { ...(await record()), checkpoint });
+      started = own.start(t.signal);
+      // Ignore a failed start, because the next kill may come before its health check passes.
+      started.catch(() => undefined);
+    }
+    await started;
+    await finished();
+  },
+);
 
 slowTest(
-  'a password rotation blocks other maintenance operations, but not a repair',
+  'a password rotation blocks other maintenance operations, but eventually allows a reload while it waits for a paused operator',
   OPTIONS,
   async (t) => {
     const { stack, holdfast, requestUntil, finished } = await install(t);
@@ -94,14 +98,18 @@ slowTest(
   },
 );
 
-slowTest('finishes a rotation that 0.3.0 has left half done', requiring('033fbba'), async (t) => {
-  const checkout = await checkOut('033fbba');
-  const { own, paths, holdfast, requestUntil, finished } = await install(t, checkout);
-  await requestUntil('restarting', join(checkout, 'cli/main.ts'));
-  const root = storedSecrets(paths.secrets)['next.root'];
-  assert.match((await holdfast('passwords', 'change')).stderr, /older release.*Stop and start/);
-  await own.end();
-  await own.start(t.signal);
-  await finished();
-  assert.equal(storedSecrets(paths.secrets)['root'], root);
-});
+slowTest(
+  'finishes a password rotation that was interrupted under release 0.3.0',
+  requiring('033fbba'),
+  async (t) => {
+    const checkout = await checkOut('033fbba');
+    const { own, paths, holdfast, requestUntil, finished } = await install(t, checkout);
+    await requestUntil('restarting', join(checkout, 'cli/main.ts'));
+    const root = storedSecrets(paths.secrets)['next.root'];
+    assert.match((await holdfast('passwords', 'change')).stderr, /older release.*Stop and start/);
+    await own.end();
+    await own.start(t.signal);
+    await finished();
+    assert.equal(storedSecrets(paths.secrets)['root'], root);
+  },
+);

@@ -44,7 +44,10 @@ export class Recorder {
   /** To be called when a request has ended. */
   readonly onEnd = (request: TimedRequest): void => this.#traffic.ended(request);
 
-  /** Wraps `notes` to count the writes in flight. */
+  /**
+   * Wraps the callbacks that record the request history, so that the dashboard can count the writes
+   * in flight.
+   */
   notesFor(notes: Notes): Notes {
     return this.#traffic.notesFor(notes);
   }

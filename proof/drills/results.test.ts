@@ -67,7 +67,7 @@ passed                  1 of 1
   );
 });
 
-test('the details of a run list its evidence and its violations', () => {
+test('the report of a drill run lists its recorded steps and its failed checks', () => {
   assert.equal(
     details(LOSING),
     `mysql-primary-kill, run 2: FAILED
@@ -77,6 +77,6 @@ test('the details of a run list its evidence and its violations', () => {
   assert.equal(details(BROKEN), 'koa-kill, run 1: FAILED\n  FAIL: web-0 did not end.');
 });
 
-test('a run passes only if it has a verdict without violations', () => {
+test('a drill run passes only if it completed and no check failed', () => {
   assert.deepEqual([PASSED, LOSING, BROKEN].map(isPassed), [true, false, false]);
 });

@@ -148,7 +148,10 @@ export async function removeRowsOf(
   }
 }
 
-/** Removes the database and the account of a drill's fleet from a stack that outlives the drill. */
+/**
+ * Drops the database and account of a drill's SQL clients, unless the stack is temporary and will
+ * be deleted anyway.
+ */
 export async function removeFleetOf({ stack, own, note }: DrillContext): Promise<void> {
   if (own !== null) return;
   await dropFleetDatabase({ stack, signal: AbortSignal.timeout(CLEAN_UP_MS) }).catch(

@@ -146,13 +146,17 @@ test('the supervisor still accepts the POST /scale request of release 0.3.0', LI
   await scale('web=2');
 });
 
-test('a database is created although its command is killed', LIMIT, async () => {
-  await use();
-  await killOnceRecorded('database', 'create', 'shop');
-  assert.equal(await outcome(), 'done');
-  const { password } = new URL(await holdfast('database', 'url', 'shop'));
-  assert.ok(!JSON.stringify(await record()).includes(password));
-});
+test(
+  'a database is still created if "holdfast database create" is killed after submitting the request',
+  LIMIT,
+  async () => {
+    await use();
+    await killOnceRecorded('database', 'create', 'shop');
+    assert.equal(await outcome(), 'done');
+    const { password } = new URL(await holdfast('database', 'url', 'shop'));
+    assert.ok(!JSON.stringify(await record()).includes(password));
+  },
+);
 
 slowTest('a database is created although the supervisor is killed', LIMIT, async () => {
   await use();
@@ -276,40 +280,45 @@ slowTest("20 web processes do not exhaust the primary's max_connections", LIMIT,
   assert.ok((await primaryStatus('Max_used_connections')) <= 250);
 });
 
-test('twenty saturated clients share the connections of the primary', LIMIT, async () => {
-  await useFewConnections();
-  const clients = Array.from({ length: 20 }, () =>
-    connect({
-      members: membersFrom(stage.stack.basePort),
-      user: USERS.service,
-      password: secrets().mysql.service,
-      database: DATABASE,
-      poolSize: 40,
-      shareConnections: true,
-    }),
-  );
-  try {
-    const primaries = await Promise.all(
-      clients.map(({ topology }) => topology.waitForPrimary(signal)),
+test(
+  "twenty busy clients with shareConnections together stay below the primary's max_connections",
+  LIMIT,
+  async () => {
+    await useFewConnections();
+    const clients = Array.from({ length: 20 }, () =>
+      connect({
+        members: membersFrom(stage.stack.basePort),
+        user: USERS.service,
+        password: secrets().mysql.service,
+        database: DATABASE,
+        poolSize: 40,
+        shareConnections: true,
+      }),
     );
-    // Each client counts its peers every two seconds, and every six while it has no primary.
-    await sleep(3000);
-    const statements = primaries
-      .flatMap(({ pool, writes }) => [pool, writes])
-      .flatMap((pool) =>
-        Array.from({ length: 20 }, () => pool.run('DO SLEEP(0.2)', [], { deadlineMs: 60_000 })),
+    try {
+      const primaries = await Promise.all(
+        clients.map(({ topology }) => topology.waitForPrimary(signal)),
       );
-    await Promise.all(statements);
-    const used = await primaryStatus('Max_used_connections');
-    assert.ok(used > 100 && used <= 260, `${used} connections`);
-    assert.equal(await primaryStatus('Connection_errors_max_connections'), 0);
-  } finally {
-    await Promise.all(clients.map((client) => client.close()));
-  }
-});
+      // Wait until the clients have counted each other to size their pools. Each counts every two
+      // seconds, or every six while it has no primary.
+      await sleep(3000);
+      const statements = primaries
+        .flatMap(({ pool, writes }) => [pool, writes])
+        .flatMap((pool) =>
+          Array.from({ length: 20 }, () => pool.run('DO SLEEP(0.2)', [], { deadlineMs: 60_000 })),
+        );
+      await Promise.all(statements);
+      const used = await primaryStatus('Max_used_connections');
+      assert.ok(used > 100 && used <= 260, `${used} connections`);
+      assert.equal(await primaryStatus('Connection_errors_max_connections'), 0);
+    } finally {
+      await Promise.all(clients.map((client) => client.close()));
+    }
+  },
+);
 
 slowTest(
-  'scaled replica counts survive a restart, and last until their setting changes',
+  'replica counts set by "holdfast scale" survive a restart, and apply until the corresponding replicas setting changes',
   LIMIT,
   async (t) => {
     await use();

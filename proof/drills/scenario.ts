@@ -24,7 +24,7 @@ export interface DrillContext {
   readonly note: (text: string) => void;
   /** How long a fault with a selectable duration lasts. */
   readonly minutes?: number | undefined;
-  /** Multiplies the pauses of a `Fleet`. */
+  /** A multiplier for the pauses of the SQL clients in a `Fleet`, which reduces their load. */
   readonly slowdown?: number | undefined;
 }
 
@@ -44,7 +44,7 @@ export interface Damage {
   readonly broken?: EdgeFault;
   /** The longest time without a response on new connections, if the fault measured it. */
   readonly outageMs?: number;
-  /** How long a lost gateway kept rows locked. */
+  /** How long the sessions of an unresponsive gateway kept rows locked. */
   readonly lockedMs?: number;
 }
 
@@ -67,8 +67,8 @@ export interface Bounds {
   /** The limit for the median of {@link Damage.outageMs} over several runs. */
   readonly medianOutageMs?: number;
   /**
-   * The limit for {@link Findings.aborts}. It counts as a timing limit, because the gateway aborts
-   * replays that take too long.
+   * The maximum number of aborted transactions. It is relaxed along with the timing limits, because
+   * the gateway aborts a transaction whose replay after a failover takes too long.
    */
   readonly aborts?: number;
   /** The limit for {@link Damage.lockedMs}. */
@@ -102,7 +102,10 @@ export interface Inspection extends Findings {
   readonly rows: readonly Shown[];
 }
 
-/** Running clients that have tables of their own. */
+/**
+ * A drill's running custom clients, which replace the default HTTP load and write to their own
+ * tables.
+ */
 export interface Clients {
   /** Stops the clients, and waits for their requests in flight. Safe to call more than once. */
   readonly stop: () => Promise<Requests>;
@@ -122,18 +125,21 @@ export interface Scenario<S extends DrillContext = Stage> {
   readonly fault: Fault<S>;
   readonly bounds: Bounds;
   readonly needs: StackKind;
-  /** Default: `sentinel`. */
+  /** The Redis cache topology of the drill's stack. Default: `sentinel`. */
   readonly cache?: CacheLayer;
-  /** Default: `synced`. */
+  /** The `mysql.durability` setting of the drill's stack. Default: `synced`. */
   readonly durability?: Durability;
   readonly load: LoadOptions;
   /** Adjusts the load to the stack's capacity before the load starts. */
   readonly fitLoad?: (stage: S, load: LoadOptions) => Promise<LoadOptions>;
   /** Starts the clients that replace the HTTP load. */
   readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
-  /** True if `clients` starts a `Fleet`, in which case `--production` does not add another. */
+  /**
+   * True if `clients` starts a `Fleet` (many SQL connections), in which case `--production` does
+   * not add its own background connections.
+   */
   readonly hasFleet?: boolean;
-  /** Default: three seconds before the fault, five after it. */
+  /** How long the load runs around the fault. Default: three seconds before it, five after it. */
   readonly calm?: Calm;
 }
 

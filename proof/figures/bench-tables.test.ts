@@ -35,7 +35,7 @@ const render = (args) =>
   withRates(`<!-- measured ${args} -->\n| old |\n<!-- /measured -->\n`, { rates });
 const tableOf = (args) => render(args).match(/^\| (?!---).*/gm);
 
-test('throughput and CPU time have separate tables, which show no target', () => {
+test("throughput and CPU time are rendered as separate tables, without the benchmark's pass threshold", () => {
   assert.deepEqual(tableOf('throughput reads'), [
     '| transactions per second | `reads` |',
     '| gateway | 150 |',
@@ -51,14 +51,14 @@ test('throughput and CPU time have separate tables, which show no target', () =>
   ]);
 });
 
-test('the list layout shows the range of the runs, but not the limit of the benchmark', () => {
+test('the "list" table shows the lowest and highest run, but not the benchmark\'s pass threshold', () => {
   assert.deepEqual(tableOf('list pause'), [
     '| measurement | result | lowest | highest |',
     '| pause | 200 ms | 100 ms | 400 ms |',
   ]);
 });
 
-test('the list layout does not repeat a baseline that is also a result', () => {
+test('the "list" table shows a measurement only once if it is also the baseline of another', () => {
   assert.deepEqual(tableOf('list reads'), [
     '| measurement | result |',
     '| gateway | 150 transactions/s |',
@@ -83,7 +83,7 @@ test('the list layout omits empty columns, and shows the options, commit and har
   assert.match(render('list kill'), /`--pairs 1` at abc1234 on 2 cores/);
 });
 
-test('the costs layout has a line for each workload', () => {
+test('the "costs" table has a line for each request type and a column for each tier\'s CPU time', () => {
   assert.deepEqual(tableOf('costs api'), [
     '| request | web CPU | redis CPU |',
     '| GET | 1,200 | 0 |',

@@ -36,7 +36,10 @@ function list(cases: readonly MeasuredCase[]): Table {
   );
 }
 
-/** Results that only measurements.json and the benchmark's own output show. */
+/**
+ * Matches the results that are left out of the documentation's tables. They remain in
+ * measurements.json and the benchmark's output.
+ */
 const DETAIL = /, (?:CPU time|longest upload interval)$/;
 
 /** Creates a table layout for the results in one unit, with a column per database size. */
@@ -76,7 +79,8 @@ function costs(cases: readonly MeasuredCase[]): Table {
     .flatMap(({ rows }) => rows)
     .flatMap(({ what, value }) => {
       const [workload = '', cost] = what.replace('web-1', 'web').split(', ');
-      // Idle usage is subtracted, so noise can make a small cost negative.
+      // Clamp to zero: idle usage was subtracted from each cost, so noise can make a small one
+      // negative.
       return cost === undefined ? [] : [{ workload, cost, value: Math.max(0, Math.round(value)) }];
     });
   const heads = distinct(cells.map(({ cost }) => cost));

@@ -36,7 +36,10 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 5 --gigabytes 5', 'migration'),
 ];
 
-/** Drops the results that no step regenerates. */
+/**
+ * Drops the recorded results that no command in {@link STEPS} measures, because they would go
+ * stale.
+ */
 export function onlyPlanned({ stack, drills, rates = [] }: AllFigures): AllFigures {
   const names = new Set(STEPS.flatMap((step) => step.names));
   return {

@@ -33,7 +33,7 @@ export interface StackFigures extends Circumstances {
   readonly startSeconds: number;
   /** Proportional set size of all processes. */
   readonly mebibytes: number;
-  /** Fraction of one core. */
+  /** The idle CPU usage of all processes, as a fraction of one core. */
   readonly cpu: number;
 }
 

@@ -15,7 +15,7 @@ interface SqlClient extends Pacing {
   readonly keepsConnection?: boolean;
 }
 
-/** Closed-loop clients, and the ledger of their acknowledged writes. */
+/** Test clients that each send one request at a time, and the list of their acknowledged writes. */
 export class Clients<Write> implements AsyncDisposable {
   readonly acknowledged: Write[] = [];
   readonly #loops: Promise<void>[] = [];
@@ -23,7 +23,7 @@ export class Clients<Write> implements AsyncDisposable {
 
   /**
    * Starts a client that sends one request after another.
-   * @param request resolves with the write to record in the ledger, if there is one
+   * @param request resolves with the write to add to `acknowledged`, if there is one
    */
   add(pacing: Pacing, request: () => Promise<Write | void>): void {
     this.#loops.push(this.#repeat(pacing, request));
@@ -76,7 +76,7 @@ export class Clients<Write> implements AsyncDisposable {
         if (write !== undefined) this.acknowledged.push(write);
         if (pauseMs !== undefined) await sleep(pauseMs);
       } catch (error) {
-        // The outcome of a failed write is unknown, so the ledger omits it.
+        // The outcome of a failed write is unknown, so it is not added to `acknowledged`.
         onError?.(error);
         if (errorPauseMs === undefined) return;
         await sleep(errorPauseMs);

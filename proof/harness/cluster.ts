@@ -95,8 +95,8 @@ export const primaryOf = ({ loop }: Operator): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
 /**
- * The highest epoch that an operator sees; a replica shows an older one until it
- * has applied the newest row.
+ * Returns the highest epoch (a counter that each promotion increments) on any member. A lagging
+ * replica can still show an older epoch.
  */
 export const epochOf = ({ loop }: Operator): number | undefined =>
   highestRow(loop.observe().members)?.epoch;

@@ -42,7 +42,10 @@ export async function connectThrough(index: number, connect: () => Promise<Conne
   }
 }
 
-/** Three members, an operator, and gateway processes on one pair of ports. */
+/**
+ * A test cluster of three members and an operator, with gateway processes that share one read-write
+ * port and one read port.
+ */
 export class GatewayBed {
   readonly cluster: TestCluster;
   readonly operator: Operator;

@@ -40,7 +40,8 @@ for try in 1 2 3 4 5 6 7 8 9 10; do rm -rf "$1" 2>/dev/null; [ -e "$1" ] || brea
 `;
 
 /**
- * Starts a guardian as a separate shell process.
+ * Starts a separate shell process that kills the test's servers and deletes their directory when
+ * the test process ends.
  * @param name part of the temporary directory's name
  */
 export function startGuardian(name: string): Guardian {

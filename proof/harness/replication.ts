@@ -40,7 +40,10 @@ const IN_STATE = 'SELECT COUNT(*) FROM information_schema.processlist WHERE stat
 export const untilState = (observer: Connection, state: string): Promise<void> =>
   waitFor(state, async () => (await value<number>(observer, IN_STATE, [state])) > 0);
 
-/** Waits until a commit on the observer's member waits for its acknowledgment. */
+/**
+ * Waits until a commit is waiting for a semisynchronous acknowledgment on the member that
+ * `observer` is connected to.
+ */
 export const untilCommitHangs = (observer: Connection): Promise<void> =>
   untilState(observer, 'Waiting for semi-sync ACK from replica');
 

@@ -81,7 +81,10 @@ export class TestMember {
   readonly adminPort: number;
   readonly directory: MemberDirectory;
   readonly dataDir: string;
-  /** Access to the other members. If this is undefined, the member is never rewound. */
+  /**
+   * How to connect to the other members at startup. If undefined, this member never truncates
+   * unreplicated transactions from its binary log after a crash.
+   */
   peers: Peers | undefined;
   readonly #server: ServerProcess;
   readonly #log: string;
@@ -119,7 +122,10 @@ export class TestMember {
     return this.#server.ended;
   }
 
-  /** The events from preparing the data for the last start. After a CLONE, covers both starts. */
+  /**
+   * The messages logged while the data directory was prepared for the last start, and whether they
+   * show a re-seed. After a CLONE, mysqld starts twice, and both starts are included.
+   */
   get prepared(): { readonly events: readonly string[]; readonly reseeded: boolean } {
     const events = this.#events;
     return { events, reseeded: events.some((text) => text.includes('a new server_uuid')) };

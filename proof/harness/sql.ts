@@ -3,7 +3,10 @@ import { createConnection, type Connection, type ConnectionOptions } from 'mysql
 /** A connection that `using` destroys. The driver's `await using` would hang on a frozen server. */
 export type SqlSession = Connection & Disposable;
 
-/** If the server dies while the session is idle, the next statement gets the error. */
+/**
+ * Opens a disposable MySQL connection. If the server dies while it is idle, the next statement
+ * fails instead of the process crashing on an `error` event.
+ */
 export async function connectSql(options: ConnectionOptions): Promise<SqlSession> {
   const connection = await createConnection(options);
   connection.on('error', () => undefined);

@@ -43,7 +43,8 @@ async function templateFor({ mysqld, optionFile }: StockSettings): Promise<strin
       optionFile,
       options: ['--loose-innodb-redo-log-capacity=8M'],
     });
-    // Each copy generates its own server_uuid, certificates and keys when it starts.
+    // Delete the server UUID, certificates and keys from the template, so that each server copied
+    // from it generates its own.
     for (const name of globSync(['auto.cnf', '*.pem'], { cwd: partial }))
       rmSync(join(partial, name));
     renameSync(partial, template);

@@ -16,7 +16,10 @@ export type Series = '8.0' | '8.4' | '9.7';
 
 const VARIABLES = { '8.0': 'MYSQL_80_DIR', '8.4': 'MYSQL_84_DIR' };
 
-/** The `skip` option of a test that needs this series. */
+/**
+ * Returns a reason to skip a test if the directory of this MySQL release series is not configured,
+ * or else false.
+ */
 export const skipWithout = (series: Series): string | false =>
   series !== '9.7' && !process.env[VARIABLES[series]] && `needs the setting ${VARIABLES[series]}`;
 
@@ -53,7 +56,10 @@ loose_mysqlx = OFF
 export interface PlainOptions {
   /** `any` accepts the MySQL that holdfast itself runs, whatever its version. Default: 9.7. */
   readonly series?: Series | 'any';
-  /** `default` leaves `gtid_mode` and `enforce_gtid_consistency` unset. Default: true. */
+  /**
+   * Whether GTIDs are enabled. `default` leaves `gtid_mode` and `enforce_gtid_consistency` unset.
+   * Default: true.
+   */
   readonly gtids?: boolean | 'default';
   /** Arguments of mysqld. */
   readonly options?: readonly string[];

@@ -8,7 +8,7 @@ export interface WaitOptions extends Partial<Omit<Wait, 'what'>> {
 /** Polls often enough to see a brief state, and fails if the condition throws. */
 export const STRICT: WaitOptions = { everyMs: 10, failOnError: true };
 
-/** For operations that start or restart servers. */
+/** Polling options with a long timeout, for operations that start or restart servers. */
 export const SLOW = { timeoutMs: 180_000, everyMs: 200 } as const;
 
 /**

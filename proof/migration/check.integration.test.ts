@@ -119,7 +119,7 @@ const OBSTACLES: readonly (readonly [string, RegExp])[] = [
 
 for (const series of ['8.0', '8.4', '9.7'] as const)
   test(
-    `reports all obstacles on MySQL ${series} at once, when the required privileges come from a role`,
+    `migrate check reports all problems of a MySQL ${series} source in one run, with an account that gets its privileges from a role`,
     { skip: skipWithout(series) },
     async () => {
       await using source = await startPlainServer({ series });

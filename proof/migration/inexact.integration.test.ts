@@ -60,7 +60,7 @@ async function findings(source: PlainServer, wayBack = false): Promise<string> {
 
 async function definitions(t: TestContext, source: PlainServer): Promise<void> {
   await t.test(
-    'the suggested ALTER TABLE for a rounded FLOAT default also corrects the copy',
+    'when the copy has rounded a FLOAT default, running the suggested ALTER TABLE on the source corrects the copy',
     async () => {
       await using run = await migration(source, cluster, FLOAT_DEFAULT);
       await run.copy();
@@ -74,7 +74,7 @@ async function definitions(t: TestContext, source: PlainServer): Promise<void> {
 
   await source.sql('CREATE DATABASE other');
   for (const [sql, message] of REFUSED)
-    await t.test(`check and verification refuse ${sql}`, async () => {
+    await t.test(`migrate check and migrate verify refuse a source with ${sql}`, async () => {
       await using run = await migration(source, cluster, EXACT);
       await run.copy();
       assert.deepEqual(await run.differences(), []);
@@ -92,31 +92,39 @@ async function stopwords(t: TestContext, source: PlainServer): Promise<void> {
     innodb_ft_server_stopword_table: "'shop/t'",
     innodb_ft_user_stopword_table: "'shop/t'",
   }))
-    await t.test(`refuses a different ${name} only if there is a FULLTEXT index`, async (t) => {
-      t.after(() => source.sql(`SET GLOBAL ${name} = DEFAULT`));
-      await using _ = await migration(source, cluster, `${seed}; SET GLOBAL ${name} = ${value}`);
-      assert.doesNotMatch(await findings(source), /MATCH/);
-      await source.sql('CREATE TABLE shop.u (v TEXT, FULLTEXT (v))');
-      assert.match(await findings(source), new RegExp(name));
-    });
-
-  await t.test('refuses an index that a session has built without stopwords', async (t) => {
-    const setBoth = (value: string) =>
-      Promise.all(
-        [source, cluster].map(({ sql }) => sql(`SET GLOBAL innodb_ft_enable_stopword = ${value}`)),
-      );
-    t.after(() => setBoth('ON'));
-    await using run = await migration(
-      source,
-      cluster,
-      `${seed}; SET innodb_ft_enable_stopword = OFF; ${index} INVISIBLE`,
+    await t.test(
+      `refuses a source whose ${name} differs from the cluster's only if it has a FULLTEXT index`,
+      async (t) => {
+        t.after(() => source.sql(`SET GLOBAL ${name} = DEFAULT`));
+        await using _ = await migration(source, cluster, `${seed}; SET GLOBAL ${name} = ${value}`);
+        assert.doesNotMatch(await findings(source), /MATCH/);
+        await source.sql('CREATE TABLE shop.u (v TEXT, FULLTEXT (v))');
+        assert.match(await findings(source), new RegExp(name));
+      },
     );
-    await run.copy();
-    await assert.rejects(run.differences(), /`i` of `shop`.`t` finds stopwords on one side only/);
-    await setBoth('OFF');
-    await source.sql(`DROP INDEX i ON shop.t; ${index}`);
-    assert.deepEqual(await run.differences(), []);
-  });
+
+  await t.test(
+    'refuses to migrate a FULLTEXT index that was built with stopwords disabled for the session',
+    async (t) => {
+      const setBoth = (value: string) =>
+        Promise.all(
+          [source, cluster].map(({ sql }) =>
+            sql(`SET GLOBAL innodb_ft_enable_stopword = ${value}`),
+          ),
+        );
+      t.after(() => setBoth('ON'));
+      await using run = await migration(
+        source,
+        cluster,
+        `${seed}; SET innodb_ft_enable_stopword = OFF; ${index} INVISIBLE`,
+      );
+      await run.copy();
+      await assert.rejects(run.differences(), /`i` of `shop`.`t` finds stopwords on one side only/);
+      await setBoth('OFF');
+      await source.sql(`DROP INDEX i ON shop.t; ${index}`);
+      assert.deepEqual(await run.differences(), []);
+    },
+  );
 }
 
 async function definers(t: TestContext, source: PlainServer): Promise<void> {
@@ -148,7 +156,7 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     "ALTER DEFINER = 'admin'@'%' EVENT e DO DO 2",
     String.raw`ALTER DEFINER = 'ad\min' EVENT e DO DO 3`,
   ])
-    await t.test(`the follower stops instead of applying ${sql}`, async () => {
+    await t.test(`the migration stops replicating because of the definer in ${sql}`, async () => {
       using root = await cluster.connect();
       const before = await contentOf(root, 'shop');
       await assert.rejects(apply(sql), { name: 'Broken', message: /its definer/ });
@@ -177,11 +185,12 @@ test('refuses an index on JSON_VALUE with RETURNING DATETIME', async () => {
       VALUES (JSON_VALUE('{"at": "2020-01-01 10:00:00+11:00"}', '$.at' RETURNING DATETIME))`,
   );
   assert.deepEqual((await findings(source)).match(/index `\w+`/g), ['index `i`']);
-  // MySQL stores the value in the writer's time zone.
+  // Show why the index is refused: the value of that expression depends on the writing session's
+  // time zone.
   assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 1 }]);
 });
 
-test('verification refuses a new event that would begin to run at the cutover', async () => {
+test('verification refuses an enabled event on a source whose event scheduler is off, because the cluster would start running it', async () => {
   await using source = await startPlainServer({ options: ['--event-scheduler=OFF'] });
   await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   await run.copy();
@@ -192,7 +201,7 @@ test('verification refuses a new event that would begin to run at the cutover', 
   assert.deepEqual(await run.differences(), []);
 });
 
-test("refuses --way-back if the source's Performance Schema is off", async () => {
+test("refuses --way-back (reverse replication after the cutover) if the source's Performance Schema is off", async () => {
   await using source = await startPlainServer({ options: ['--performance-schema=OFF'] });
   await using _ = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   assert.doesNotMatch(await findings(source), /Performance Schema/);
@@ -212,24 +221,30 @@ for (const series of ['8.0', '9.7'] as const)
       await stopwords(t, source);
       await definers(t, source);
 
-      await t.test('refuses --way-back if the source has replica_skip_errors set', async () => {
-        assert.doesNotMatch(await findings(source), /skip_errors/);
-        assert.match(await findings(source, true), /replica_skip_errors/);
-        using pair = await link(cluster, source);
-        await source.sql('INSERT INTO app.t VALUES (1, 0)');
-        await assert.rejects(pair.apply('INSERT INTO t VALUES (1, 9)'), /replica_skip_errors/);
-      });
+      await t.test(
+        'refuses --way-back (reverse replication after the cutover) if the source has replica_skip_errors set',
+        async () => {
+          assert.doesNotMatch(await findings(source), /skip_errors/);
+          assert.match(await findings(source, true), /replica_skip_errors/);
+          using pair = await link(cluster, source);
+          await source.sql('INSERT INTO app.t VALUES (1, 0)');
+          await assert.rejects(pair.apply('INSERT INTO t VALUES (1, 9)'), /replica_skip_errors/);
+        },
+      );
 
-      await t.test('applies nothing while the destination would truncate values', async (t) => {
-        t.after(() => cluster.sql('SET GLOBAL replica_type_conversions = DEFAULT'));
-        using pair = await link(source, cluster);
-        await cluster.sql(
-          "SET GLOBAL replica_type_conversions = 'ALL_LOSSY'; ALTER TABLE app.t MODIFY n TINYINT",
-        );
-        await assert.rejects(
-          pair.apply('INSERT INTO t VALUES (1, 999)'),
-          /replica_type_conversions/,
-        );
-      });
+      await t.test(
+        'refuses to apply changes while replica_type_conversions on the destination allows truncating values',
+        async (t) => {
+          t.after(() => cluster.sql('SET GLOBAL replica_type_conversions = DEFAULT'));
+          using pair = await link(source, cluster);
+          await cluster.sql(
+            "SET GLOBAL replica_type_conversions = 'ALL_LOSSY'; ALTER TABLE app.t MODIFY n TINYINT",
+          );
+          await assert.rejects(
+            pair.apply('INSERT INTO t VALUES (1, 999)'),
+            /replica_type_conversions/,
+          );
+        },
+      );
     },
   );

@@ -15,7 +15,8 @@ import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, startStack, TestBed } from './testing/test-bed.ts';
 
 /*
- * Tests the migration follower in a local stack. The tests share one migration and run in order.
+ * Tests the follower, the process that replicates from the migration's source, in a local stack.
+ * The tests share one migration and run in order.
  */
 
 const [stack, source] = await Promise.all([startStack(), startPlainServer()]);
@@ -49,7 +50,7 @@ test('the status and metrics show a migration, and listings hide its internal da
   await assert.rejects(stack.logIn({ ...bed.loginAt('cluster'), user, password }), { errno: 1045 });
 });
 
-test('the follower keeps replicating, without a restart, through a reload, a password rotation and a switchover', async () => {
+test('the migration process keeps replicating, without a restart, through a reload, a password rotation and a switchover', async () => {
   const { pid } = await stack.processNamed('follower');
   await stack.output('reload');
   await stack.output('passwords', 'change');
@@ -58,7 +59,7 @@ test('the follower keeps replicating, without a restart, through a reload, a pas
   assert.equal((await stack.processNamed('follower')).pid, pid);
 });
 
-test('a frozen follower is reported, and a killed one is restarted', async () => {
+test('the status and metrics show when the migration process is frozen, and the supervisor restarts it when it is killed', async () => {
   stack.signal('follower', 'SIGSTOP');
   await stack.until('a missing report', ({ migration }) => migration === null);
   assert.equal(await metrics(), 'waiting 1');
@@ -72,13 +73,13 @@ test('the migration resumes after a restart of the stack', async () => {
   await assertFollows();
 });
 
-test('a broken follower is reported with the remedy', async (t) => {
+test('when a statement-format write on the source breaks the migration, the status suggests migrate cancel', async (t) => {
   await source.sql('SET binlog_format = STATEMENT; UPDATE shop.counter SET n = 0');
   await stack.until('the failure', ({ migration }) => typeof migration?.broken === 'string');
   assert.match(await stack.output('status'), /^Broken: .*npx holdfast migrate cancel/m);
   assert.match(await metrics(), /^broken 1$/m);
   await t.test(
-    'the dashboard shows the broken follower and the remedy',
+    'the dashboard shows that the migration is broken, and suggests migrate cancel',
     { skip: !findChromium() && NO_BROWSER },
     async () => {
       await using browser = await openBrowser();
@@ -91,7 +92,7 @@ test('a broken follower is reported with the remedy', async (t) => {
   );
 });
 
-test("canceling the migration stops the follower and deletes the source's password", async () => {
+test("canceling the migration stops its replication process and deletes the source's stored password", async () => {
   await bed.migrate('cancel', '--yes');
   assert.equal(await metrics(), '');
   await stack.until('the exit', ({ processes }) =>

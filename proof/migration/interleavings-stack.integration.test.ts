@@ -14,7 +14,7 @@ const stack = await TestStack.create({ env: BACKUPS });
 await stack.start(...STACK_OPTIONS);
 after(stack.kill);
 
-/** The GTID of the first transaction after the last row of the copy. */
+/** Returns the GTID of the first transaction after the migration's initial data copy. */
 async function endOfCopy(): Promise<string> {
   let events = '';
   for (const log of await stack.query('SHOW BINARY LOGS'))
@@ -23,7 +23,7 @@ async function endOfCopy(): Promise<string> {
   return [...matches].at(-1)?.[1] ?? assert.fail();
 }
 
-test('the follower and a cutover find the new primary while the old one is frozen', async (t) => {
+test("a migration keeps replicating and can cut over when the cluster's primary freezes and is replaced", async (t) => {
   await using source = await startPlainServer();
   await using bed = await TestBed.create(stack, source, 'frozen');
   await bed.grant();
@@ -38,7 +38,7 @@ test('the follower and a cutover find the new primary while the old one is froze
 });
 
 test(
-  'a migration restored from a backup stays paused even if its login exists, and never drops data',
+  "after restoring a backup taken during a migration, the migration stays stopped even with the source's credentials, and canceling it keeps the data",
   { timeout: 400_000 },
   async (t) => {
     await using source = await startPlainServer();
@@ -60,7 +60,8 @@ test(
       t.after(restored.kill);
       const places = ['--data', restored.dataDir, '--of', stack.dataDir];
       await stdoutOf(startCli(['restore', ...places, ...target], BACKUPS));
-      // Keep the stored login, because on Kubernetes its Secret can outlive the volumes.
+      // Give the restored stack the source's stored credentials, because on Kubernetes their Secret
+      // can outlive the data volumes.
       copyFileSync(pathsIn(stack.dataDir).migration, pathsIn(restored.dataDir).migration);
       await restored.start(...STACK_OPTIONS);
       const { migration } = await restored.until('a report', (status) => Boolean(status.migration));

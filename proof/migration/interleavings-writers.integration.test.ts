@@ -34,7 +34,8 @@ async function assertReplicaIsFenced(name: string): Promise<string> {
   assert.match(await rig.request('check'), /warning: .*replicas: server_id 3\.\n.*--replicas/);
   await rig.follow();
 
-  // Disconnect the replica after it has received only the fence of an aborted cutover.
+  // Simulate an aborted cutover: the replica receives READ ONLY = 1, but disconnects before the
+  // source reverts it.
   const setFence = (value: number) =>
     source.sql(rig.databases.map((one) => `ALTER DATABASE ${one} READ ONLY = ${value}`).join(';'));
   await setFence(1);
@@ -85,13 +86,13 @@ async function assertWritesAreReported(name: string): Promise<void> {
   ]);
 }
 
-test('a cutover fails if the fence has not reached a disconnected, lagging or filtered replica of the source', async (t) =>
+test('a cutover fails if a disconnected, lagging or filtered replica of the source has not made the databases read-only', async (t) =>
   t.diagnostic(await assertReplicaIsFenced('behind')));
 
-test('a direct write to the destination is reported, even if replication overwrites it', () =>
+test("verification reports a direct write to the migration's destination, even if a replicated change has overwritten it", () =>
   assertWritesAreReported('stray'));
 
-test('a cutover refuses a source that has become a replica', async (t) => {
+test('a cutover is refused if the source has become a replica, because replicated writes would bypass its read-only setting', async (t) => {
   await using rig = await Rig.create(servers, 'channel');
   await rig.follow();
   t.after(() => source.sql('RESET REPLICA ALL'));
@@ -101,13 +102,14 @@ test('a cutover refuses a source that has become a replica', async (t) => {
   assert.match(await rig.step('cutover', IGNORED), /^failed: .*would pass the fence/);
 });
 
-test('fences the source again if its address points to an unfenced server after the cutover', async () => {
+test("makes the source's databases read-only again if its address points to a writable server after the cutover", async () => {
   await using rig = await Rig.create(servers, 'later');
   await rig.follow();
   await replicate();
   await replica.sql('STOP REPLICA');
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
-  // Without --way-back, the migration's account cannot read holdfast_follow.
+  // Also revoke the global SELECT privilege, because without --way-back (reverse replication) the
+  // migration's account cannot read the holdfast_follow database.
   await replica.sql('DELETE FROM later_b.t; REVOKE SELECT ON *.* FROM mover');
   try {
     rig.links.source.target = replica.port;
@@ -120,7 +122,7 @@ test('fences the source again if its address points to an unfenced server after 
   }
 });
 
-test("the cluster stays writable when the source's address is redirected to it and the same login works", async (t) => {
+test("after a cutover, the cluster is not made read-only when the source's address is redirected to it and the source's credentials work there", async (t) => {
   await using rig = await Rig.create(servers, 'moved', true);
   await rig.follow();
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
@@ -135,7 +137,7 @@ test("the cluster stays writable when the source's address is redirected to it a
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('kills the sessions of locked accounts on a promoted replica of the source', async () => {
+test("after a cutover, kills the application's open sessions on a replica that is promoted to replace the source", async () => {
   await using rig = await Rig.create(servers, 'pooled', true);
   await rig.follow();
   await replicate();
@@ -190,7 +192,7 @@ test('refuses proxy users, and stored objects in other databases that could writ
   }
 });
 
-test('a view that writes, and a definer that exists only on the cluster, are refused', async () => {
+test('migrate check refuses a view that calls a data-modifying function, and a definer account that exists only on the cluster', async () => {
   await using rig = await Rig.create(servers, 'viewed', true);
   await cluster.sql('CREATE USER resident');
   await source.sql(`USE viewed_a; CREATE DEFINER = resident PROCEDURE orphan() DO 1;
@@ -228,7 +230,7 @@ test('migrate back kills an application session that is inside a procedure defin
   assert.equal(await rig.ids('cluster'), '1 2');
 });
 
-test("does not treat a session as root's because it is inside a procedure defined by root", async () => {
+test('migrate check does not mistake an application session for root while it runs a procedure whose definer is root', async () => {
   await using rig = await Rig.create(servers, 'calling', true);
   await source.sql("CREATE PROCEDURE calling_a.p() DO GET_LOCK('gate', 300)");
   using gate = await source.connect();
@@ -263,7 +265,7 @@ test('refuses stored objects in the system schemas that write to migrated tables
   assert.doesNotMatch(await rig.request('check'), /could write/);
 });
 
-test('detects unfenced replicas and stray writes on a source without GTIDs', async (t) => {
+test('without GTIDs on the source, a migration still detects writable replicas of the source and direct writes to the destination', async (t) => {
   await replicate();
   for (const mode of ['ON_PERMISSIVE', 'OFF_PERMISSIVE', 'OFF'])
     for (const { sql } of [source, replica]) await sql(`SET GLOBAL gtid_mode = ${mode}`);

@@ -23,13 +23,14 @@ for (const [name, change, inFlight] of [
   ['dml', 'DELETE FROM dml_a.t', "BINLOG '"],
   ['ddl', 'TRUNCATE TABLE ddl_a.t', 'TRUNCATE'],
 ] as const) {
-  test(`a frozen follower that resumes after the promotion changes nothing: ${name}`, async (t) => {
+  test(`a migration process that freezes while applying ${name} and resumes after the cutover changes no data`, async (t) => {
     await using rig = await Rig.create(servers, name);
     await rig.follow();
     const { databases } = rig;
     const destination = await applierOn(rig.cluster, databases, t.signal);
 
-    // The first follower freezes in the middle of a change, while it holds the lock.
+    // Freeze the follower (the process that applies the source's changes) in the middle of a
+    // change, while it holds the apply lock.
     const frozen = rig.links.follower.hold(inFlight);
     await rig.write('source', change);
     const { release } = await frozen;
@@ -40,8 +41,8 @@ for (const [name, change, inFlight] of [
     await release();
     assert.equal(await rig.ids('cluster'), '2');
 
-    // A second follower has just read the phase `following`, while the source has been reused for
-    // other writes.
+    // Simulate a second follower that missed the cutover, while the source has been reused for
+    // other writes. It must not apply them.
     await rig.killFollower();
     await source.sql(
       `ALTER DATABASE ${name}_a READ ONLY = 0; ${change}; INSERT INTO ${name}_a.t VALUES (3, 0)`,
@@ -55,7 +56,7 @@ for (const [name, change, inFlight] of [
   });
 }
 
-test('DDL between the verification and the fence aborts the cutover', async () => {
+test('a cutover aborts if DDL runs on the source after the verification but before the source becomes read-only', async () => {
   await using rig = await Rig.create(servers, 'unchecked');
   await rig.follow();
   const fence = rig.links.source.hold(FENCE);
@@ -69,7 +70,7 @@ test('DDL between the verification and the fence aborts the cutover', async () =
   assert.match(await rig.step('cutover'), PROMOTED);
 });
 
-test('a cutover that times out on a hung promotion commit completes automatically later', async () => {
+test('a cutover that times out while its deciding commit waits for a replica completes automatically later', async () => {
   await using rig = await Rig.create(servers, 'hung');
   await rig.follow();
   await rig.killReconciler();
@@ -95,7 +96,7 @@ test('a cutover that times out on a hung promotion commit completes automaticall
   );
 });
 
-test('the delayed promotion of an aborted cutover has no effect', async () => {
+test('the statement that would complete a cutover has no effect if it reaches the cluster after the cutover was aborted', async () => {
   await using rig = await Rig.create(servers, 'delayed_decision');
   await rig.follow();
   const decision = rig.links.reconciler.hold(DECISION);
@@ -105,7 +106,7 @@ test('the delayed promotion of an aborted cutover has no effect', async () => {
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('the fence of an aborted cutover does not count for the next one when it reaches the follower late', async () => {
+test('a cutover does not mistake the delayed READ ONLY statement of an earlier, aborted cutover for its own', async () => {
   await using rig = await Rig.create(servers, 'marker');
   await rig.follow();
   for (const id of [2, 3]) {
@@ -125,7 +126,7 @@ test('the fence of an aborted cutover does not count for the next one when it re
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test("a frozen reconciler that resumes after its successor's cutover does not leave the source unfenced", async () => {
+test('the source ends up read-only when a reconciler that froze while aborting a cutover resumes after its successor has completed one', async () => {
   await using rig = await Rig.create(servers, 'sleeper');
   await rig.follow();
   using reader = await rig.logIn('source');
@@ -142,7 +143,7 @@ test("a frozen reconciler that resumes after its successor's cutover does not le
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('a new reconciler makes the source writable again while the cluster is down', async () => {
+test('if the reconciler dies during a cutover, its successor makes the source writable again even while the cluster is unreachable', async () => {
   await using rig = await Rig.create(servers, 'down');
   await rig.follow();
   const fencing = rig.links.source.hold(LAST_FENCE);
@@ -157,7 +158,7 @@ test('a new reconciler makes the source writable again while the cluster is down
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('migrate back is aborted if interrupted before its decision, and completed if interrupted after it', async () => {
+test('migrate back is aborted if interrupted before it records the switch to the source, and completed if interrupted afterward', async () => {
   await using rig = await Rig.create(servers, 'back', true);
   await rig.follow();
   assert.match(await rig.step('cutover'), PROMOTED);
@@ -178,7 +179,7 @@ test('migrate back is aborted if interrupted before its decision, and completed 
   assert.equal(await rig.ids('source'), '1 2');
 });
 
-test('a source failover that loses the fence aborts an undecided cutover, and a decided one fences again', async () => {
+test('if the source fails over to a writable replica, an uncommitted cutover aborts, and a committed one makes the new source read-only', async () => {
   await using replica = await startPlainServer({ options: [NO_TLS, '--server-id=3'] });
   await using rig = await Rig.create(servers, 'failover');
   await replica.sql(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_SSL = 0,

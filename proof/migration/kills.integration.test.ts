@@ -29,7 +29,10 @@ const KILLS: Record<string, (command: RunningCli, primary: string) => unknown> =
 interface Phase {
   readonly name: string;
   readonly hold: Hold;
-  /** The side that accepts writes afterward. */
+  /**
+   * Whether the source or the cluster must accept writes once the migration has recovered from a
+   * kill in this phase.
+   */
   readonly side: Side;
   /** The side that accepts writes if the kill aborts the cutover. Unset if no abort is allowed. */
   readonly orElse?: Side;
@@ -74,7 +77,7 @@ async function untilResumed(): Promise<Side> {
 
 for (const victim of Object.keys(KILLS)) {
   test(
-    `no write is lost or duplicated when the ${victim} is killed in each phase`,
+    `no write is lost or duplicated when the ${victim} is killed in each phase of a migration`,
     { timeout: 1_200_000 },
     async (t) => {
       await using bed = await TestBed.create(stack, source, `kill_${victim}`);

@@ -46,7 +46,7 @@ async function assertPasswordIsHidden(): Promise<void> {
   assert.deepEqual(await kube.exposing(), []);
 }
 
-test('migrates over TLS and back, under writes, while pods are deleted', async (t) => {
+test('migrates a database to the cluster over TLS and back to the source, while clients write and pods are deleted', async (t) => {
   const source = await startSourcePod(t);
   await source.sql(`CREATE DATABASE shop; USE shop; ${LEDGER};
     CREATE USER shop IDENTIFIED BY 'application'; GRANT ALL ON shop.* TO shop;

@@ -1,8 +1,8 @@
 import { query, type Script } from '../oracle/script.ts';
 
 /*
- * Fixed scripts for cases that the oracle's random generator does not cover. It only generates INT,
- * VARCHAR and DATETIME columns.
+ * Fixed SQL scripts for the migration tests. They cover cases that the random script generator
+ * misses, since it only generates INT, VARCHAR and DATETIME columns.
  */
 
 const BYTES = `x'${Buffer.from(Array.from({ length: 255 }, (_, at) => at + 1)).toString('hex')}'`;

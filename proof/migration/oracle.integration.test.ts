@@ -56,7 +56,8 @@ const asOperator = clusterServer(async () => ({
 
 /** Runs a script. @returns the errors of its steps */
 async function run(port: number, database: string, script: Script): Promise<readonly string[]> {
-  // Like an application, the account creates its own stored programs.
+  // Create the schema with the application's account, so that it is the definer of the stored
+  // programs, as in a real application.
   using owner = await connectSql({
     host: '127.0.0.1',
     port,
@@ -181,7 +182,7 @@ test(
 
 for (const series of ['8.0', '9.7'] as const)
   test(
-    `migrates fixed and generated scripts from MySQL ${series}`,
+    `databases built by fixed and random SQL scripts on MySQL ${series} are migrated exactly, or the migration stops with the expected error`,
     { skip: skipWithout(series), timeout: 1_800_000 },
     async (parent) => {
       await using source = await startPlainServer({
@@ -195,19 +196,22 @@ for (const series of ['8.0', '9.7'] as const)
           assert.deepEqual(await migrate(source, [script], signal), []);
         });
       for (let round = 0; round < ROUNDS; round += 1)
-        await parent.test(`generated scripts, round ${round + 1}`, async (t) => {
-          const scripts = generated(series === '8.0' ? round : ROUNDS + round);
-          const errors = await migrate(source, scripts, t.signal);
-          const { length } = scripts.flatMap(({ steps }) => steps);
-          t.diagnostic(
-            `${scripts.length} scripts, ${length} commands, ${errors.length} SQL errors`,
-          );
-          assert.ok(errors.length < length / 4, errors.join('\n'));
-        });
+        await parent.test(
+          `the cluster equals the source after migrating randomly generated SQL scripts, round ${round + 1}`,
+          async (t) => {
+            const scripts = generated(series === '8.0' ? round : ROUNDS + round);
+            const errors = await migrate(source, scripts, t.signal);
+            const { length } = scripts.flatMap(({ steps }) => steps);
+            t.diagnostic(
+              `${scripts.length} scripts, ${length} commands, ${errors.length} SQL errors`,
+            );
+            assert.ok(errors.length < length / 4, errors.join('\n'));
+          },
+        );
     },
   );
 
-test('DDL is not repeated if the primary fails after the DDL but before the cursor is updated', async ({
+test('a migration does not repeat DDL if the primary fails after applying it but before the replication position is saved', async ({
   signal,
 }) => {
   await using source = await startPlainServer();

@@ -46,7 +46,10 @@ const state = async () =>
     filesWithPassword().map((path) => readFileSync(join(stack.dataDir, path), 'utf8')),
   ] as const;
 
-/** Asserts that the command fails, and changes neither side nor the stored login. */
+/**
+ * Asserts that the command fails, and leaves the source, the cluster and the stored source
+ * credentials unchanged.
+ */
 async function assertRefused(reason: RegExp, ...args: readonly string[]): Promise<void> {
   const before = await state();
   const { code, stdout, stderr } = await bed.command(...args).ended;
@@ -75,7 +78,7 @@ test('refuses a certificate of another CA, or for another host', async () => {
   await assertRefused(/certificate/, 'start', bed.url, '--ca-file', tls.ca);
 });
 
-test('refuses a database that exists on any shard', async () => {
+test('refuses to migrate a database whose name already exists on any shard', async () => {
   for (const shard of [stack, stack.shard(1)]) {
     await shard.query('CREATE DATABASE shop');
     await assertRefused(/shop.* exists/, 'start');
@@ -104,22 +107,25 @@ test(
 );
 
 test(
-  'a running migration rejects unsafe steps and protects its password',
+  "a running migration rejects unsafe migrate commands, and does not expose the source's password",
   { timeout: 600_000 },
   async (t) => {
     await bed.migrate('start');
 
-    await t.test('keeps the stored login when a second migration is refused', async () => {
-      const other = await TestBed.create(stack, source, 'blog');
-      await assertRefused(
-        /migration/,
-        'start',
-        other.url,
-        '--password-file',
-        fileWith('blog', other.password),
-      );
-      await assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD);
-    });
+    await t.test(
+      "keeps the running migration's source credentials when a second migrate start is refused",
+      async () => {
+        const other = await TestBed.create(stack, source, 'blog');
+        await assertRefused(
+          /migration/,
+          'start',
+          other.url,
+          '--password-file',
+          fileWith('blog', other.password),
+        );
+        await assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD);
+      },
+    );
 
     await t.test(
       'stores the password in only one file, and shows it in no command line or status',
@@ -149,7 +155,7 @@ test(
     });
 
     await t.test(
-      'the follower stops when the source has purged binary logs that it needs',
+      'the migration stops replicating when the source has purged binary logs that it needs',
       async () => {
         await source.sql('ALTER USER move_shop ACCOUNT LOCK');
         await source.process.kill('SIGKILL');
@@ -175,7 +181,7 @@ test(
   },
 );
 
-test('after all refusals, migrates into another shard with verified TLS', async () => {
+test('the refused attempts above do not prevent a later migration into shard 1 with verified TLS', async () => {
   await source.sql('ALTER USER move_shop REQUIRE SSL; UPDATE shop.counter SET n = 0');
   await using writers = bed.startWriters();
   const start = ['start', bed.url.replace('127.0.0.1', 'localhost'), '--ca-file', tls.ca];

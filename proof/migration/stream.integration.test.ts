@@ -42,19 +42,22 @@ test('follows a source without GTIDs by binary log file and offset', async (t) =
     await source.start();
   }
 
-  await t.test('pauses exactly at stopAt', async () => {
-    using pair = await link(source, member);
-    const position = await pair.position();
-    await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
-    const stopAt = await pair.position();
-    await source.sql(insert(2));
-    await pair.session.query(`DO GET_LOCK(${VERIFY_LOCK}, 10)`);
-    await CURSOR.reset(pair.session, { position, stopAt });
-    const { lags } = pair.start();
-    await untilApplied(pair.session, stopAt, pair.signal);
-    await waitFor('the lag to grow', () => lags.filter((lag) => lag > 0).length > 2);
-    assert.equal(await pair.ids(), '1');
-  });
+  await t.test(
+    'replication pauses exactly at the binary log position given as stopAt',
+    async () => {
+      using pair = await link(source, member);
+      const position = await pair.position();
+      await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
+      const stopAt = await pair.position();
+      await source.sql(insert(2));
+      await pair.session.query(`DO GET_LOCK(${VERIFY_LOCK}, 10)`);
+      await CURSOR.reset(pair.session, { position, stopAt });
+      const { lags } = pair.start();
+      await untilApplied(pair.session, stopAt, pair.signal);
+      await waitFor('the lag to grow', () => lags.filter((lag) => lag > 0).length > 2);
+      assert.equal(await pair.ids(), '1');
+    },
+  );
 
   await t.test('resumes after the source crashes or shuts down', async () => {
     using pair = await link(source, member);

@@ -46,7 +46,8 @@ async function migrateUnderLoad(bed: TestBed): Promise<void> {
   using application = await connectSql(bed.loginAt('source'));
   await run(sysbench(bed, 'prepare'), { env });
   await bed.grant();
-  // Error 1412: the table was rebuilt after the transaction's snapshot.
+  // Let sysbench retry deadlocks (1213), and error 1412, which occurs when the test's DDL rebuilds
+  // a table after a transaction's snapshot.
   const options = ['--threads=2', '--rate=20', '--time=0', '--mysql-ignore-errors=1213,1412'];
   await using load = new Child({ argv: sysbench(bed, ...options, 'run'), env });
   let report = '';

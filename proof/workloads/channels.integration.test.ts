@@ -20,7 +20,11 @@ const replicate = (member: TestMember, channel: string): Promise<void> =>
     `START REPLICA FOR CHANNEL '${channel}'`,
   );
 
-/** Waits until the status has this finding. @returns the SQL of its remedy */
+/**
+ * Waits until the operator reports the cluster as degraded, with a reason that starts with
+ * `finding`.
+ * @returns the SQL that the reason suggests as a fix
+ */
 async function reported(finding: string): Promise<string> {
   const { decision } = await client.statusWhen(
     finding,
@@ -41,11 +45,18 @@ async function switchOverWithChannel(): Promise<{ old: TestMember; remedy: strin
   return { old, remedy: await reported(finding) };
 }
 
-test('reports a primary whose default channel has an outside source', LIMIT, async () => {
-  await replicate(primary(), '');
-  await asRoot(primary(), await reported(`the primary ${primary().name} replicates from outside`));
-  await healthy();
-});
+test(
+  'reports a primary that replicates from a server outside the cluster on its default channel',
+  LIMIT,
+  async () => {
+    await replicate(primary(), '');
+    await asRoot(
+      primary(),
+      await reported(`the primary ${primary().name} replicates from outside`),
+    );
+    await healthy();
+  },
+);
 
 test(
   'keeps reporting an extra replication channel after a switchover, until the suggested SQL is run',
@@ -58,7 +69,7 @@ test(
 );
 
 test(
-  'when an extra channel writes to a replica, the re-seed event names that channel',
+  "when an extra replication channel writes to a replica, the replica is re-seeded, and the operator's event names that channel",
   LIMIT,
   async () => {
     const events = watchEvents();

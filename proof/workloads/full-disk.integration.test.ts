@@ -66,36 +66,44 @@ async function freeSpace(): Promise<void> {
 
 const identities = () => valueOnEach(both, 'SELECT @@server_uuid');
 
-test('appliers that fail on full disks resume without a re-seed', OPTIONS, async () => {
-  const before = await identities();
-  const events = watchEvents();
-  await primary().run('CREATE TABLE holdfast.large (id INT PRIMARY KEY, body LONGBLOB)');
-  await sameEverywhere(cluster.members);
-  for (const member of both) await fill(member, 3);
-  // The compressed transaction fits into the relay logs, but there is no space to apply it.
-  await primary().run("INSERT INTO holdfast.large VALUES (1, REPEAT('x', 8e6))");
-  for (const { name } of both) {
-    const text = `${name} is postponed: its replication applier stopped because its disk is full`;
-    await within(40_000, text, () => events().includes(text));
-  }
-  await freeSpace();
-  await insertOn(primary(), 'resumed');
-  await sameEverywhere(cluster.members, 90_000);
-  assert.deepEqual(await identities(), before);
-});
-
-test('an errant replica keeps its data until a clone fits on its disk', OPTIONS, async () => {
-  const events = watchEvents();
-  await fill(victim, 40);
-  await writeInto(victim, 'CREATE DATABASE errant');
-  await within(40_000, 'the refusal', () => /its disk lacks \d+ MiB for a clone/.test(events()));
-  await victim.run('USE errant');
-  await freeSpace();
-  assert.match(events(), /was re-seeded/);
-});
+test(
+  'replicas whose applier threads stopped on a full disk resume once space is freed, without being cloned',
+  OPTIONS,
+  async () => {
+    const before = await identities();
+    const events = watchEvents();
+    await primary().run('CREATE TABLE holdfast.large (id INT PRIMARY KEY, body LONGBLOB)');
+    await sameEverywhere(cluster.members);
+    for (const member of both) await fill(member, 3);
+    // The compressed transaction fits into the relay logs, but there is no space to apply it.
+    await primary().run("INSERT INTO holdfast.large VALUES (1, REPEAT('x', 8e6))");
+    for (const { name } of both) {
+      const text = `${name} is postponed: its replication applier stopped because its disk is full`;
+      await within(40_000, text, () => events().includes(text));
+    }
+    await freeSpace();
+    await insertOn(primary(), 'resumed');
+    await sameEverywhere(cluster.members, 90_000);
+    assert.deepEqual(await identities(), before);
+  },
+);
 
 test(
-  'the status keeps reporting two full disks for 40 s, and writes resume once space is freed',
+  'a replica with errant transactions is not wiped for a re-seed until its disk has room for the clone',
+  OPTIONS,
+  async () => {
+    const events = watchEvents();
+    await fill(victim, 40);
+    await writeInto(victim, 'CREATE DATABASE errant');
+    await within(40_000, 'the refusal', () => /its disk lacks \d+ MiB for a clone/.test(events()));
+    await victim.run('USE errant');
+    await freeSpace();
+    assert.match(events(), /was re-seeded/);
+  },
+);
+
+test(
+  "the status reports both replicas' full disks continuously for 40 s, and writes resume once space is freed",
   OPTIONS,
   async () => {
     const before = await identities();
@@ -114,21 +122,25 @@ test(
   },
 );
 
-test('clients with long statements are disconnected on a full disk', OPTIONS, async (t) => {
-  t.after(freeSpace);
-  using observer = await victim.connect('operator');
-  using first = await victim.connect('service', { port: 'normal' });
-  using second = await victim.connectAsRoot();
-  const long = `SELECT SLEEP(60), LENGTH('${'x'.repeat(60_000)}')`;
-  await fill(victim);
-  const ended = [first, second].map((session) => assert.rejects(session.query(long)));
-  await within(20_000, 'both statements', async () => (await value(observer, SLEEPING)) === 2);
-  const { ok, text } = await client.order('/kill', {
-    member: victim.name,
-    session: first.threadId,
-  });
-  assert.ok(ok, text);
-  await closeClients(operator.context, controlOf(operator.context, victim.name));
-  await Promise.all(ended);
-  await observer.query('DO 0');
-});
+test(
+  "the operator can disconnect clients that run a 60 kB statement even when the member's disk is full",
+  OPTIONS,
+  async (t) => {
+    t.after(freeSpace);
+    using observer = await victim.connect('operator');
+    using first = await victim.connect('service', { port: 'normal' });
+    using second = await victim.connectAsRoot();
+    const long = `SELECT SLEEP(60), LENGTH('${'x'.repeat(60_000)}')`;
+    await fill(victim);
+    const ended = [first, second].map((session) => assert.rejects(session.query(long)));
+    await within(20_000, 'both statements', async () => (await value(observer, SLEEPING)) === 2);
+    const { ok, text } = await client.order('/kill', {
+      member: victim.name,
+      session: first.threadId,
+    });
+    assert.ok(ok, text);
+    await closeClients(operator.context, controlOf(operator.context, victim.name));
+    await Promise.all(ended);
+    await observer.query('DO 0');
+  },
+);

@@ -40,7 +40,8 @@ test('a global read lock on the primary causes no failover and blocks no switcho
   const [target] = bed.replicas;
   await bed.acceptsWrites();
   await bed.hold(primary, 'FLUSH LOCAL TABLES WITH READ LOCK');
-  // Longer than any of the operator's failure detection timeouts.
+  // Wait longer than any of the operator's failure detection timeouts, so that a false failover
+  // would have begun.
   await sleep(4000);
   assert.equal(bed.primary.name, primary.name);
   await bed.switchOver(target);
@@ -68,14 +69,15 @@ test('switches over while a large transaction must be rolled back', async (bed) 
   assert.deepEqual(await bed.rows(primary, 'SELECT * FROM shop.bulk'), [[1, 'after']]);
 });
 
-// The lock from https://github.com/openark/orchestrator/issues/1312, but on a clone's recipient.
+// The same metadata lock as in https://github.com/openark/orchestrator/issues/1312, but held on the
+// replica whose data CLONE must replace.
 test('re-seeds a replica on which a read transaction is open', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(bed.primary, 'CREATE TABLE shop.export (id INT PRIMARY KEY)');
   await bed.replicated();
   // Keep the write out of the binary log, or the operator would restart the replica to save the
-  // errant transaction. Use the operator's account, because the same statements from root would put
-  // the member on hold.
+  // errant transaction. Use the operator's account, because a write by root would make the operator
+  // wait for an administrator instead of re-seeding.
   await writeInto(replica, 'SET sql_log_bin = 0', 'INSERT INTO shop.export VALUES (1)');
   await bed.hold(replica, 'BEGIN', 'SELECT * FROM holdfast.probe');
   await bed.reseeds(replica, () => bed.run(bed.primary, 'INSERT INTO shop.export VALUES (1)'));

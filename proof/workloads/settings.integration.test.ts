@@ -28,7 +28,7 @@ test('switches over when autocommit is off by default', (bed) =>
   switchOverWith(bed, { autocommit: 'OFF' }));
 
 // https://github.com/vitessio/vitess/issues/7769
-test('switches over with another default SQL mode and with query limits', (bed) =>
+test('a switchover succeeds with a non-default global sql_mode and limits such as sql_select_limit', (bed) =>
   switchOverWith(bed, {
     sql_mode: "'ANSI,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH'",
     transaction_isolation: "'SERIALIZABLE'",

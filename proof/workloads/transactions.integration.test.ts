@@ -39,7 +39,8 @@ test('a prepared XA transaction survives a re-seed', async (bed) => {
   await bed.assertEverywhere('SELECT * FROM shop.refund', [[1]]);
 });
 
-// The issue linked above, but with the prepared transaction on the clone's recipient.
+// Like https://github.com/percona/percona-xtrabackup/pull/689, but the prepared transaction is on
+// the replica whose data CLONE must replace.
 test('re-seeds an errant replica that holds a prepared XA transaction', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(
@@ -61,7 +62,7 @@ test('re-seeds an errant replica that holds a prepared XA transaction', async (b
 });
 
 // https://github.com/signal18/replication-manager/issues/534
-test('tagged GTIDs are not errant, and survive a failover', async (bed) => {
+test('transactions with tagged GTIDs survive a failover, and are not mistaken for errant transactions', async (bed) => {
   const { primary } = bed;
   const uuid = await bed.rows(primary, 'SELECT @@server_uuid');
   await bed.run(
@@ -93,7 +94,7 @@ test('replicates an update whose row images exceed max_allowed_packet', async (b
 });
 
 // https://github.com/cybozu-go/moco/issues/731
-test('reports the cause when the only remaining replica needs purged binary logs, and recovers', async (bed) => {
+test('explains why it refuses a failover when the other replica needs binary logs that the candidate has purged, and recovers when the primary returns', async (bed) => {
   const { primary } = bed;
   const [current, lagging] = bed.replicas;
   await bed.withoutOperator(async () => {

@@ -5,9 +5,15 @@ import { rowOf, type Row } from '../results.ts';
 import { alternate, loadRow, type BenchContext } from '../rounds.ts';
 import type { Meter, Totals } from './meter.ts';
 
-/** The wait after a load, because InnoDB flushes dirty pages some time after the commit. */
+/**
+ * How long to keep measuring after a load ends, because InnoDB flushes dirty pages some time after
+ * the commit.
+ */
 const FLUSH_MS = 1000;
-/** After this long without requests, the service polls the change feed at its idle rate. */
+/**
+ * The wait before idle usage is measured. After this long without requests, the API service has
+ * slowed its polling for changed rows to the idle rate.
+ */
 const REST_MS = 5000;
 const IDLE_MS = 3000;
 
@@ -16,12 +22,14 @@ type Load = LoadResult & { readonly requests: number };
 /** A load whose cost per request is measured. */
 export interface Workload {
   readonly what: string;
-  /** The names of the meter's totals to report. */
+  /**
+   * The resource counters to report for this workload, such as `primary CPU` or `replica fsyncs`.
+   */
   readonly totals: readonly string[];
   readonly run: (seconds: number) => Promise<Load>;
 }
 
-/** The increase of the meter's totals during a task, and the task's duration in milliseconds. */
+/** The CPU time and fsyncs used during a task, and the task's duration in milliseconds. */
 interface Usage<T> {
   readonly used: Totals;
   readonly ms: number;
@@ -75,7 +83,7 @@ export async function costRows(
     return ((used.get(name) ?? NaN) - idlePerMs * ms) / result.requests;
   };
 
-  // The first run was the warm-up.
+  // Drop each workload's first run, which was the warm-up.
   return measured.flatMap(({ what, totals, runs: [, ...runs] }) => [
     loadRow(
       what,

@@ -12,7 +12,10 @@ import { PAGE, stack } from '../servers/stack.ts';
 import { killPrimary } from './failover.ts';
 import { POST } from './writes.ts';
 
-/** Sends the same requests to both stacks, bypassing the nginx cache. */
+/**
+ * Sends the same requests to this checkout's stack and the baseline checkout's stack, bypassing the
+ * nginx cache.
+ */
 async function compare(
   context: BenchContext & { readonly clients?: number },
   baseline: string,
@@ -55,7 +58,8 @@ const inserts = (baseline: string): Case => ({
       { what: 'baseline', cluster: await holdfast(testBed, 'synced', baseline), hasJit: true },
     ];
     const runs = await measure(context, peers, { script: ['oltp_insert'], clients: 32 });
-    // This target assumes that the baseline is release 0.3.0.
+    // The goal of 1.5 times the baseline's throughput assumes that the baseline checkout is release
+    // 0.3.0.
     const target = ['≥', 1.5] as const;
     return [
       throughputRow(runs, 'inserts', 'baseline', target),

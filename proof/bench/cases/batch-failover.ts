@@ -14,7 +14,10 @@ const LIGHT_PAUSE_MS = 20;
 const TARGET_MS = 3000;
 const HEALTHY_MS = 600_000;
 
-/** Each batch client updates its own range of rows. The light writer updates only row 0. */
+/**
+ * Creates the table. Each batch client updates its own range of rows, and one more client, the
+ * light writer, updates only row 0.
+ */
 const SETUP = [
   'DROP TABLE IF EXISTS batch',
   'CREATE TABLE batch (id INT PRIMARY KEY, n INT NOT NULL, pad CHAR(100) NOT NULL)',
@@ -23,7 +26,10 @@ const SETUP = [
 
 type Figures = Readonly<Record<'pauseMs' | 'lag' | 'batches' | 'light' | 'slowestMs', number>>;
 
-/** Client 0 is the light writer. Each write adds its duration to `latencies`. */
+/**
+ * Updates the client's rows in a loop, and appends each write's duration to `latencies`. Client 0
+ * updates a single row and pauses between writes.
+ */
 async function write(
   connection: Connection,
   client: number,

@@ -79,8 +79,8 @@ function uncachedPages(context: BenchContext, running: Stack): Workload {
 }
 
 /**
- * Updates rows directly in MySQL, so that web-1's only work is to follow the change feed. Each
- * changed row counts as one request.
+ * Measures the cost of reading the change feed (the log of changed rows). Rows are updated directly
+ * in MySQL, so the API process web-1 does little else. Each changed row counts as one request.
  */
 const feedEntries = ({ signal }: BenchContext, running: Stack): Workload => ({
   what: 'change feed entry',

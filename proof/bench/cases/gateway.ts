@@ -13,8 +13,9 @@ const [GATEWAY, HAPROXY, PIPE] = ['gateway', 'HAProxy', 'Node.js pipe'] as const
 const [ROUTER, DIRECT] = ['MySQL Router', 'direct'] as const;
 
 /**
- * Returns the routes to one primary: direct, and through each proxy. The gateway is measured
- * between HAProxy and the pipe, because its targets are relative to those two.
+ * Returns the routes to one primary: direct, and through each proxy. The gateway's turn comes
+ * between HAProxy and a plain Node.js TCP proxy, because its throughput goals are relative to those
+ * two.
  */
 async function proxies(testBed: TestBed): Promise<readonly Peer[]> {
   const cluster = await holdfast(testBed);

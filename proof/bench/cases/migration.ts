@@ -132,7 +132,10 @@ async function writePauses(setup: Setup): Promise<Row> {
   return rowOf('write pause of a cutover', 'ms', pauses, limit);
 }
 
-/** Times the whole `start` command. Each migration has a new follower process. */
+/**
+ * Measures how long `holdfast migrate start` takes to copy `gigabytes` of data. Each migration
+ * starts a new copying process (the follower), so its peak RSS covers only this copy.
+ */
 async function copyOf(
   setup: Setup,
   gigabytes: number,

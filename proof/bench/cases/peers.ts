@@ -28,8 +28,10 @@ const withoutProxy = ({ what, cluster }: Peer): Peer => ({
 });
 
 /**
- * @param target applies to `mysql.durability: received`, which, like Group Replication, does not
- * wait for an fsync on a second member
+ * Builds a case that compares the sysbench throughput of holdfast, Group Replication and one stock
+ * server.
+ * @param target the required ratio to Group Replication. It applies to `mysql.durability:
+ * received`, which also does not wait for an fsync on a second member.
  */
 const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
   name,

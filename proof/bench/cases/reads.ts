@@ -35,7 +35,7 @@ async function pagesFrom(
   return paths;
 }
 
-/** The statement that the service sends for a page. */
+/** Returns the SQL statement that the API service runs to serve the list page at `path`. */
 async function statementOf(path: string, cursors: Cursors): Promise<Statement> {
   const cursor = new URLSearchParams(path.slice(path.indexOf('?'))).get('after') ?? '';
   const after = cursors.read(cursor);
@@ -105,7 +105,7 @@ export const deep: Case = {
     );
     const limit = { what: 'the first pages', results: first } as const;
     return [
-      // A page may cost 1.2 times as much as the first.
+      // A deep page may take 1.2 times as long as a first page, which is 0.83 of the throughput.
       loadRow(`pages by cursor from row ${FAR}`, far, { ...limit, target: ['≥', 0.83] }),
       loadRow(`pages by offset from row ${FAR}`, byOffset, limit),
     ];

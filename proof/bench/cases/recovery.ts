@@ -28,7 +28,8 @@ async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
 }
 
 /**
- * Writes until the member fails. It never pauses, so that a kill often leaves commits to rewind.
+ * Writes without pausing until the member fails, so that a kill often leaves unreplicated commits,
+ * which the member must undo before it rejoins.
  */
 async function write(stack: Stack, member: string): Promise<never> {
   using session = await stack.root(member);

@@ -20,7 +20,10 @@ export const PROPERTY = {
   link: 'https://example.com/property/bench',
 };
 
-/** The inserted row sorts after all pages that the benchmarks read. */
+/**
+ * The request that write benchmarks send. Its row sorts after all list pages that the benchmarks
+ * read, so those pages do not change.
+ */
 export const POST: TrafficRequest = {
   method: 'POST',
   path: API_PATH,

@@ -19,7 +19,10 @@ const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise
   WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${BATCH_ROWS})
   SELECT RANDOM_BYTES(1000), REPEAT(UUID(), 75) FROM n`;
 
-/** Saves page writes while the data is loaded, which is not measured. */
+/**
+ * InnoDB settings that reduce disk writes while the test data is loaded. Loading is not part of the
+ * measurement.
+ */
 const FOR_LOADING = { innodb_doublewrite: 'DETECT_ONLY', innodb_redo_log_capacity: 2 ** 30 };
 
 /** @returns a function that restores the previous settings */

@@ -58,8 +58,8 @@ export class Observer {
   }
 
   /**
-   * Only counts uploads that advance the latest restorable time, so a stalled stream shows as a
-   * gap.
+   * Returns the seconds since the last binary log upload. Only uploads that advance the latest
+   * restorable time count, so that a stalled binary log stream is noticed.
    */
   async #secondsSinceUpload(): Promise<number> {
     const until = (await backupStatus(this.#stack).catch(() => undefined))?.restorableUntil ?? '';

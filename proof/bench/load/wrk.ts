@@ -5,11 +5,14 @@ import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
 import type { TrafficRequest, Traffic } from './traffic.ts';
 
-/** The request timeout. It exceeds the longest time that the service holds a write. */
+/**
+ * The request timeout in seconds. It exceeds the longest time that the API service keeps a write
+ * waiting for a primary.
+ */
 const TIMEOUT_S = 15;
 
 export interface LoadOrder {
-  /** `http://HOST:PORT` */
+  /** The base URL of the server under test, as `http://HOST:PORT`. */
   readonly url: string;
   readonly traffic: Traffic;
   readonly clients: number;
@@ -26,7 +29,7 @@ export async function wrk(
 ): Promise<LoadResult & { readonly requests: number }> {
   const file = join(directory('load'), 'requests.txt');
   writeFileSync(file, traffic.map(lineOf).join(''));
-  // A third thread would take the core that the servers need.
+  // Use at most two wrk threads, to leave CPU time for the servers on the same machine.
   const threads = Math.min(2, clients);
   const { stdout } = await run(
     argvOf(program, [

@@ -14,7 +14,7 @@ const results = ['kill', 'insert-1', 'insert-32', 'read-write'].map((name) => ({
   rows,
 }));
 
-test('draws bars to scale, and leaves out direct connections', () => {
+test('the benchmark chart draws bars to scale, and omits results that bypass the gateway', () => {
   const bars = peersChart(results).matchAll(/<rect x="200".* width="(\d+)".*\n<text.*>(.+)</g);
   assert.deepEqual(
     [...bars].map(([, width, label]) => `${label}: ${width} px`),

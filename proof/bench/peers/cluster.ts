@@ -20,7 +20,7 @@ export interface Topology {
   readonly replicas: readonly PeerMember[];
   /** The endpoint that applications connect to. */
   readonly endpoint: Endpoint;
-  /** All processes except the endpoint's. */
+  /** The PIDs of all of the cluster's processes except its proxy. */
   readonly pids: readonly number[];
 }
 

@@ -32,7 +32,8 @@ export const holdfast = (
     testBed.say(`starting holdfast from ${checkout}, durability ${durability}`);
     const settings = {
       HOLDFAST_DATABASE_ONLY: 'true',
-      // Earlier releases lack the setting.
+      // Set the durability only for this checkout, because a baseline checkout may predate that
+      // setting.
       ...(checkout === ROOT && { HOLDFAST_MYSQL_DURABILITY: durability }),
     };
     const { stack } = testBed.use(await startStack(testBed, { settings }, checkout));

@@ -12,7 +12,7 @@ import { holdfast } from './holdfast.ts';
 /** The administrator of all servers that holdfast does not manage. */
 export const ADMIN: { readonly user: string; readonly password: string } = {
   user: 'admin',
-  // Replication accepts at most 32 characters.
+  // Remove the dashes, because a replication password can have at most 32 characters.
   password: randomUUID().replaceAll('-', ''),
 };
 

@@ -8,7 +8,7 @@ import { logIn } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, Endpoint, Topology } from './cluster.ts';
 
-/** A cluster, and a way to reach it. */
+/** A system to benchmark: a MySQL cluster, and the proxy or server that clients connect to. */
 export interface Peer {
   readonly what: string;
   readonly cluster: Cluster;
@@ -93,7 +93,10 @@ const valuesOf = (runs: Runs, what: string, of: (run: Run) => number): readonly 
 
 const rate = ({ perSecond }: Run): number => perSecond;
 
-/** Shorter catch-up times are not reported, because the check itself can take that long. */
+/**
+ * A replica catch-up time below this is not reported, because the query that checks for catch-up
+ * can itself take this long.
+ */
 const BACKLOG_MS = 50;
 
 /**

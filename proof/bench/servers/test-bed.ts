@@ -31,9 +31,15 @@ export class TestBed implements Found {
   readonly signal: AbortSignal;
   /** Prints a progress message. */
   readonly say: (text: string) => void;
-  /** Whether its stacks run under production conditions. */
+  /**
+   * Whether `--production` is set, which adds conditions such as network latency and background
+   * connections to each stack.
+   */
   readonly production: boolean;
-  /** The reason why results are invalid, set if the production conditions stop holding. */
+  /**
+   * Why the results are invalid. Set if one of the background connections that `--production` adds
+   * fails.
+   */
   invalidBecause: string | undefined;
   readonly #guardian: Guardian = startGuardian('bench');
   readonly #servers = new AsyncDisposableStack();

@@ -99,7 +99,8 @@ const clientOf = (version: string, { argv, env }: Launch): Client => ({
     const account = { ...(JSON.parse(created) as Account), database: name };
     const capture = new Capture(database, { argv, env: { ...env, ...variablesOf(account) } });
     try {
-      // The first row may be in the snapshot. The second is in the stream.
+      // Wait for two rows. The first may arrive in the consumer's initial snapshot, so only the
+      // second proves that it streams the binary log.
       await capture.settle();
       await capture.settle();
       return capture;

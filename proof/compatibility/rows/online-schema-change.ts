@@ -12,7 +12,7 @@ const PROGRAM = 'pt-online-schema-change';
  * single chunk if `EXPLAIN` returns the tree format.
  */
 const FOR_NEW_MYSQL = ['--recursion-method=none', '--set-vars=explain_format=TRADITIONAL'];
-/** The copy takes 20 seconds at least, so that it outlasts a switchover. */
+/** Slows the table copy to at least 20 seconds, so that it outlasts a switchover. */
 const THROTTLE = [`--chunk-size=${ORDERS / 200}`, '--sleep=0.1'];
 
 /**
@@ -28,7 +28,7 @@ async function addColumn(
   const argv = [
     PROGRAM,
     ...options,
-    // The version check contacts Percona.
+    // Disable the version check, which would contact Percona's servers.
     '--no-version-check',
     ...FOR_NEW_MYSQL,
     `--alter=ADD ${name} INT`,
@@ -62,8 +62,8 @@ class SchemaChange implements Workload {
     this.#running = Promise.all([this.#change().catch(record), this.#write().catch(record)]);
     const { asRoot, account, signal } = this.#database;
     await until({ what: 'The start of the copy', timeoutMs: 60_000, signal }, async () => {
-      // Check row 1: the client's updates also add rows to the new table, but from the highest ID
-      // down.
+      // Row 1 in the new table proves that the copy has started. Other rows do not, because the
+      // client's updates also add rows, from the highest ID down.
       const [row] = await asRoot(`SELECT id FROM ${account.database}._orders_new WHERE id = 1`);
       return row ?? null;
     }).catch(record);

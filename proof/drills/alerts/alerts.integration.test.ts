@@ -20,10 +20,14 @@ import { OwnStack } from '../stack/own.ts';
 import { underLoad } from '../testing/under-load.ts';
 import { CAUSES, type Cause } from './testing/causes.ts';
 
-/** Divides the durations in the shortened alert rules, so that a minute becomes two seconds. */
+/**
+ * The test also loads a copy of the alert rules with all durations divided by this factor, so that
+ * a minute becomes two seconds.
+ */
 const SPEEDUP = 30;
 /**
- * Exceeds the longest `for` clause of the shortened rules, so that a false alarm has time to fire.
+ * How long the load runs without a fault. It exceeds the longest `for` clause of the sped-up alert
+ * rules, so that a false alarm has time to fire.
  */
 const NO_FAULT_MS = 65_000;
 const WAIT = { timeoutMs: 150_000, everyMs: 500 };
@@ -55,8 +59,8 @@ test('every alert is triggered by at least one fault in these drills', () => {
 });
 
 /**
- * Returns the alerts that the clients' own errors and latency justify. On a busy machine any drill
- * can stall for seconds, which the shortened rules treat as minutes.
+ * Returns the extra alerts that may fire because clients really saw errors or slow writes. On a
+ * busy machine any drill can stall for seconds, which the sped-up alert rules treat as minutes.
  */
 const confirmedBy = ({ failed, slowestWriteMs }: Figures): readonly string[] => [
   ...(failed > 0 ? ['HoldfastApiErrors'] : []),
@@ -130,7 +134,8 @@ slowTest(
     });
 
     await t.test('fires no alert under load when there is no fault', async (sub) => {
-      // Do not return the load's statistics, which `confirmedBy` could use to allow an alert.
+      // Discard the load's statistics, so that `expectAlerts` does not excuse an alert because of
+      // slow or failed requests.
       const inject = async () => {
         await underLoad(sub, { stack, load }, () => sleep(NO_FAULT_MS));
       };
@@ -154,7 +159,7 @@ slowTest(
     await t.test('has data for every query of the dashboard', async () => {
       const empty: string[] = [];
       for (const { title, expr } of dashboardQueries(NAMESPACE)) {
-        // The comparison drops NaN.
+        // `>= 0` filters out NaN samples, so that they do not count as data.
         const series = await prometheus.query(`count_over_time(((${expr}) >= 0)[30m:1s])`);
         if (series.length === 0) empty.push(title);
       }

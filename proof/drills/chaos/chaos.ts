@@ -17,7 +17,7 @@ export interface ChaosPlan<S extends DrillContext> {
   readonly load: LoadOptions;
   /** How long the load runs around each fault. Default: two seconds before, three after. */
   readonly calm?: Calm;
-  /** The directory for the histories of failed rounds. */
+  /** The directory in which the request histories of failed rounds are saved. */
   readonly outDir: string;
   /** Timeout for the stack to become healthy after a fault. */
   readonly healMs: number;

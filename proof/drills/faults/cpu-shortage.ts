@@ -9,7 +9,10 @@ import { EFFECT_MS } from '../stack/under-test.ts';
 import { inSteps } from './steps.ts';
 
 const DEFAULT_MINUTES = 10;
-/** Factors for the clients' pauses, from the lightest load to the full one. */
+/**
+ * Multipliers for the pause between each client's requests, from the lightest load to the full
+ * load.
+ */
 const SLOWDOWNS = [16, 8, 4, 2, 1] as const;
 const TRIAL_MS = 8000;
 /** The stack counts as keeping up with a load if 90% of the requests take less than this. */

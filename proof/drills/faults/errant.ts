@@ -28,9 +28,9 @@ import { named, primary, primaryMoved, replicaNames, type Victim } from './victi
 const SERVES_MS = 5000;
 
 /**
- * Leaves errant transactions on the primary, and forces a failover. The replicas' receivers are
- * stopped so that commits block, and the primary is then killed or frozen. It must be rewound, and
- * `mysqlbinlog` must find the errant transactions in its saved binary logs.
+ * Leaves errant (unreplicated) transactions on the primary: stops the replicas' receiver threads so
+ * that commits block, then kills or freezes the primary. After the failover it must rejoin by
+ * undoing them (a rewind), and `mysqlbinlog` must find them in its saved binary logs.
  */
 export const errant = (how: 'killed' | 'frozen'): Fault =>
   inSteps(async (stage, steps) => {

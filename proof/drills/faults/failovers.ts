@@ -125,7 +125,7 @@ export const primaryGets =
     return await end(primary, signal, [() => promotedAfter(stage, epoch), restarted])(stage);
   };
 
-/** Starts an operator as the stack does, on the next port. */
+/** Starts a second operator process, on the port after that of the stack's own operator. */
 async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
   const port = portsFrom(stack.basePort).operator + 1;
   const paths = pathsIn(stack.dataDir);

@@ -51,7 +51,8 @@ export const diskFull = (forMs: number): Fault =>
     try {
       steps.did(`The disk of ${victim.name} is filled.`);
       steps.saw(`${Math.round((await disks.fill(victim.name)) / 1024 / 1024)} MiB were free.`);
-      // With a long statement, INFORMATION_SCHEMA.PROCESSLIST needs disk space, and fails.
+      // Run a statement with a very long text. Queries of INFORMATION_SCHEMA.PROCESSLIST then need
+      // disk space and fail, which the failover must tolerate.
       const longStatement = `SLEEP(8) + LENGTH('${'x'.repeat(60_000)}')`;
       void valueOn(stage.stack, victim.name, longStatement).catch(() => undefined);
       steps.saw(await primaryMoved(stage, victim));

@@ -157,7 +157,8 @@ async function addBallast(sql: Connection): Promise<void> {
 }
 
 /**
- * A replica that is receiving its backlog. Its applier is blocked until this object is disposed.
+ * A lagging replica that is fetching the transactions it missed. Its applier thread is blocked
+ * until this object is disposed.
  */
 interface CatchUp extends Disposable {
   readonly name: string;
@@ -231,8 +232,9 @@ export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
 const SOLE_ACKNOWLEDGMENTS = 50;
 
 /**
- * Cuts the power just after a catch-up, when the latest writes are in a single relay log, following
- * the backlog. They are lost unless the replica synced the backlog before it acknowledged them.
+ * Cuts the power just after a lagging replica has caught up and become the only one to acknowledge
+ * writes. Those writes follow the backlog in its relay log, so they are lost unless it synced the
+ * backlog to disk first.
  */
 export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
   const processes = await processesOf(stage);

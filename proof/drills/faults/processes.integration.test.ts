@@ -41,18 +41,22 @@ const never = () => Promise.reject(new Error('It did not happen.'));
 const texts = (evidence: readonly string[]): readonly string[] =>
   evidence.map((text) => text.replace(/^\d+ ms: /, ''));
 
-test('end() kills the process, and records the evidence in order', LIMIT, async (t) => {
-  const { victim, choose } = await startVictim(t);
-  const proof = () => Promise.resolve('Another one runs.');
-  const { evidence, firstMs, lastMs } = await end(choose, 'SIGKILL', [proof])(STAGE);
-  assert.equal(isAlive(victim), false);
-  assert.deepEqual(texts(evidence), [
-    `victim (pid ${victim.pid}) received SIGKILL.`,
-    'The process exited.',
-    'Another one runs.',
-  ]);
-  assert.equal(firstMs, lastMs);
-});
+test(
+  'the end() fault kills the process, and logs the signal, the exit and the follow-up check in order',
+  LIMIT,
+  async (t) => {
+    const { victim, choose } = await startVictim(t);
+    const proof = () => Promise.resolve('Another one runs.');
+    const { evidence, firstMs, lastMs } = await end(choose, 'SIGKILL', [proof])(STAGE);
+    assert.equal(isAlive(victim), false);
+    assert.deepEqual(texts(evidence), [
+      `victim (pid ${victim.pid}) received SIGKILL.`,
+      'The process exited.',
+      'Another one runs.',
+    ]);
+    assert.equal(firstMs, lastMs);
+  },
+);
 
 test('a fault rejects when its expected effect is not observed', LIMIT, async (t) => {
   const { choose } = await startVictim(t);
@@ -82,7 +86,7 @@ test('freeze() resumes the process even when the drill throws', LIMIT, async (t)
 });
 
 test(
-  'freeze() ends the window for connection failures when the frozen process is killed',
+  'when a frozen process is killed, freeze() reports its exit as the end of the period in which connections may fail',
   LIMIT,
   async (t) => {
     const { victim, child, choose } = await startVictim(t);

@@ -97,7 +97,7 @@ slowTest(
         await fetch(`http://127.0.0.1:${portsFrom(config.basePort).keepalived(index)}/metrics`)
       ).text();
 
-    await t.test('the nginx with the higher priority holds the address', async () => {
+    await t.test('the nginx with the higher VRRP priority holds the virtual IP', async () => {
       assert.deepEqual(await states('master', 'backup'), {
         address: '198.51.100.200',
         holder: 'nginx-0',
@@ -121,7 +121,7 @@ slowTest(
     );
 
     await t.test(
-      'a paused master is not restarted, and takes the address back without resetting a connection',
+      'a paused VRRP master is not restarted, and takes the virtual IP back on resuming without resetting a connection',
       async () => {
         const pids = [await pidOf('keepalived-0'), await pidOf('nginx-0')];
         for (const pid of pids) signalGroup(pid, 'SIGSTOP');
@@ -141,7 +141,7 @@ slowTest(
     );
 
     await t.test(
-      'a third nginx takes the address, and hands it back when it is removed',
+      'a newly added third nginx takes the virtual IP, and hands it back when that nginx is removed',
       async () => {
         await cli('scale', 'edge=3');
         await states('backup', 'backup', 'master');
@@ -154,19 +154,23 @@ slowTest(
       },
     );
 
-    await t.test('a reload changes the priorities', async () => {
-      await cli('reload', '--set', 'edge.virtualIp.priorities=100,150');
-      assert.equal((await states('backup', 'master')).nodes[0]?.priority, 100);
-      await visitors.replace(0);
-      visitors.verdict();
-    });
+    await t.test(
+      'holdfast reload applies new VRRP priorities, which moves the virtual IP',
+      async () => {
+        await cli('reload', '--set', 'edge.virtualIp.priorities=100,150');
+        assert.equal((await states('backup', 'master')).nodes[0]?.priority, 100);
+        await visitors.replace(0);
+        visitors.verdict();
+      },
+    );
 
     await t.test(
-      'the new master responds to ARP requests although its only peer is unreachable',
+      'after a takeover, the new VRRP master responds to ARP requests although its only peer is unreachable',
       async () => {
         await cli('reload', '--set', 'edge.virtualIp.priorities=200,150');
         await states('master', 'backup');
-        // Only the user who owns the namespaces has privileges in them.
+        // Disconnect nginx-0 from a child process that runs as the stack's user, because only that
+        // user has privileges in the network namespaces.
         const cut = `(await import(process.argv[1])).setCut(process.argv[2], 0, true)`;
         assert.ok(succeeds(process.execPath, '-e', cut, CUT, dataDir));
         await states('master', 'master');

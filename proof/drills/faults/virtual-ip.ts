@@ -16,8 +16,8 @@ import { Visitors } from './visitors.ts';
 /* Faults of the nginx that holds the virtual IP. With the default priorities, that is nginx-0. */
 
 /**
- * Exceeds the time for which a new master relays packets to an unresponsive peer, so that the
- * peer's connections are reset.
+ * How long each fault lasts. A new VRRP master forwards packets of existing connections to the old
+ * master for a while. This outlasts that period, so those connections are reset.
  */
 const FAULT_MS = 4000;
 
@@ -62,7 +62,10 @@ interface Break {
   readonly repair: (master: Master, steps: Steps) => void | Promise<void>;
 }
 
-/** Breaks the master, waits for the takeover, repairs it, and waits until it has preempted. */
+/**
+ * Breaks the nginx that holds the virtual IP, waits until the other nginx takes over, repairs the
+ * first, and waits until it holds the IP again.
+ */
 const failover =
   ({ inject, repair, refuses }: Break): Fault =>
   async (stage) => {
@@ -89,7 +92,8 @@ const failover =
     }
     await masterHolds(stage);
     steps.saw('nginx-0 holds the virtual IP again.');
-    // Every connection that was opened before the takeover belongs to nginx-0.
+    // Allow failures on all connections opened before the takeover, because they belong to the
+    // broken nginx-0.
     const fromMs = steps.startedMs;
     const untilMs = probed.result;
     const addresses = new Set(stack.urls);
@@ -141,8 +145,9 @@ const VISIT_MS = 300;
 const RESTART_EVERY = 5;
 
 /**
- * The address leaves a healthy nginx and returns. The load's connections stay on nginx-0, and each
- * round opens some on nginx-1, so both directions of the relay are used.
+ * Repeatedly moves the virtual IP from a healthy nginx-0 to nginx-1 and back. Both have open
+ * connections, so the forwarding of packets to a connection's original nginx is tested in both
+ * directions.
  */
 const preemptions = (rounds: number): Fault =>
   inSteps(async (stage, steps) => {
@@ -172,7 +177,10 @@ const preemptions = (rounds: number): Fault =>
     steps.saw(`nginx-0 preempted ${rounds} times. ${visitors.verdict()}`);
   });
 
-/** Saturates every CPU. A false takeover is allowed, as long as no request fails. */
+/**
+ * Saturates every CPU. The virtual IP may move although no nginx is down, as long as no request
+ * fails.
+ */
 const saturated = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const since = new Date().toISOString();

@@ -35,7 +35,10 @@ export class FleetClient {
     return this.#hasEnded;
   }
 
-  /** From now on, the gateway with this index may close the connection. */
+  /**
+   * Marks a gateway as about to fail. If this client uses that gateway, a closed connection no
+   * longer counts as a failed request.
+   */
   expectLossOf(gateway: number): void {
     this.#isLost ||= this.#connection.gateway === gateway;
   }

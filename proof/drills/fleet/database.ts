@@ -67,7 +67,10 @@ export async function createFleetDatabase(
   return { user: FLEET_USER, password, database: FLEET_DATABASE };
 }
 
-/** Describes how many fleet sessions the primary has, and how many of them hold row locks. */
+/**
+ * Describes how many sessions the drill's SQL clients have on the primary, and how many of them
+ * hold row locks.
+ */
 export async function describeSessions(where: Where): Promise<string> {
   const [row] = await onPrimary(
     where,

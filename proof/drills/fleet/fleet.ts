@@ -90,7 +90,10 @@ export class Fleet implements Clients, AsyncDisposable {
     return client;
   }
 
-  /** Allows a gateway to close the sessions that it has now. */
+  /**
+   * Marks a gateway as about to fail, so that the loss of its current sessions does not count as a
+   * failure.
+   */
   expectLossOf(gateway: number): void {
     for (const client of this.#clients) client.expectLossOf(gateway);
   }

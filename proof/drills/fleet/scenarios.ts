@@ -8,7 +8,10 @@ import { describeSessions } from './database.ts';
 import { CONNECTIONS, Fleet } from './fleet.ts';
 import { SHARED_COUNTER } from './tally.ts';
 
-/** The indexes of the gateway that is lost, and of one that remains. */
+/**
+ * The indexes of the gateway that the gateway-lost drill makes unresponsive, and of one that keeps
+ * working.
+ */
 export const LOST = 0;
 export const SURVIVOR = 1;
 
@@ -16,10 +19,16 @@ const HEAL_MS = 120_000;
 const IN_TRANSACTION = 200;
 const LOCKED_ROWS = 8;
 const INCREMENTERS = 3;
-/** How long the gateway stays unresponsive. It exceeds the time that its rows may stay locked. */
+/**
+ * How long the gateway stays unresponsive. It exceeds the time within which its sessions' row locks
+ * must be released.
+ */
 const SILENT_MS = 15_000;
 
-/** The platform-specific operations of the fleet drills. */
+/**
+ * The operations that differ between a local stack and Kubernetes, for the drills with many SQL
+ * clients.
+ */
 export interface FleetPlatform<S extends DrillContext> {
   readonly host: (stage: S) => Promise<Host>;
   readonly killPrimary: Fault<S>;
@@ -86,7 +95,9 @@ async function loseGateway<S extends DrillContext>(
     Promise.all(Array.from({ length }, (_, index) => fleet.connect(`${name}-${index}`, gateway)));
   const holders = await connect('holder', LOCKED_ROWS, LOST);
   const waiters = await connect('waiter', LOCKED_ROWS + 1, SURVIVOR);
-  // The gateway wraps these statements in transactions, one of which almost always has the lock.
+  // These clients increment one row without pausing. The gateway wraps each autocommit statement in
+  // a transaction, so one of them almost always holds that row's lock when the gateway stops
+  // responding.
   for (const client of await connect('incrementer', INCREMENTERS, LOST))
     fleet.repeat(client, () => client.increment(), 0);
   const commits = await Promise.all(holders.map((client, index) => client.begin(index + 1)));

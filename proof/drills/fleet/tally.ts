@@ -1,14 +1,17 @@
 import type { Counter } from './database.ts';
 
-/** The counter that autocommit statements increment. Transactions use the others. */
+/**
+ * The ID of the `counter` row that autocommit statements increment. Transactions use the other
+ * rows.
+ */
 export const SHARED_COUNTER = 0;
 
-/** Statistics that the fleet's clients collect in addition to their history. */
+/** Counts of commits, aborts and other outcomes over all of a drill's SQL clients. */
 export class Tally {
   commits = 0;
   /** Transactions that were aborted with error 1213. */
   aborts = 0;
-  /** Sessions that a lost gateway has closed. */
+  /** The number of sessions closed by the gateway that the drill made unresponsive. */
   closed = 0;
   slowestStatementMs = 0;
   /** Increments of the shared counter, by outcome. */

@@ -9,7 +9,7 @@ import { DRIVER_TOOLCHAINS } from './drivers/install.ts';
 import { missingToolchains } from './toolchains.ts';
 
 slowTest(
-  'the drill fails if the gateway does not resolve in-doubt commits',
+  'the gateway-drivers drill fails if the gateway is modified not to check whether an interrupted commit succeeded',
   { timeout: 900_000 },
   async (t) => {
     const [missing] = await missingToolchains(DRIVER_TOOLCHAINS);
@@ -33,7 +33,9 @@ slowTest(
       /The history is in (\S+)\.$/m.exec(stderr)?.[1] ?? '',
     ]);
     assert.equal(code, 1, stderr);
-    // A repeated autocommit write is a duplicate. A repeated transaction fails on its own row's ID.
+    // Either symptom shows that the gateway repeated a committed write. An autocommit write leaves
+    // a duplicate row, and a transaction is rolled back because of the ID of the row it already
+    // inserted.
     assert.ok(verdict.duplicated > 0 || stderr.includes('rolled back by a failover'), stderr);
     assert.equal(history.code, verdict.duplicated > 0 ? 1 : 0);
   },

@@ -25,8 +25,8 @@ const HEAL_MS = 120_000;
 /** The pause between a recovery and the next fault. */
 const CALM_MS = 500;
 /**
- * Time for the other clients to reach their commits, but too short for the operator to suspect the
- * primary.
+ * The extra wait after the first commit blocks, so that the other clients' commits block too. It is
+ * too short for the operator to suspect a primary failure.
  */
 const MORE_COMMITS_MS = 200;
 const PARTITION_MS = 10_000;

@@ -23,7 +23,7 @@ export type CommandName = keyof typeof COMMANDS;
 /** The command templates that the user has supplied. */
 export type Commands = Partial<Readonly<Record<CommandName, string>>>;
 
-/** A node may need a while to start. */
+/** The timeout for a user-supplied fault command. It is long enough for a node to start. */
 const TIMEOUT_MS = 120_000;
 
 /**

@@ -42,7 +42,8 @@ const operator = async (): Promise<OperatorView | null> => {
   return (status as { readonly operator: OperatorView | null }).operator;
 };
 
-// A member that is still joining or catching up cannot take over.
+// Tests wait for this before they move the primary, because a member that is still joining or
+// catching up cannot be promoted.
 const isHealthy = async (): Promise<boolean> => {
   const view = await operator();
   return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
@@ -283,7 +284,8 @@ test(
   },
 );
 
-// The full tier skips this sample, because the release check runs every drill separately.
+// Run two sample drills, except with HOLDFAST_TIER=full, where the release check runs every drill
+// separately.
 const SAMPLE =
   process.env['HOLDFAST_TIER'] === 'full' ? [] : ['pod-delete-mysql-primary', 'node-kill'];
 

@@ -36,7 +36,8 @@ slowTest(
       await installation.run(['apply', '--server-side', '-f', '-'], {
         input: JSON.stringify(secret),
       });
-      // kubelet updates the volumes of a changed pod at once, instead of within a minute.
+      // Annotate the pods, so that kubelet refreshes their mounted Secrets now instead of within a
+      // minute.
       await run('annotate', 'pods', selector(component), '--overwrite', `refreshed=${Date.now()}`);
     };
     const setCertificate = ({ certificate, key }: Certified) =>
@@ -74,12 +75,15 @@ slowTest(
     await t.test('missing, wrong and revoked tokens get 401, also for cached responses', () =>
       refuseBadTokens(stack),
     );
-    await t.test('the certificate is replaced under load', async () => {
-      t.diagnostic(`${await replaceCertificateUnderLoad(stack)} requests, none failed`);
-      assert.deepEqual(
-        (await installation.restarts()).filter((one) => one.startsWith('edge')),
-        [],
-      );
-    });
+    await t.test(
+      'no request fails and no nginx pod restarts when the HTTPS certificate is replaced under load',
+      async () => {
+        t.diagnostic(`${await replaceCertificateUnderLoad(stack)} requests, none failed`);
+        assert.deepEqual(
+          (await installation.restarts()).filter((one) => one.startsWith('edge')),
+          [],
+        );
+      },
+    );
   },
 );

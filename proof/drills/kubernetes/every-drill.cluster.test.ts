@@ -10,7 +10,10 @@ import { Installation } from './testing/installation.ts';
 const OPTIONS = { timeout: 1_800_000 };
 
 let installation: Installation | undefined;
-/** Undefined after a failed drill, so that the next one gets a new installation. */
+/**
+ * Set while the next drill may reuse the current installation. Undefined after a failed drill,
+ * which forces a reinstall.
+ */
 let reusable: { readonly hasVirtualIp: boolean } | undefined;
 
 after(() => installation?.remove(), OPTIONS);

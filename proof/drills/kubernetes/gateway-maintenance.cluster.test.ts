@@ -21,15 +21,18 @@ slowTest(
     const application = await Application.start(t, installation);
     const first = await containers();
 
-    await t.test('passwords change restarts no gateway and closes no connection', async (step) => {
-      const failures = await application.writeDuring(step, async () => {
-        await installation.holdfast('passwords', 'change');
-        // Force the gateways to log in again, now that the old password is rejected.
-        await installation.run(['delete', 'pod', await installation.primary()], STEP);
-      });
-      assert.deepEqual(failures, []);
-      assert.deepEqual(await containers(), first);
-    });
+    await t.test(
+      'the "holdfast passwords change" command restarts no gateway and closes no client connection',
+      async (step) => {
+        const failures = await application.writeDuring(step, async () => {
+          await installation.holdfast('passwords', 'change');
+          // Force the gateways to log in again, now that the old password is rejected.
+          await installation.run(['delete', 'pod', await installation.primary()], STEP);
+        });
+        assert.deepEqual(failures, []);
+        assert.deepEqual(await containers(), first);
+      },
+    );
 
     await t.test(
       'a pool that never validates its connections sees no error during a rolling restart',

@@ -12,7 +12,10 @@ import { asRoot } from './testing/tls.ts';
 
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { timeoutMs: 300_000 };
-/** A grace period would not help, because the application never closes its connections. */
+/**
+ * Disables the gateway's shutdown grace period. The test application never closes its connections,
+ * so waiting for that would only slow the test.
+ */
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=0'];
 const installation = new Installation(NAMESPACE, SETTINGS);
 const { holdfast } = installation;
@@ -95,7 +98,10 @@ async function restriction(application: Application) {
   await waitFor('the policy to admit any pod', sees('[[1]]'), 60_000);
 }
 
-/** The members first start as in release 0.2.0, where the definer lacks a privilege. */
+/**
+ * Starts the members as release 0.2.0 did, without granting TRANSACTION_GTID_TAG to the stored
+ * procedures' definer, and checks that the gateways wait for the members' upgrade.
+ */
 async function installAndUpgrade() {
   installation.edit('20-settings.yaml', /, TRANSACTION_GTID_TAG/, '');
   await installation.apply();
@@ -113,50 +119,59 @@ async function installAndUpgrade() {
   await installation.rolledOut('statefulset/gateway');
 }
 
-slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) => {
-  await installation.prepare(t);
-  await t.test('gateways wait until the members are upgraded', installAndUpgrade);
-  const application = await Application.start(t, installation);
+slowTest(
+  'an application on Kubernetes keeps working through the gateway during pod deletions and node drains',
+  { timeout: 1_200_000 },
+  async (t) => {
+    await installation.prepare(t);
+    await t.test(
+      'gateways do not become ready until members configured as in release 0.2.0 are upgraded',
+      installAndUpgrade,
+    );
+    const application = await Application.start(t, installation);
 
-  await t.test(
-    'logins work with TLS on both sides of the gateway, with REQUIRE SSL, and on the read port',
-    () => logins(application),
-  );
+    await t.test(
+      'logins work with TLS on both sides of the gateway, with REQUIRE SSL, and on the read port',
+      () => logins(application),
+    );
 
-  await t.test('the status and logs commands include the gateways', async () => {
-    assert.match(await holdfast('status'), /gateway-1 .*proxy/);
-    assert.match(await holdfast('logs', 'gateway-1'), /The gateway is listening/);
-  });
-
-  await t.test('500 CPU-heavy queries at once cause no failover', async (step) => {
-    const epoch = async () =>
-      asRoot(installation, await installation.primary(), `SELECT epoch FROM ${EPOCH_TABLE}`);
-    const before = await epoch();
-    const heavy = "SELECT /*+ MAX_EXECUTION_TIME(8000) */ BENCHMARK(1e9, SHA2('a', 256))";
-    assert.deepEqual(await application.writeDuring(step, () => application.burst(heavy)), []);
-    assert.equal(await epoch(), before);
-  });
-
-  await t.test("no statement fails when the primary's pod is deleted", async (step) => {
-    const failures = await application.writeDuring(step, async () => {
-      await installation.run(['delete', 'pod', await installation.primary()], STEP);
-      await installation.rolledOut('statefulset/mysql');
+    await t.test('the status and logs commands include the gateways', async () => {
+      assert.match(await holdfast('status'), /gateway-1 .*proxy/);
+      assert.match(await holdfast('logs', 'gateway-1'), /The gateway is listening/);
     });
-    assert.deepEqual(failures, []);
-  });
 
-  await t.test('a drained gateway closes its connections between transactions', async (step) => {
-    const { node, gateways } = await movePrimary((indexes) => indexes.length === 1);
-    assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
-  });
+    await t.test('500 CPU-heavy queries at once cause no failover', async (step) => {
+      const epoch = async () =>
+        asRoot(installation, await installation.primary(), `SELECT epoch FROM ${EPOCH_TABLE}`);
+      const before = await epoch();
+      const heavy = "SELECT /*+ MAX_EXECUTION_TIME(8000) */ BENCHMARK(1e9, SHA2('a', 256))";
+      assert.deepEqual(await application.writeDuring(step, () => application.burst(heavy)), []);
+      assert.equal(await epoch(), before);
+    });
 
-  await t.test('gateway.clients restricts which pods can connect', () => restriction(application));
+    await t.test("no statement fails when the primary's pod is deleted", async (step) => {
+      const failures = await application.writeDuring(step, async () => {
+        await installation.run(['delete', 'pod', await installation.primary()], STEP);
+        await installation.rolledOut('statefulset/mysql');
+      });
+      assert.deepEqual(failures, []);
+    });
 
-  await t.test(
-    "no statement fails when the primary's node is drained, if it runs no gateway",
-    async (step) => {
-      const { node } = await movePrimary((gateways) => gateways.length === 0);
-      assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);
-    },
-  );
-});
+    await t.test('a drained gateway closes its connections between transactions', async (step) => {
+      const { node, gateways } = await movePrimary((indexes) => indexes.length === 1);
+      assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
+    });
+
+    await t.test('gateway.clients restricts which pods can connect', () =>
+      restriction(application),
+    );
+
+    await t.test(
+      "no statement fails when the primary's node is drained, if it runs no gateway",
+      async (step) => {
+        const { node } = await movePrimary((gateways) => gateways.length === 0);
+        assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);
+      },
+    );
+  },
+);

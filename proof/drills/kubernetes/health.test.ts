@@ -59,7 +59,7 @@ test('a healthy stack has no problems', () => {
   assert.deepEqual(found({}), []);
 });
 
-test('every node must be ready and schedulable', () => {
+test('the health check reports nodes that are not ready or not schedulable', () => {
   const lost = node('node2', { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
   const drained = node('node3', { spec: { unschedulable: true } });
   assert.deepEqual(found({ nodes: [node('node1'), lost, drained] }), [
@@ -68,7 +68,7 @@ test('every node must be ready and schedulable', () => {
   ]);
 });
 
-test('every workload must have all its pods', () => {
+test('the health check reports workloads that are missing, are rolling out, or have too few ready pods', () => {
   const changed: Readonly<Record<string, readonly WorkloadObject[]>> = {
     redis: [],
     web: [workload('web', 3, { observedGeneration: 1 })],
@@ -83,7 +83,7 @@ test('every workload must have all its pods', () => {
   ]);
 });
 
-test('reports pods that are terminating, not ready or withdrawn, and ignores terminated pods', () => {
+test('reports pods that are terminating, not ready or labeled as out of service, and ignores terminated pods', () => {
   const waiting = { reason: 'CrashLoopBackOff' };
   const containerStatuses = [{ name: 'web', ready: false, restartCount: 3, state: { waiting } }];
   const pods = [

@@ -55,7 +55,8 @@ export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, step
     steps.did(`kubectl delete pod ${name} (${count} of ${DELETIONS})`);
     await stack.kubectl.run(['delete', 'pod', name, ...DELETION['in order']], { signal });
     steps.saw(await primaryMoved(stage, name));
-    // On a slow machine the next deletion would otherwise leave one member: a double fault.
+    // Wait for the member to restart. Otherwise, on a slow machine, the next deletion would leave
+    // only one member running, which is too few for writes.
     await memberRestarted(stage, victim);
   }
 });

@@ -13,14 +13,20 @@ const NAMESPACE = 'scale-test';
 const kube = new Installation(NAMESPACE, ['redis.sentinels=7', 'databases=[shop]']);
 const cli = kube.start;
 
-/** Returns when the reconciler has recorded the change. */
+/**
+ * Applies the settings, and waits until the maintenance reconciler has recorded a new operation for
+ * them.
+ */
 async function apply(...settings: readonly string[]): Promise<void> {
   const { value: last } = await recordStore(kube).read();
   await kube.change(...settings);
   await untilRecorded(kube, ({ id }) => id !== last?.id);
 }
 
-/** @returns the progress of the recorded operation */
+/**
+ * Waits until the current maintenance operation has ended.
+ * @returns its progress messages
+ */
 async function untilEnded(): Promise<string> {
   const { progress } = await untilRecorded(kube, ({ outcome }) => outcome !== null);
   return progress.map(({ text }) => text).join('\n');

@@ -98,14 +98,17 @@ slowTest('a new installation requires TLS, both before and after a failover', LI
   await holdfast('import', dump, '--database', 'shop');
   assert.equal(await holdfast('mysql', '-u', 'root', '-N', '-e', 'TABLE shop.item'), '7\n');
 
-  await t.test('the end of an upgrade moves a plaintext replica to TLS, under load', async () => {
-    const endAgain = startLoad(URLS, LOAD);
-    t.after(endAgain);
-    await leaveInPlaintext(before);
-    await allowanceBecomes('no');
-    assert.deepEqual((await endAgain()).failures, []);
-    await assertOnlyTls(installation);
-  });
+  await t.test(
+    'a replica that still replicates in plaintext after an upgrade is switched to TLS without a failed request',
+    async () => {
+      const endAgain = startLoad(URLS, LOAD);
+      t.after(endAgain);
+      await leaveInPlaintext(before);
+      await allowanceBecomes('no');
+      assert.deepEqual((await endAgain()).failures, []);
+      await assertOnlyTls(installation);
+    },
+  );
 });
 
 slowTest(

@@ -65,7 +65,7 @@ slowTest('rolls the upgrade of MySQL back under load', OPTIONS, async (t) => {
 });
 
 slowTest(
-  'does not roll out an applied image of another MySQL series, and upgrades although the reconciler is killed at each step',
+  'applying an image of another MySQL series does not roll it out, and an explicit upgrade completes although the reconciler is killed at each step',
   OPTIONS,
   async (t) => {
     const backups = `backup.repository=${startS3Pod(STORE, IMAGE)}`;

@@ -93,7 +93,8 @@ slowTest(
     t.after(end);
     await installation.apply();
     await installation.rolledOut(...WORKLOADS);
-    // The old manifests set the replicas of Redis. The apply resets them, and the operator restores them.
+    // Only the old manifests set `replicas` for Redis, so applying the new ones resets the count.
+    // Wait until the operator has restored it.
     const ready = ['get', 'statefulset', 'redis', 'sentinel', '-o', 'jsonpath={..readyReplicas}'];
     await waitFor(
       'three Redis servers and three Sentinels',

@@ -28,7 +28,8 @@ slowTest(
     assert.equal(pods.length, 19);
     for (const pod of pods) {
       const ids = run('exec', pod, '--', 'sh', '-c', 'id -u; id -g; id -un || true');
-      // The last line would be a name if the image had a passwd entry.
+      // The last line is the user name. It is numeric because the image has no passwd entry for
+      // this user ID.
       assert.equal(ids, '1000680000\n0\n1000680000', pod);
     }
     assert.deepEqual(await installation.restarts(), []);

@@ -62,7 +62,8 @@ async function prepare(stage: ClusterStage): Promise<void> {
 }
 
 /**
- * Moves the MySQL primary off the master's node, so that no failover adds to the measured outage.
+ * Moves the MySQL primary off the node that holds the virtual IP, so that no MySQL failover adds to
+ * the measured outage.
  */
 async function prepareNodeFault(stage: ClusterStage): Promise<void> {
   await prepare(stage);
@@ -85,7 +86,10 @@ async function prepareKill(stage: ClusterStage): Promise<void> {
   await settled(stage);
 }
 
-/** An idle client notices a broken connection only with its next request. */
+/**
+ * Extends the period in which requests may fail, because an idle client notices a broken connection
+ * only on its next request.
+ */
 const IDLE_MS = 1000;
 
 /**
@@ -115,7 +119,10 @@ const nginxKilled: ClusterFault = inSteps(async (stage, steps) => {
 /** How long the old master stays down after the takeover. */
 const AWAY_MS = 4000;
 
-/** The master fails until another node has taken over, and then returns. */
+/**
+ * Builds a fault that keeps the holder of the virtual IP down until another node has taken over,
+ * and then restores it.
+ */
 const masterAway = (
   says: string,
   act: (stage: ClusterStage, master: Member, step: 'fail' | 'restore') => Promise<unknown>,

@@ -24,7 +24,11 @@ import { outside, run as simulate } from '../../simulation/run.ts';
 import { REWINDS } from '../../simulation/scenarios/rewind.ts';
 import { Disks } from '../stack/disks.ts';
 
-/* Tests interrupted and incorrect rewinds. Put MySQL 8.4 first on the PATH to test that series. */
+/*
+ * Tests interrupted and incorrect rewinds. A rewind truncates unreplicated transactions from a
+ * failed primary's binary log, so that it can rejoin without being cloned (re-seeded). Put MySQL
+ * 8.4 first on the PATH to test that series.
+ */
 
 const LIMIT = { timeout: 150_000 };
 const missing = Disks.missingPrerequisite();
@@ -105,7 +109,10 @@ async function assertAsModeled(scenario: string): Promise<void> {
 
 /** The steps of the rewind script. Each one ends with a call of `sync`. */
 const STEPS = ['saving the tail', 'writing the UUID', 'replacing auto.cnf', 'the truncation'];
-/** These fail if the binary log is truncated before the new UUID is durable. */
+/**
+ * The two cases that are not marked as slow tests. They fail if the binary log is truncated before
+ * the member's new server UUID is on disk.
+ */
 const IN_CI = new Set(['a kill after writing the UUID', 'a power cut after replacing auto.cnf']);
 
 for (const [index, step] of STEPS.entries()) {
@@ -134,7 +141,7 @@ for (const [index, step] of STEPS.entries()) {
 }
 
 slowTest(
-  'a member recovers from power cuts before the rewind, after it, and during the next start',
+  'a failed primary recovers from power cuts before and after the truncation of its binary log, and during its next start',
   WITH_DISK,
   async () => {
     await hang();
@@ -158,7 +165,7 @@ slowTest(
 );
 
 slowTest(
-  'rewinds a long tail that fills a new binary log and includes a large transaction and DDL',
+  'a failed primary discards unreplicated transactions that fill a new binary log and include a large transaction and DDL',
   LIMIT,
   async () => {
     await victim.run(
@@ -186,7 +193,7 @@ slowTest(
 );
 
 slowTest(
-  're-seeds instead of rewinding an XA transaction, whose XID may have been committed before',
+  'clones a failed primary instead of truncating its binary log if an unreplicated transaction is XA, whose XID may have been committed before',
   LIMIT,
   async () => {
     const xa = (sql: string) => ["XA START 'x'", sql, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"];
@@ -199,7 +206,7 @@ slowTest(
 );
 
 slowTest(
-  're-seeds instead of rewinding DISCARD TABLESPACE, even if a long comment precedes it',
+  'clones a failed primary instead of truncating its binary log if an unreplicated statement is DISCARD TABLESPACE, even after a long comment',
   LIMIT,
   async () => {
     await victim.run('CREATE TABLE holdfast.discarded (id INT PRIMARY KEY)');
@@ -210,15 +217,19 @@ slowTest(
   },
 );
 
-slowTest('a frozen primary is killed and rewound', LIMIT, async () => {
-  await hang();
-  await victim.freeze();
-  replaceOperator();
-  await anotherPrimary(operator, victim.name);
-  await victim.thaw();
-  assert.equal(await heal(), 'rewound');
-  await assertAsModeled('rewound-after-freeze');
-});
+slowTest(
+  'a frozen primary that resumes after the failover is killed, and rejoins by discarding its unreplicated transactions',
+  LIMIT,
+  async () => {
+    await hang();
+    await victim.freeze();
+    replaceOperator();
+    await anotherPrimary(operator, victim.name);
+    await victim.thaw();
+    assert.equal(await heal(), 'rewound');
+    await assertAsModeled('rewound-after-freeze');
+  },
+);
 
 slowTest('does not truncate the binary log after an outage of all members', LIMIT, async () => {
   await hang();
@@ -232,7 +243,7 @@ slowTest('does not truncate the binary log after an outage of all members', LIMI
 });
 
 slowTest(
-  'a member starts without waiting for a rewind command when both replicas are fenced and lag far behind',
+  'a crashed primary restarts without waiting for a command to truncate its binary log when both replicas are fenced and lag far behind',
   LIMIT,
   async () => {
     using first = await others[0].connect('operator');
@@ -274,18 +285,22 @@ slowTest(
   },
 );
 
-slowTest('re-seeds instead of truncating a binary log that was closed cleanly', LIMIT, async () => {
-  await hang();
-  cluster.down.add(victim.name);
-  await victim.kill('SIGTERM');
-  replaceOperator();
-  await anotherPrimary(operator, victim.name);
-  assert.equal(await heal(), 're-seeded');
-  await assertAsModeled('stopped-with-hung-commits');
-});
+slowTest(
+  'clones an old primary with unreplicated commits instead of truncating its binary log if it shut down cleanly',
+  LIMIT,
+  async () => {
+    await hang();
+    cluster.down.add(victim.name);
+    await victim.kill('SIGTERM');
+    replaceOperator();
+    await anotherPrimary(operator, victim.name);
+    assert.equal(await heal(), 're-seeded');
+    await assertAsModeled('stopped-with-hung-commits');
+  },
+);
 
 slowTest(
-  're-seeds instead of truncating the binary log once startup has begun',
+  'clones a crashed primary instead of truncating its binary log once its restart has begun',
   LIMIT,
   async () => {
     await hang();
@@ -296,7 +311,7 @@ slowTest(
 );
 
 slowTest(
-  'a rewind that wrongly removes a committed transaction ends in a re-seed',
+  'a failed primary is cloned if truncating its binary log wrongly removed a transaction that InnoDB had committed',
   LIMIT,
   async () => {
     const outcomes = await hang();
@@ -310,7 +325,7 @@ slowTest(
 );
 
 slowTest(
-  'a wrong truncation in the middle of an acknowledged transaction loses no data',
+  "no data is lost if a failed primary's binary log is wrongly truncated in the middle of an acknowledged transaction",
   LIMIT,
   async () => {
     await hang();

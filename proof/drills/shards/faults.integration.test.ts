@@ -85,7 +85,10 @@ async function untilDuring(
   });
 }
 
-/** Adds a shard. During every step, sends `fault` to a web process, the command and a primary. */
+/**
+ * Adds a shard. During every step, sends the signal `fault` to a web process, the `holdfast scale`
+ * command and one shard's primary.
+ */
 async function addShard(installation: Installation, added: number, fault: Fault): Promise<void> {
   const { t, stack, clients, scale, undo } = installation;
   const steps = stepsOf(stack, (await stack.status()).pid, added);

@@ -72,14 +72,14 @@ slowTest(
     clients.start(4);
     await untilWritten(0);
 
-    // The command is killed, and run again.
+    // Kill the scale command midway. Running it again must finish adding the shard.
     const killed = stack.holdfast('scale', 'shards=2');
     await untilPrinted(killed, /starting shard 1/);
     killed.child.kill('SIGKILL');
     assert.match(await holdfast('scale', 'shards=2'), /sentinel=3 shards=2$/);
     await untilWritten(0, 1);
 
-    // A primary is killed while the web processes restart.
+    // Adding a shard must also succeed if a primary is killed while the web processes restart.
     const victim = await primaryOf(1);
     const scaling = stack.holdfast('scale', 'shards=3');
     await untilPrinted(scaling, /updating web-1/);
@@ -118,7 +118,7 @@ slowTest(
 );
 
 slowTest(
-  'a restart finishes adding an interrupted shard, and reload and password rotation cover all shards',
+  'a restart resumes the interrupted addition of a shard, and a reload and a password rotation apply to all shards',
   { timeout: 900_000 },
   async (t) => {
     const stack = await TestStack.create({ maxShards: 3 });
@@ -162,7 +162,8 @@ slowTest(
     const before = storedSecrets(pathsIn(second).secrets);
     await holdfast('passwords', 'change');
     assert.notEqual(storedSecrets(pathsIn(second).secrets)['root'], before['root']);
-    // The web processes must log in to the new primary.
+    // Force the web processes to log in again with the rotated password, by moving shard 1 to a new
+    // primary.
     await holdfast('--shard', '1', 'switchover');
     const written = clients.ids.size;
     await until({ ...SLOW, what: 'A write to shard 1' }, () =>
@@ -175,7 +176,7 @@ slowTest(
 );
 
 slowTest(
-  'a lost shard is replaced only through the documented procedure',
+  'a shard whose data is lost is not recreated until an administrator follows the documented replacement procedure',
   { timeout: 900_000 },
   async (t) => {
     const stack = await TestStack.create({ maxShards: 3 });

@@ -78,39 +78,47 @@ slowTest(
   },
 );
 
-slowTest('commands reach each shard, and passwords change under load', LIMIT, async (t) => {
-  assert.match(await live.holdfast('status'), /^shard 1 +healthy; primary mysql-\d/m);
-  const backups = JSON.parse(await live.holdfast('backup', 'list', '--json')) as {
-    shard: number;
-  }[];
-  assert.deepEqual(
-    backups.map(({ shard }) => shard),
-    [0, 1],
-  );
-  const inShard = live.start('-n', shardNamespace(live.namespace, 1), 'passwords', 'change');
-  assert.match((await inShard.ended).stderr, /is a shard.*Use --namespace shards-two\./);
-  clients.start(1);
-  assert.match(await live.holdfast('passwords', 'change'), /shard 1: revoking the old passwords/);
-  await live.holdfast('database', 'create', 'wiki', '--shard', '1');
-  assert.match(await query('wiki', 'SELECT @@report_host'), /shards-two-shard-1/);
-  await live.verify(2);
-  t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
-  for (const shard of [0, 1]) await live.shard(shard).backedUp(moment.until);
-});
-
-slowTest('new pods serve shard 1 while shard 0 is down', LIMIT, async () => {
-  const url = (await live.holdfast('database', 'url', 'blog')).trim();
-  await live.run(['scale', 'statefulset/mysql', '--replicas=0']);
-  await live.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
-  await live.restart('deployment/web', 'statefulset/gateway');
-  assert.equal(await runSql(url, 'SELECT COUNT(*) AS n FROM post'), '[{"n":2}]');
-  const id = Math.max(...clients.ids.values());
-  assert.equal(await readStatus(`/${id}`), 200);
-  assert.equal(await readStatus('?limit=3'), 503);
-});
+slowTest(
+  'the status and backup commands cover every shard, and passwords can be rotated under load',
+  LIMIT,
+  async (t) => {
+    assert.match(await live.holdfast('status'), /^shard 1 +healthy; primary mysql-\d/m);
+    const backups = JSON.parse(await live.holdfast('backup', 'list', '--json')) as {
+      shard: number;
+    }[];
+    assert.deepEqual(
+      backups.map(({ shard }) => shard),
+      [0, 1],
+    );
+    const inShard = live.start('-n', shardNamespace(live.namespace, 1), 'passwords', 'change');
+    assert.match((await inShard.ended).stderr, /is a shard.*Use --namespace shards-two\./);
+    clients.start(1);
+    assert.match(await live.holdfast('passwords', 'change'), /shard 1: revoking the old passwords/);
+    await live.holdfast('database', 'create', 'wiki', '--shard', '1');
+    assert.match(await query('wiki', 'SELECT @@report_host'), /shards-two-shard-1/);
+    await live.verify(2);
+    t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
+    for (const shard of [0, 1]) await live.shard(shard).backedUp(moment.until);
+  },
+);
 
 slowTest(
-  'a restore recovers the shards in the backup, and creates any additional ones',
+  'web and gateway pods that start while shard 0 is down still serve data from shard 1',
+  LIMIT,
+  async () => {
+    const url = (await live.holdfast('database', 'url', 'blog')).trim();
+    await live.run(['scale', 'statefulset/mysql', '--replicas=0']);
+    await live.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
+    await live.restart('deployment/web', 'statefulset/gateway');
+    assert.equal(await runSql(url, 'SELECT COUNT(*) AS n FROM post'), '[{"n":2}]');
+    const id = Math.max(...clients.ids.values());
+    assert.equal(await readStatus(`/${id}`), 200);
+    assert.equal(await readStatus('?limit=3'), 503);
+  },
+);
+
+slowTest(
+  'restoring a two-shard backup with mysql.shards=3 recovers both shards and creates an empty third',
   LIMIT,
   async (t) => {
     await live.remove();

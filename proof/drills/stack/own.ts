@@ -39,7 +39,7 @@ export interface OwnStackOptions {
   readonly shards?: number;
   /** The number of shards to reserve ports for. Default: `shards`. */
   readonly maxShards?: number;
-  /** Preloads the library that `applyConditions` needs. */
+  /** Preloads the library with which `--production` adds disk and network latency. */
   readonly production?: boolean;
   /** Environment variables that override the stack's settings. */
   readonly settings?: Readonly<Record<string, string>>;
@@ -131,7 +131,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
     for (const stream of [running.child.stdout, running.child.stderr]) {
       if (stream !== null) createInterface(stream).on('line', this.#say);
     }
-    // A start can also fail after the supervisor has begun to respond.
+    // Stop waiting if the supervisor exits, which can happen even after it has begun to respond.
     const exited = new AbortController();
     running.child.once('exit', () => exited.abort());
     const either = AbortSignal.any([signal, exited.signal]);

@@ -8,7 +8,7 @@ import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
 export const SYSBENCH_DATABASE = 'holdfast_sysbench';
 /** The database of the gateway drills. */
 export const GATEWAY_DATABASE = 'drill';
-/** The database of a `Fleet`. */
+/** The database that a `Fleet` (a drill's many SQL clients) writes to. */
 export const FLEET_DATABASE = 'holdfast_fleet';
 const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE, FLEET_DATABASE];
 

@@ -41,7 +41,10 @@ export class Unhealthy extends Problem {
   }
 }
 
-/** The timeout for a fault to take effect. It only detects hangs: the drill's bounds limit time. */
+/**
+ * The timeout for a fault's expected effect, such as a failover. It only guards against hangs,
+ * because each drill checks its own, stricter time limits.
+ */
 export const EFFECT_MS = 120_000;
 
 interface HealthWait {

@@ -119,7 +119,8 @@ export class Client implements AsyncDisposable {
   async #runOnPrimary(work: Work): Promise<void> {
     const { stack } = this.#stage;
     const member = await primaryOf(stack, this.#stop.signal);
-    // A frozen primary never closes its connections.
+    // Abort the work when the operator reports a new primary, because a frozen primary never closes
+    // its connections.
     const moved = new AbortController();
     const watch = setInterval(
       () =>
@@ -173,7 +174,10 @@ export const startOltp = (stage: Stage): Client =>
     sysbench(stage, member, RUN, { signal, onLine: (line) => committed(commitsIn(line)) }),
   );
 
-/** Each statement succeeds whether or not the previous one was committed. */
+/**
+ * The DDL statements to run in a loop. Each succeeds whether or not the previous one committed, so
+ * the loop can restart after a failover.
+ */
 const ONLINE_DDL = [
   'ALTER TABLE sbtest1 DROP INDEX k_1, ADD INDEX k_1 (k, pad), ALGORITHM = INPLACE, LOCK = NONE',
   'ALTER TABLE sbtest2 FORCE, ALGORITHM = INPLACE, LOCK = NONE',

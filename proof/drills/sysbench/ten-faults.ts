@@ -11,11 +11,14 @@ import { startOltp, startOnlineDdl, withSession } from './application.ts';
 export { install as prepareSysbench } from './application.ts';
 
 const HEAL_MS = 180_000;
-/** Each row has 1,000 random bytes, which binary log compression cannot shrink. */
+/**
+ * The number of rows in the 200 MB transaction. Each has 1,000 random bytes, which binary log
+ * compression cannot shrink.
+ */
 const LARGE_ROWS = 200_000;
 /**
- * Long enough to detect a failover caused by the commit, but short enough that the replicas are
- * still applying the transaction.
+ * The wait between the large commit and the kill. It is long enough to detect a failover caused by
+ * the commit, but ends while the replicas are still applying the transaction.
  */
 const AFTER_COMMIT_MS = 1000;
 

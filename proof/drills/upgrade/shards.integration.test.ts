@@ -37,7 +37,7 @@ slowTest(
     await holdfast('--shard', '1', 'upgrade-mysql', '--yes');
     assert.deepEqual(await seriesOf(0, 1), ['8.4', '9.7']);
     await holdfast('--shard', '0', 'upgrade-mysql', '--yes');
-    // The supervisor still has 8.4 on its PATH.
+    // The new shard must run 9.7, although the supervisor still has MySQL 8.4 on its PATH.
     await holdfast('scale', 'shards=3');
     assert.deepEqual(await seriesOf(0, 1, 2), ['9.7', '9.7', '9.7']);
     assert.match(await holdfast('--shard', '2', 'status'), /^shard 2 {2}database only/);

@@ -194,7 +194,8 @@ export class UpgradeTest {
         /upgrade operation is in progress/,
       );
       await command.printed(/mysql-2: runs MySQL 9\.7/);
-      // 8.4 does not log the rows of a cascade, and 9.7 does.
+      // Run one cascading delete on the 8.4 primary and one on the 9.7 primary, because only 9.7
+      // writes the cascaded rows to the binary log.
       await this.sql('DELETE FROM shop.parent WHERE id = 1');
       await command.printed(/POINT OF NO RETURN/);
       await this.sql('DELETE FROM shop.parent WHERE id = 2');
@@ -281,8 +282,9 @@ export class UpgradeTest {
 }
 
 /**
- * Wraps a stack for checks during an upgrade. An 8.4 member does not replicate from a 9.7 primary,
- * so it must be closed or fenced, and its data is not compared.
+ * Wraps a stack so that its health check works during an upgrade. An 8.4 member does not replicate
+ * from a 9.7 primary, so it is expected to be out of service (role `closed` or `fenced`), and its
+ * data is not compared.
  */
 function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
   let { memberNames } = stack;

@@ -122,7 +122,7 @@ slowTest('the upgrade finishes when the supervisor is killed at each step', OPTI
 });
 
 slowTest(
-  'refuses options and objects that are incompatible with 9.7, and an upgrade by changing PATH alone',
+  'refuses to upgrade with options or objects that MySQL 9.7 does not support, or merely because 9.7 is now on PATH',
   OPTIONS,
   async (t) => {
     const { own, test } = await install(t);
@@ -156,92 +156,105 @@ slowTest(
   },
 );
 
-slowTest('rolls back under load after a restart of the stack', OPTIONS, async (t) => {
-  const { own, test } = await install(t);
-  assert.match(await test.start('--replicas-only').succeeded(), /Both replicas run MySQL 9\.7/);
-  await own.end();
-  // Restart the stack, this time with 9.7 on PATH.
-  await own.start(t.signal);
-  assert.equal(await test.primary(), 'mysql-0');
-  await test.rollBackUnderLoad();
-});
+slowTest(
+  'a MySQL upgrade of only the replicas can be rolled back under load, even after a restart of the stack',
+  OPTIONS,
+  async (t) => {
+    const { own, test } = await install(t);
+    assert.match(await test.start('--replicas-only').succeeded(), /Both replicas run MySQL 9\.7/);
+    await own.end();
+    // Restart the stack, this time with 9.7 on PATH.
+    await own.start(t.signal);
+    assert.equal(await test.primary(), 'mysql-0');
+    await test.rollBackUnderLoad();
+  },
+);
 
-slowTest('fails over and re-seeds while the members have different series', OPTIONS, async (t) => {
-  const { stack, test, signal } = await install(t);
-  const healthy = (): Promise<void> => stack.waitForHealth(HEALTH_MS, t.signal);
-  const stopReceiver = (name: string): Promise<unknown> =>
-    withSql(stack, name, (sql) => sql.query("STOP REPLICA IO_THREAD FOR CHANNEL ''"));
-  const replacePrimary = async (): Promise<void> => {
-    await signal('mysql-0', 'SIGSTOP');
-    await sleep(2000);
-    await stack.order(OPERATOR_API.resume);
-    const moved = async (): Promise<boolean> => (await test.primary()) !== 'mysql-0';
-    await waitFor('another primary', moved, HEALTH_MS, 250);
-    await signal('mysql-0', 'SIGKILL');
-  };
-  const ids = '(SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.item)';
-  await test.sql('CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY)');
-  const first = test.start();
-  await first.printed(/mysql-2: restarting/);
-  await first.interrupt();
-  await waitFor(
-    'the upgrade of mysql-2',
-    async () => (await test.series())[2] === '9.7',
-    HEALTH_MS,
-    500,
-  );
-  await healthy();
-  assert.match(
-    (await test.run('switchover', 'mysql-2')).stderr,
-    /only older members could replicate/,
-  );
-
-  // Only the upgraded replica has the last write.
-  await stack.order(OPERATOR_API.pause);
-  await stopReceiver('mysql-1');
-  await test.sql('INSERT INTO shop.item VALUES (1)');
-  await replacePrimary();
-  await healthy();
-  assert.equal(await test.primary(), 'mysql-1');
-  assert.equal(await valueOn(stack, 'mysql-1', ids), '1');
-  assert.match(
-    await events(stack),
-    /mysql-2 runs another MySQL series .* passed its transactions on/,
-  );
-  assert.doesNotMatch(await events(stack), /mysql-2 now accepts writes/);
-
-  // An upgraded replica is re-seeded from the other one.
-  await test.start('--replicas-only').succeeded();
-  await test.holdfast('data', 'discard', 'mysql-1', '--yes');
-  await waitFor(
-    'the re-seed',
-    async () => /mysql-1 was re-seeded from mysql-2/.test(await events(stack)),
-    HEALTH_MS,
-    500,
-  );
-  await healthy();
-
-  // The old primary returns with a commit that no replica has acknowledged.
-  await using root = await stack.root('mysql-0');
-  await stack.order(OPERATOR_API.pause);
-  await Promise.all(['mysql-1', 'mysql-2'].map(stopReceiver));
-  const hung = assert.rejects(root.query('INSERT INTO shop.item VALUES (2)'));
-  await sleep(1000);
-  await replacePrimary();
-  await hung;
-  const isDetached = async (): Promise<boolean> =>
-    /mysql-0 runs MySQL 8\.4 and does not replicate/.test(
-      (await stack.operator())?.decision?.reason ?? '',
+slowTest(
+  'failover and re-seeding work in mid-upgrade, while some members run MySQL 8.4 and others 9.7',
+  OPTIONS,
+  async (t) => {
+    const { stack, test, signal } = await install(t);
+    const healthy = (): Promise<void> => stack.waitForHealth(HEALTH_MS, t.signal);
+    const stopReceiver = (name: string): Promise<unknown> =>
+      withSql(stack, name, (sql) => sql.query("STOP REPLICA IO_THREAD FOR CHANNEL ''"));
+    const replacePrimary = async (): Promise<void> => {
+      await signal('mysql-0', 'SIGSTOP');
+      await sleep(2000);
+      await stack.order(OPERATOR_API.resume);
+      const moved = async (): Promise<boolean> => (await test.primary()) !== 'mysql-0';
+      await waitFor('another primary', moved, HEALTH_MS, 250);
+      await signal('mysql-0', 'SIGKILL');
+    };
+    const ids = '(SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.item)';
+    await test.sql('CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY)');
+    const first = test.start();
+    await first.printed(/mysql-2: restarting/);
+    await first.interrupt();
+    await waitFor(
+      'the upgrade of mysql-2',
+      async () => (await test.series())[2] === '9.7',
+      HEALTH_MS,
+      500,
     );
-  await waitFor('mysql-0 to be detached', isDetached, HEALTH_MS, 500);
-  await test.sql('INSERT INTO shop.item VALUES (3)');
-  assert.equal(await valueOn(stack, 'mysql-0', ids), '1');
-  assert.match((await test.run('switchover', 'mysql-0')).stderr, /a downgrade is not supported/);
-  assert.match(await test.start().succeeded(), /POINT OF NO RETURN[^]*All members run MySQL 9\.7/);
-  await healthy();
-  assert.equal(await valueOn(stack, 'mysql-0', ids), '1,3');
-  assert.match(await events(stack), /Rewinding mysql-0: it drops 1 unacknowledged transaction/);
-});
+    await healthy();
+    assert.match(
+      (await test.run('switchover', 'mysql-2')).stderr,
+      /only older members could replicate/,
+    );
+
+    // Fail over when only the 9.7 replica has the last write. The 8.4 replica must get that write and
+    // become the primary.
+    await stack.order(OPERATOR_API.pause);
+    await stopReceiver('mysql-1');
+    await test.sql('INSERT INTO shop.item VALUES (1)');
+    await replacePrimary();
+    await healthy();
+    assert.equal(await test.primary(), 'mysql-1');
+    assert.equal(await valueOn(stack, 'mysql-1', ids), '1');
+    assert.match(
+      await events(stack),
+      /mysql-2 runs another MySQL series .* passed its transactions on/,
+    );
+    assert.doesNotMatch(await events(stack), /mysql-2 now accepts writes/);
+
+    // Discard the data of one upgraded replica. It must be cloned from the other upgraded replica,
+    // not from the 8.4 primary.
+    await test.start('--replicas-only').succeeded();
+    await test.holdfast('data', 'discard', 'mysql-1', '--yes');
+    await waitFor(
+      'the re-seed',
+      async () => /mysql-1 was re-seeded from mysql-2/.test(await events(stack)),
+      HEALTH_MS,
+      500,
+    );
+    await healthy();
+
+    // The old primary returns with a commit that no replica has acknowledged.
+    await using root = await stack.root('mysql-0');
+    await stack.order(OPERATOR_API.pause);
+    await Promise.all(['mysql-1', 'mysql-2'].map(stopReceiver));
+    const hung = assert.rejects(root.query('INSERT INTO shop.item VALUES (2)'));
+    await sleep(1000);
+    await replacePrimary();
+    await hung;
+    const isDetached = async (): Promise<boolean> =>
+      /mysql-0 runs MySQL 8\.4 and does not replicate/.test(
+        (await stack.operator())?.decision?.reason ?? '',
+      );
+    await waitFor('mysql-0 to be detached', isDetached, HEALTH_MS, 500);
+    await test.sql('INSERT INTO shop.item VALUES (3)');
+    assert.equal(await valueOn(stack, 'mysql-0', ids), '1');
+    assert.match((await test.run('switchover', 'mysql-0')).stderr, /a downgrade is not supported/);
+    assert.match(
+      await test.start().succeeded(),
+      /POINT OF NO RETURN[^]*All members run MySQL 9\.7/,
+    );
+    await healthy();
+    assert.equal(await valueOn(stack, 'mysql-0', ids), '1,3');
+    assert.match(await events(stack), /Rewinding mysql-0: it drops 1 unacknowledged transaction/);
+  },
+);
 
 slowTest(
   'an 8.4 member acknowledges commits while the 9.7 replica is frozen, and ends up with equal data',
@@ -255,7 +268,8 @@ slowTest(
     await test.start('--replicas-only').succeeded();
     await test.holdfast('switchover', 'mysql-1');
     await signal('mysql-2', 'SIGSTOP');
-    // 9.7 logs the rows of a cascade, which 8.4 does not expect.
+    // Use cascading changes as the hard case: 9.7 writes the cascaded rows to the binary log, which
+    // an 8.4 replica does not expect.
     try {
       await test.sql('DELETE FROM shop.parent WHERE id = 1; UPDATE shop.parent SET id = 3');
     } finally {

@@ -12,7 +12,10 @@ export type Hold = (bed: TestBed, locks: DisposableStack) => Promise<RunningCli>
 /** Creates a table whose only purpose is to let tests block the migration. */
 export const GATE = `CREATE TABLE gate (id INT PRIMARY KEY); INSERT INTO gate VALUES (1), (2)`;
 
-/** The command that moves writes to a side. */
+/**
+ * The `holdfast migrate` subcommand that moves the application's writes to the cluster or to the
+ * source.
+ */
 export const STEP_TO = { cluster: 'cutover', source: 'back' } as const;
 
 const waiting = (statement: string, state = 'Waiting for %lock'): string =>
@@ -38,7 +41,8 @@ async function heldAt(session: SqlSession, sql: string, command: RunningCli): Pr
 }
 
 /**
- * Advances the copy one step at a time until `table` has rows. `root` then still holds the lock.
+ * Lets the migration's initial copy advance one step at a time until `table` has rows. The copy
+ * then stays blocked, because `root` holds the lock that each step needs.
  */
 export async function holdCopy(
   root: SqlSession,
@@ -59,7 +63,10 @@ export const copying: Hold = async (bed, locks) =>
     bed.command('start'),
   );
 
-/** Blocks the follower in the middle of a transaction, while `migrate start` waits for the lag. */
+/**
+ * Blocks the migration's replication in the middle of a transaction, while `migrate start` waits
+ * for it to catch up.
+ */
 export const following =
   (destination: Side): Hold =>
   async (bed, locks) => {
@@ -79,7 +86,10 @@ export const verifying: Hold = async (bed, locks) => {
   return heldAt(root, waiting('%gate%'), bed.command('verify'));
 };
 
-/** Blocks a cutover after the origin is read-only, but before the follower has caught up. */
+/**
+ * Blocks a cutover after the side that took writes has become read-only, but before the destination
+ * has caught up.
+ */
 export const fenced =
   (destination: Side): Hold =>
   async (bed, locks) => {
@@ -88,7 +98,8 @@ export const fenced =
     const isFenced = `SELECT 1 FROM information_schema.schemata_extensions
       WHERE schema_name = '${bed.database}' AND options LIKE '%READ ONLY=1%'`;
     await origin.query('USE mysql');
-    // Retry, because a reader delays the fence for at most a second, which a busy machine can miss.
+    // The open read transaction delays the cutover's ALTER DATABASE for at most a second. Retry if
+    // a busy machine misses that window.
     for (;;) {
       await origin.query('BEGIN');
       await origin.query(`TABLE ${bed.database}.gate`);
@@ -101,7 +112,10 @@ export const fenced =
     }
   };
 
-/** Blocks a cutover after its decision, when it tries to unlock the destination's accounts. */
+/**
+ * Blocks a cutover after its point of no return, when it tries to unlock the destination's
+ * accounts.
+ */
 export const decided =
   (destination: Side): Hold =>
   async (bed, locks) => {

@@ -9,7 +9,10 @@ import { authority } from '../../harness/certificate.ts';
 import { waitFor } from '../../harness/wait.ts';
 
 const name = 'source';
-/** A port that no NetworkPolicy in the manifests allows. */
+/**
+ * The source's MySQL port. It is deliberately one that no NetworkPolicy in holdfast's manifests
+ * allows.
+ */
 const port = 3310;
 
 const MYSQLD = `mysqld --no-defaults --datadir=/data/mysql --secure-file-priv=NULL \

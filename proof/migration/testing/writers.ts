@@ -7,7 +7,10 @@ import { waitFor } from '../../harness/wait.ts';
 
 export type Side = 'source' | 'cluster';
 
-/** The ledger has no key, so that it would show a write that is applied twice. */
+/**
+ * Creates the test application's tables. `ledger` has no unique key, so a write that is applied
+ * twice shows as a duplicate row.
+ */
 export const LEDGER = `CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL);
   INSERT INTO counter VALUES (1, 0);
   CREATE TABLE ledger (n INT NOT NULL, token CHAR(36) NOT NULL)`;
@@ -21,8 +24,9 @@ interface Write {
 }
 
 /**
- * An application that keeps trying to write to both sides. Each write takes the next value of one
- * counter, so two sides that both accept writes either repeat a value or alternate.
+ * An application that keeps trying to write to both the source and the cluster. Each write takes
+ * the next value of a counter, so if both are writable at once, values repeat or alternate between
+ * them.
  */
 export class Writers extends Clients<Write> {
   readonly #errors = new Map<Side, unknown>();
@@ -53,7 +57,10 @@ export class Writers extends Clients<Write> {
     await waitFor(`the ${side} to accept writes`, hasAccepted, 120_000);
   }
 
-  /** The sides in the order in which they have accepted writes. */
+  /**
+   * The order in which the source and the cluster accepted writes, such as `['source', 'cluster']`
+   * after one cutover.
+   */
   get turns(): readonly Side[] {
     const sides = this.acknowledged.toSorted((a, b) => a.n - b.n).map(({ side }) => side);
     return sides.filter((side, index) => side !== sides[index - 1]);

@@ -28,7 +28,10 @@ import { STRICT, waitFor } from '../../harness/wait.ts';
 const TIMEOUT = { timeout: 170_000 };
 const RECOVERY_MS = 60_000;
 
-/** Three members and an operator, with the actions of an administrator. */
+/**
+ * A test cluster of three members and an operator, with helpers to run SQL as root, fail over and
+ * switch over.
+ */
 export class TestBed {
   readonly cluster: TestCluster;
   operator: Operator;
@@ -49,7 +52,8 @@ export class TestBed {
   }
 
   /**
-   * The primary according to the epoch row, which is correct even if it is briefly unresponsive.
+   * The member that the latest promotion recorded as the primary in the epoch table. This is
+   * correct even while that member is briefly unresponsive.
    */
   get primary(): TestMember {
     return this.cluster.member(highestRow(this.operator.loop.observe().members)?.member ?? '');

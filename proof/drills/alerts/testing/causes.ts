@@ -24,8 +24,9 @@ export interface Cause {
    */
   readonly mayFire?: readonly string[];
   /**
-   * Checks the fault against the shipped rules, because the shortened rules would treat a fault of
-   * seconds as minutes. List these causes first, since a shipped alert outlasts its drill.
+   * Checks the fault against the unmodified alert rules, because the test's sped-up rules would
+   * treat seconds as minutes. List such faults first, since an unmodified alert keeps firing after
+   * its drill.
    */
   readonly isBrief?: true;
   /**

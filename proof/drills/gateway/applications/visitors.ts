@@ -71,7 +71,8 @@ export const visitorsOf = ({ write, read }: Site): readonly Client[] =>
         const id = await write(row);
         return id === undefined ? [] : [{ id }];
       });
-      // Without an ID, the history checker ignores this read.
+      // This read has no row ID, so the history checker ignores it. Check the page's content here
+      // instead.
       await send([{ action: 'read' }], async () => {
         if ((await read(row)).includes(row)) return [];
         throw new Error(`The page lacks "${row}", whose write was acknowledged`);

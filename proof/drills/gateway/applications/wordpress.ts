@@ -107,7 +107,7 @@ export async function serveWordpress(
   };
 }
 
-/** Installs WordPress, and starts visitors. */
+/** Installs WordPress through the gateway, and starts HTTP clients that publish and read posts. */
 export async function startWordpress(stage: Stage, reports: Reports): Promise<Clients> {
   const account = await createDatabase(stage);
   await using resources = new AsyncDisposableStack();

@@ -8,7 +8,10 @@ import { DriverSession } from './session.ts';
 
 /** The pause before each request, and twice in each transaction so that faults hit open ones. */
 const PAUSE_MS = 25;
-/** Each client has a table. The history checker needs IDs that are unique across them. */
+/**
+ * The size of the AUTO_INCREMENT range of each client's table. The ranges are disjoint, because the
+ * history checker needs IDs that are unique across tables.
+ */
 const IDS_PER_TABLE = 100_000_000;
 
 /** One client's statements. Updates are increments, so a duplicated update leaves a wrong value. */

@@ -15,7 +15,10 @@ const SLOWDOWN = 5;
 
 const address = process.env['HOLDFAST_VIRTUAL_IP'] ?? '';
 
-/** An installation with a virtual IP. */
+/**
+ * The settings and URL for a test installation with a virtual IP, and a skip reason if
+ * HOLDFAST_VIRTUAL_IP is unset.
+ */
 export const VIRTUAL_IP = {
   address,
   url: `http://${address}`,

@@ -25,12 +25,15 @@ const STEP_MS = 300_000;
 
 /** The holdfast image under test. It must be available on every node. */
 export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
-/** The addresses of the edges. By default those of kind-config.yaml. */
+/** The URLs of the nginx pods. Defaults to the host ports that kind-config.yaml maps. */
 export const URLS: readonly string[] = (
   process.env['HOLDFAST_URLS'] ?? 'http://127.0.0.1:8000,http://127.0.0.1:8001'
 ).split(',');
 
-/** Settings with which two installations fit the test cluster. */
+/**
+ * Settings without the API and the gateways, so that two installations fit on the test cluster at
+ * once.
+ */
 export const MYSQL_ONLY = ['databaseOnly=true', 'gateway.replicas=0', 'mysql.resources.cpu=100m'];
 
 interface Stored {
@@ -200,7 +203,10 @@ export class Installation extends Kubectl {
     await this.rolledOut(...workloads);
   }
 
-  /** Waits until every edge acknowledges a write or, without the API, until MySQL is healthy. */
+  /**
+   * Waits until a write succeeds through every nginx URL or, in a database-only installation, until
+   * MySQL is healthy.
+   */
   async serving(): Promise<void> {
     if (this.#settings.includes('databaseOnly=true')) return await this.healthy();
     for (const url of URLS) await this.firstWrite(url);

@@ -7,7 +7,7 @@ import { recordStore } from '../../../../platform/kubernetes/installation/stores
 import { signalServer } from '../../../../platform/kubernetes/processes.ts';
 import type { Installation } from './installation.ts';
 
-/** Waits until the operation record meets a condition. */
+/** Waits until the stored record of the latest maintenance operation satisfies `holds`. */
 export const untilRecorded = (
   kube: Kube,
   holds: (record: OperationRecord) => boolean,
@@ -29,7 +29,10 @@ export const signalReconciler = (
 ): Promise<void> =>
   signalServer(kube, pod, { container: 'maintenance', process: 'node|*/node' }, signal);
 
-/** Starts a command, and kills it once its operation has begun. */
+/**
+ * Starts a CLI command, and kills it once the reconciler has begun the maintenance operation that
+ * it requested.
+ */
 export async function requestAndLeave(
   kube: Installation,
   ...args: readonly string[]

@@ -105,7 +105,10 @@ async function startWriters(target: Target): Promise<Writers> {
   return new Writers(async () => connectSql({ ...options, port: await target.gatewayPort() }));
 }
 
-/** @returns how many faults ended in a rewind */
+/**
+ * Injects each fault into the current primary, and asserts that no member is cloned.
+ * @returns how often the old primary had to discard unreplicated transactions (a rewind)
+ */
 async function injectAll(
   t: TestContext,
   target: Target,

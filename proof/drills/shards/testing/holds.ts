@@ -5,7 +5,10 @@ import { commandLine, parentOf, signalProcess } from '../../../../common/system/
 import type { Stack } from '../../stack/stack.ts';
 import { primaryOf } from '../../stack/table.ts';
 
-/** Blocks a step of an operation from the outside, with a lock or a signal. */
+/**
+ * A MySQL lock or a SIGSTOP that pauses one step of adding a shard, so that a test can inject a
+ * fault during that step.
+ */
 export interface Hold {
   /** Whether the step is currently blocked by this hold. */
   readonly isBlocking: () => Promise<boolean>;
@@ -31,7 +34,10 @@ async function lock(shard: Stack, statement: string, waiter: string): Promise<Ho
 export const lockMigrations = (shard: Stack): Promise<Hold> =>
   lock(shard, "SELECT GET_LOCK('holdfast.migrations', 60)", 'GET_LOCK');
 
-/** Takes a shared lock, so that POSTs continue until the UPDATE of the routing row arrives. */
+/**
+ * Blocks the UPDATE of the `shard_routing` row. The lock is shared, so that API writes, which read
+ * that row, continue until the UPDATE arrives.
+ */
 export const lockRoutingRow = (shard: Stack): Promise<Hold> =>
   lock(shard, `SELECT id FROM ${DATABASE}.shard_routing FOR SHARE`, 'UPDATE shard_routing');
 

@@ -32,7 +32,10 @@ export class ShardedInstallation extends Installation {
     super(namespace, [...SMALL, ...settings], [backupSecret()]);
   }
 
-  /** Checks with a read instead of a write, so that the tables contain only the clients' rows. */
+  /**
+   * Waits until the API serves requests. Unlike the base class, it probes with a read, so that the
+   * tables contain only the test clients' rows.
+   */
   override async serving(): Promise<void> {
     await this.rolledOut('deployment/web', 'deployment/edge');
     await this.until('A first list', async () => (await readStatus('')) === 200);
@@ -84,7 +87,10 @@ export class ShardedInstallation extends Installation {
     return rows;
   }
 
-  /** `ADDRESS ID` of all rows, read from each primary. */
+  /**
+   * Reads all rows from each shard's primary, and returns them as sorted strings of the form
+   * `ADDRESS ID`.
+   */
   async rows(count: number): Promise<readonly string[]> {
     const rows: string[] = [];
     for (let shard = 0; shard < count; shard += 1) {

@@ -17,7 +17,10 @@ export interface Step {
   readonly report: string;
   /** The shard whose primary the step depends on most, and which therefore gets the fault. */
   readonly shard: number;
-  /** Sets up the hold that blocks this step. Called while the previous step is still blocked. */
+  /**
+   * Sets up the lock or SIGSTOP that pauses this step. Called while the previous step is still
+   * paused.
+   */
   readonly hold: () => Promise<Hold>;
   /** The web process that the step restarts. */
   readonly restarting?: string;
@@ -81,7 +84,10 @@ function variablesOf(pid: number): readonly string[] {
   }
 }
 
-/** The steps that precede the announcement of the new shard count. */
+/**
+ * Returns the steps of adding a shard that run before the new shard count is written to the
+ * `shard_routing` tables.
+ */
 function preparation(stack: Stack, supervisor: number, added: number): readonly Step[] {
   const find = (...substrings: string[]): readonly number[] => processesOf(supervisor, substrings);
   const directory = shardDirectory(stack.dataDir, added);
