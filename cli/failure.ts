@@ -17,7 +17,9 @@ const failure = (message: string, code: ErrorCode, exitCode: number): Failure =>
   exitCode,
 });
 
-/** Only unexpected errors are shown with a stack trace. */
+/**
+ * Maps an error to its output and exit code. Only unexpected errors are shown with a stack trace.
+ */
 export function failureOf(error: unknown): Failure {
   // Commander has already printed its message or the help.
   if (error instanceof CommanderError)

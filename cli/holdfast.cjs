@@ -7,7 +7,10 @@ const { existsSync } = require('node:fs');
 const path = require('node:path');
 
 const NEEDED = 24;
-/** An installed package has no cli/main.ts. A checkout never runs its lib/, which may be stale. */
+/**
+ * The CLI's entry point: main.ts in a git checkout, whose compiled lib/ may be stale, and otherwise
+ * the compiled file of an installed package.
+ */
 const MAIN = ['main.ts', '../lib/cli/main.js']
   .map((file) => path.join(__dirname, file))
   .find((file) => existsSync(file));
@@ -34,7 +37,8 @@ function handOver(node) {
   const child = spawn(node, [__filename, ...process.argv.slice(2)], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
   });
-  // The terminal sends Ctrl-C to both processes.
+  // Ignore SIGINT instead of forwarding it, because the terminal already sends Ctrl-C to the child
+  // too.
   process.on('SIGINT', () => undefined);
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
   child.on('error', (error) => fail(`Starting ${node} failed: ${error.message}`));
@@ -45,7 +49,8 @@ if (MAIN === undefined) {
   fail('This copy of holdfast was not built. Install it again, without --ignore-scripts.');
 }
 
-// kubectl runs the program `kubectl-holdfast` for `kubectl holdfast`.
+// `kubectl holdfast` runs this file under the name `kubectl-holdfast`, which implies `--target
+// kubernetes`.
 if (path.basename(process.argv[1]) === 'kubectl-holdfast')
   process.argv.splice(2, 0, '--target', 'kubernetes');
 

@@ -37,18 +37,22 @@ test(
   },
 );
 
-test('the stack stops when the launcher process on the old Node is killed', LIMIT, async () => {
-  const directory = temporaryDirectory('holdfast-command-');
-  const env = { ...process.env, ...asEnvironment(await freeConfig()) };
-  const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', directory], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    env,
-  });
-  await once(child.stdout, 'data');
-  child.kill('SIGKILL');
-  // The relaunched process inherits the stdout pipe, so 'close' fires only after it has exited too.
-  await once(child, 'close');
-});
+test(
+  'killing the launcher also stops the stack that it started in a newer Node process',
+  LIMIT,
+  async () => {
+    const directory = temporaryDirectory('holdfast-command-');
+    const env = { ...process.env, ...asEnvironment(await freeConfig()) };
+    const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', directory], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+      env,
+    });
+    await once(child.stdout, 'data');
+    child.kill('SIGKILL');
+    // The relaunched process inherits the stdout pipe, so 'close' fires only after it has exited too.
+    await once(child, 'close');
+  },
+);
 
 test('targets Kubernetes when run as a kubectl plugin', LIMIT, async () => {
   const plugin = join(temporaryDirectory('holdfast-command-'), 'kubectl-holdfast');

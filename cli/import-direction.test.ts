@@ -25,13 +25,19 @@ const LAYERS = [
   'cli',
 ];
 
-/** Programs share code only through the layers below them. Higher layers may import them. */
+/**
+ * The directories that must not import from each other. They share code only through lower layers,
+ * and higher layers may import them.
+ */
 const PROGRAMS = new Set(['service', 'gateway', 'operator', 'backup', 'import', 'migrate']);
 
 const isTestCode = (file: string) =>
   /\.test\.ts$|(?:^|\/)(?:testing(?:$|[/.])|fixtures\.ts$)/.test(file);
 const directoryOf = (file: string) => file.split('/')[0] ?? '';
-/** Matches the alias entry points that exist only because the manifests of 0.3.0 start them. */
+/**
+ * Matches the entry points that are kept only because the manifests of 0.3.0 start them. They are
+ * exempt from the import rules.
+ */
 const isReleasedPath = (file: string) =>
   /^operator\/.*\/(?:databases|shards)-process\.ts$/.test(file);
 const layerOf = (file: string) => LAYERS.indexOf(directoryOf(file));
@@ -82,7 +88,7 @@ for (const statement of [
   "await import(\n  '../proof/a.ts'\n);",
   "new Worker(new URL('../proof/a.ts', import.meta.url));",
 ]) {
-  test(`detects the upward import in ${JSON.stringify(statement)}`, () => {
+  test(`detects an import from a higher layer in ${JSON.stringify(statement)}`, () => {
     assert.deepEqual(upwardImports('dashboard/b.ts', statement), ['proof/a.ts']);
   });
 }

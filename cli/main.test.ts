@@ -214,7 +214,7 @@ test('reset requires confirmation, and deletes only data directories', async () 
   assert.equal(existsSync(directory), true);
 });
 
-test('restore accepts an informal time format, and rejects a file as its target directory', async () => {
+test('restore accepts an informal time in --at, and fails if --data is a file instead of a directory', async () => {
   const file = join(directory, 'a-file');
   writeFileSync(file, 'kept');
   const [code, , error] = await cli(['restore', '--data', file, '--at', '2026-12-25 8:42 UTC']);
@@ -232,7 +232,10 @@ test('control characters in logs and in errors are escaped', async () => {
   assert.match((await cli(['a\u001b[2J']))[2], /unknown command 'a\\u001b\[2J'/);
 });
 
-/** The required arguments of commands. */
+/**
+ * Sample values for each command's required arguments, so that the test below can run every
+ * command.
+ */
 const ARGUMENTS: Readonly<Record<string, string>> = {
   seed: '--rows 1',
   'database create': 'shop',

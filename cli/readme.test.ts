@@ -19,7 +19,8 @@ test('each guarantee in the README cites a drill that the release check runs', (
   }
 });
 
-// readme.integration.test.ts and .github/workflows/kind.yml run the shell blocks.
+// Only inline commands are checked here, because readme.integration.test.ts and
+// .github/workflows/kind.yml run the README's shell blocks.
 test('outside its shell blocks, the README prints only the commands that run tests and drills', () => {
   assert.deepEqual(README.match(/(?<=`)(?:npx|npm|node|holdfast) [^`]+/g), [
     'npm test',

@@ -60,8 +60,8 @@ const OBJECTS = [
 ];
 
 /**
- * Returns all definitions and rows of the current database. A definer is masked only if it is the
- * session's own account.
+ * Returns all definitions and rows of the current database, for comparison between servers. A
+ * DEFINER that is the session's own account is masked, because that account differs between them.
  */
 async function contents(login: ConnectionOptions, user: string): Promise<readonly string[]> {
   using connection = await connectSql({ ...login, dateStrings: true });
@@ -86,7 +86,7 @@ async function assertEqual(database: string, uri: string): Promise<void> {
 }
 
 test(
-  'imports a seed script like the mysql client when the account is created afterward',
+  "importing a seed script and then creating the database's account gives the same result as the mysql client",
   LIMIT,
   async () => {
     await loadBoth(style('seed'));
@@ -194,7 +194,7 @@ slowTest(
 );
 
 slowTest(
-  'transfers an object that uses another database only once the account has privileges on both',
+  'an account becomes the definer of an imported view that reads another database only once it has privileges on both databases',
   LIMIT,
   async () => {
     await loadBoth(`CREATE DATABASE one; CREATE DATABASE two; USE one;
@@ -208,26 +208,30 @@ slowTest(
   },
 );
 
-slowTest('a trigger survives a failover between its DROP and its CREATE', LIMIT, async () => {
-  await loadBoth(style('seed').replaceAll('seed', 'torn'));
-  const victim = await stack.primary();
-  let attempts = 0;
-  await onPrimary(localDatabases(stack.dataDir), 'Creating', (primary) => {
-    attempts += 1;
-    const query: Query = async <Row>(sql: string, values?: readonly string[]) => {
-      const rows = await primary.query<Row>(sql, values);
-      if (attempts === 1 && sql === 'DROP TRIGGER `b`') stack.signal(victim, 'SIGKILL');
-      return rows;
-    };
-    return ensureDatabase(
-      { ...primary, query },
-      { database: 'torn', user: 'torn_app', isDeclared: true },
-      'secret',
-    );
-  });
-  assert.equal(attempts, 2);
-  await assertEqual('torn', await accountFor('torn'));
-});
+slowTest(
+  'an imported trigger survives a failover between the DROP and the CREATE that change its definer',
+  LIMIT,
+  async () => {
+    await loadBoth(style('seed').replaceAll('seed', 'torn'));
+    const victim = await stack.primary();
+    let attempts = 0;
+    await onPrimary(localDatabases(stack.dataDir), 'Creating', (primary) => {
+      attempts += 1;
+      const query: Query = async <Row>(sql: string, values?: readonly string[]) => {
+        const rows = await primary.query<Row>(sql, values);
+        if (attempts === 1 && sql === 'DROP TRIGGER `b`') stack.signal(victim, 'SIGKILL');
+        return rows;
+      };
+      return ensureDatabase(
+        { ...primary, query },
+        { database: 'torn', user: 'torn_app', isDeclared: true },
+        'secret',
+      );
+    });
+    assert.equal(attempts, 2);
+    await assertEqual('torn', await accountFor('torn'));
+  },
+);
 
 test('reports a trigger that is lost when its table is replaced', LIMIT, async () => {
   const table =

@@ -3,16 +3,19 @@ import { DEMOTION_ERRORS } from '../common/mysql/retryable-errors.ts';
 import { printable } from '../common/terminal/printable.ts';
 
 /**
- * The remedy for a statement that an import cannot run. It involves the whole file, because running
- * that statement separately could change the result.
+ * Advice appended to the error for a statement that an import cannot run. It says to load the whole
+ * file, because running that statement separately could change the result.
  */
 export const SCRATCH_SERVER =
   'Load the whole file into a scratch MySQL server with the mysql client, and import a mysqldump of the result';
 
-/** The remedy for a client command, which can run a shell command. */
+/**
+ * Advice appended to the error for a `mysql` client command in a dump. Those are never run, because
+ * they can execute shell commands.
+ */
 export const CLIENT_COMMAND = 'Replace it with SQL, or remove it if it has no effect on the data';
 
-/** The remedy for a file that depends on existing rows. */
+/** Advice appended to the error for a dump that depends on rows already in the cluster. */
 export const IN_PLACE =
   'To change existing data in place, check which databases the file names, and run all of it with the mysql client ' +
   '(npx holdfast database url NAME --for mysql); that is not atomic';

@@ -108,9 +108,9 @@ export async function checkCollisions(
 }
 
 /**
- * Adds a note for each existing trigger that is lost when its table is replaced. A dump lacks
- * triggers if the dumping account could not read them. The API's triggers are kept (see
- * inherit.ts).
+ * Tells the user about each existing trigger that is lost because its table is replaced and the
+ * dump lacks the trigger, for example because the dumping account could not read it. The HTTP API's
+ * triggers are exempt, since inherit.ts keeps them.
  */
 function noteLostTriggers(
   { notes }: Plan,
@@ -188,7 +188,11 @@ function collidingObjects(
     .map(({ type, name }) => `${type.toLowerCase()} ${target}.${name}`);
 }
 
-/** @throws Refusal unless the list is empty */
+/**
+ * Rejects the import if it would overwrite existing tables or objects.
+ * @param names the tables and objects that would be overwritten
+ * @throws Refusal unless `names` is empty
+ */
 export function refuseCollisions(names: readonly string[]): void {
   const notes = new Notes();
   for (const name of names) notes.add('The dump would overwrite', name);

@@ -82,7 +82,10 @@ const primaryKeys = (database: string): string => `SELECT table_name, engine,
     LEFT JOIN information_schema.statistics USING (table_schema, table_name)
   WHERE table_schema = '${database}' AND table_type = 'BASE TABLE' GROUP BY 1, 2 ORDER BY 1`;
 
-/** @param fired the rows that the trigger is expected to have inserted during the import */
+/**
+ * Asserts that `database` has the contents of the sample dump shop.sql.
+ * @param fired the rows that the dump's trigger is expected to have inserted during the import
+ */
 async function assertShop(database: string, fired: readonly string[] = []): Promise<void> {
   await stack.assertEverywhere(
     `SELECT id, name, note, HEX(photo), born, seen, size + 0, flags + 0,
@@ -122,25 +125,29 @@ async function assertShop(database: string, fired: readonly string[] = []): Prom
   );
 }
 
-test('imports --all-databases without its accounts', LIMIT, async () => {
-  const untouched = await stack.query(ACCOUNTS);
-  const output = await imported(fileWith(gzipSync(readFileSync(at('all')))));
-  assert.match(output, /^Skipped SET: .*gtid_purged/m);
-  assert.match(output, /^Skipped system databases, including the accounts in them: mysql$/m);
-  assert.match(output, /^Converted from MyISAM to InnoDB: shop.line, shop.visit$/m);
-  assert.match(
-    output,
-    /^No primary key in the dump: shop.shop, shop.ticket, shop.visit, shop.yearly$/m,
-  );
-  assert.match(output, /^Imported 9 tables, 3 views, .* into crm, shop: 16 rows in /m);
-  await assertShop('shop');
-  await stack.assertEverywhere(ACCOUNTS, untouched);
-  await stack.assertEverywhere(LEFTOVERS, []);
-  const { stdout } = await stack.run('mysql', '-N', '-e', 'SELECT COUNT(*) FROM crm.names');
-  assert.equal(stdout, '1\n');
-});
+test(
+  'imports a mysqldump --all-databases file, but skips the MySQL accounts in it',
+  LIMIT,
+  async () => {
+    const untouched = await stack.query(ACCOUNTS);
+    const output = await imported(fileWith(gzipSync(readFileSync(at('all')))));
+    assert.match(output, /^Skipped SET: .*gtid_purged/m);
+    assert.match(output, /^Skipped system databases, including the accounts in them: mysql$/m);
+    assert.match(output, /^Converted from MyISAM to InnoDB: shop.line, shop.visit$/m);
+    assert.match(
+      output,
+      /^No primary key in the dump: shop.shop, shop.ticket, shop.visit, shop.yearly$/m,
+    );
+    assert.match(output, /^Imported 9 tables, 3 views, .* into crm, shop: 16 rows in /m);
+    await assertShop('shop');
+    await stack.assertEverywhere(ACCOUNTS, untouched);
+    await stack.assertEverywhere(LEFTOVERS, []);
+    const { stdout } = await stack.run('mysql', '-N', '-e', 'SELECT COUNT(*) FROM crm.names');
+    assert.equal(stdout, '1\n');
+  },
+);
 
-test('overwrites rows only with --replace', LIMIT, async () => {
+test('an import overwrites a table that has rows only with --replace', LIMIT, async () => {
   await stack.query('CREATE TABLE shop.mine (id INT PRIMARY KEY)');
   assert.match(await refused(at('replica')), /would overwrite: table shop.bill, .* Add --replace/);
   assert.match(await refused(at('latin1'), '--replace'), /crm.contact has a foreign key to it/);
@@ -152,10 +159,14 @@ test('overwrites rows only with --replace', LIMIT, async () => {
 });
 
 for (const names of [['compact'], ['latin1'], ['schema', 'rows']]) {
-  test(`imports ${names.join(', then ')} into another database`, LIMIT, async () => {
-    for (const name of names) await imported(at(name), '--database', `of_${names[0]}`);
-    await assertShop(`of_${names[0]}`, names.includes('rows') ? ['billed;', 'billed;'] : []);
-  });
+  test(
+    `imports the dump variant ${names.join(', then ')} under another database name with --database`,
+    LIMIT,
+    async () => {
+      for (const name of names) await imported(at(name), '--database', `of_${names[0]}`);
+      await assertShop(`of_${names[0]}`, names.includes('rows') ? ['billed;', 'billed;'] : []);
+    },
+  );
 }
 
 test("imports phpMyAdmin's dump, saved with a BOM and CRLF", LIMIT, async () => {
@@ -195,30 +206,44 @@ test('imports a row of 20 MB, and a foreign key that only MySQL 8.0 accepts', LI
   await stack.assertEverywhere('SELECT LENGTH(b) FROM wide.t', ['20000000']);
 });
 
-test('leaves nothing behind when MySQL rejects a statement or changes a value', LIMIT, async () => {
-  const start =
-    'USE bad; CREATE TABLE t (id INT PRIMARY KEY, s TEXT); INSERT INTO t VALUES (1, 0);\n';
-  for (const [rest, message] of [
-    ["INSERT INTO t VALUES (2, 'Zo\xeb');", /^Line 2: .* encoding is not the one that it declares/],
-    ['INSERT INTO t SELECT 2, user FROM mysql.user LIMIT 1;', /^Line 2: .* SELECT command denied/],
-    ['CREATE VIEW v AS SELECT missing FROM t;', /^Line 2: creating the view bad.v .* 'missing'/],
-    ['CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO nonsense;', /^Line 2: creating the event bad.e/],
-  ] as const)
-    assert.match(await refused(fileWith(Buffer.from(start + rest, 'latin1'))), message);
-  await stack.assertEverywhere(
-    `${LEFTOVERS} UNION SELECT schema_name
+test(
+  'a failed import leaves no databases or accounts behind when MySQL rejects a statement or would store a different value',
+  LIMIT,
+  async () => {
+    const start =
+      'USE bad; CREATE TABLE t (id INT PRIMARY KEY, s TEXT); INSERT INTO t VALUES (1, 0);\n';
+    for (const [rest, message] of [
+      [
+        "INSERT INTO t VALUES (2, 'Zo\xeb');",
+        /^Line 2: .* encoding is not the one that it declares/,
+      ],
+      [
+        'INSERT INTO t SELECT 2, user FROM mysql.user LIMIT 1;',
+        /^Line 2: .* SELECT command denied/,
+      ],
+      ['CREATE VIEW v AS SELECT missing FROM t;', /^Line 2: creating the view bad.v .* 'missing'/],
+      ['CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO nonsense;', /^Line 2: creating the event bad.e/],
+    ] as const)
+      assert.match(await refused(fileWith(Buffer.from(start + rest, 'latin1'))), message);
+    await stack.assertEverywhere(
+      `${LEFTOVERS} UNION SELECT schema_name
     FROM information_schema.schemata WHERE schema_name = 'bad'`,
-    [],
-  );
-});
+      [],
+    );
+  },
+);
 
-test("a stored object does not get root's privileges", LIMIT, async () => {
-  await imported(
-    fileWith(`USE plain;
+test(
+  "an imported procedure with DEFINER = root does not run with root's privileges",
+  LIMIT,
+  async () => {
+    await imported(
+      fileWith(`USE plain;
     CREATE DEFINER = root@localhost PROCEDURE p() DELETE FROM holdfast_operator.epoch;`),
-  );
-  await assert.rejects(stack.query('CALL plain.p()'), { errno: 1142 });
-});
+    );
+    await assert.rejects(stack.query('CALL plain.p()'), { errno: 1142 });
+  },
+);
 
 test('imports a dump of the holdfast database while the API is running', LIMIT, async () => {
   const post = async (address: string): Promise<number> =>
@@ -285,15 +310,19 @@ test(
   },
 );
 
-test('completes when the primary is killed while rows are loaded', LIMIT, async () => {
-  await stack.query('DELETE FROM large.item WHERE id = 1');
-  const { cli, primary } = await heldImport(['--replace'], lockStagedTable);
-  stack.signal(primary, 'SIGKILL');
-  const { code, stdout, stderr } = await cli.ended;
-  assert.deepEqual([code, stderr], [0, '']);
-  assert.match(stdout, /^Restarting: /m);
-  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
-});
+test(
+  'an import restarts and completes when the primary is killed while it loads rows',
+  LIMIT,
+  async () => {
+    await stack.query('DELETE FROM large.item WHERE id = 1');
+    const { cli, primary } = await heldImport(['--replace'], lockStagedTable);
+    stack.signal(primary, 'SIGKILL');
+    const { code, stdout, stderr } = await cli.ended;
+    assert.deepEqual([code, stderr], [0, '']);
+    assert.match(stdout, /^Restarting: /m);
+    await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+  },
+);
 
 const readItems = async (held: Connection): Promise<unknown> =>
   await held.query('BEGIN').then(() => held.query('SELECT 1 FROM large.item LIMIT 1'));
@@ -314,17 +343,21 @@ test(
   },
 );
 
-test('completes when the primary freezes while the tables are published', LIMIT, async () => {
-  const { cli, primary, held } = await heldImport(['--replace'], readItems);
-  stack.signal(primary, 'SIGSTOP');
-  const { code, stdout, stderr } = await cli.ended;
-  stack.signal(primary, 'SIGCONT');
-  held.destroy();
-  assert.deepEqual([code, stderr], [0, '']);
-  assert.doesNotMatch(stdout, /^Restarting: /m);
-  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
-  await stack.assertEverywhere(LEFTOVERS, []);
-});
+test(
+  'an import completes without reloading when the primary freezes while the loaded tables are renamed into place',
+  LIMIT,
+  async () => {
+    const { cli, primary, held } = await heldImport(['--replace'], readItems);
+    stack.signal(primary, 'SIGSTOP');
+    const { code, stdout, stderr } = await cli.ended;
+    stack.signal(primary, 'SIGCONT');
+    held.destroy();
+    assert.deepEqual([code, stderr], [0, '']);
+    assert.doesNotMatch(stdout, /^Restarting: /m);
+    await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+    await stack.assertEverywhere(LEFTOVERS, []);
+  },
+);
 
 test('holdfast mysql connects even when max_connections is reached', LIMIT, async () => {
   const port = stack.config.basePort + Number((await stack.primary()).slice(-1));

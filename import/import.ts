@@ -32,19 +32,27 @@ export interface ImportOptions {
   /** Overwrite tables with rows, and stored objects. */
   readonly replace: boolean;
   readonly progress: Progress;
-  /** Cancels the import, unless publishing has begun. */
+  /**
+   * Cancels the import, unless it has begun to move the loaded tables into their target databases.
+   */
   readonly signal: AbortSignal;
 }
 
 /** Connections to the primary, with the import lock held. */
 interface Connected {
   readonly root: Root;
-  /** The loader's session, which holds the lock. */
+  /**
+   * The session that runs the dump's statements. It holds the named lock that excludes other
+   * imports.
+   */
   readonly session: DumpSession;
   readonly openDefiner: () => Promise<DumpSession>;
 }
 
-/** Imports a checked dump: load into staging databases, rehearse, publish, clean up. */
+/**
+ * Imports a validated dump: loads it into staging databases, test-creates its stored objects there,
+ * moves everything to the target databases, and cleans up.
+ */
 export class Import {
   /** How many rows were loaded. */
   rows = 0;

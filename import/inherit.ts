@@ -136,7 +136,8 @@ export async function inherit(
 ): Promise<boolean> {
   const { source, target, tables, objects } = database;
   const { plan } = dependencies.workspace;
-  // Remove the objects that an earlier attempt inherited.
+  // If the load is being retried, first remove from the plan the existing triggers that the
+  // previous attempt added.
   for (const [key, { line }] of objects) if (line === INHERITED) objects.delete(key);
   const own = [...objects.values()];
   const count = tables.size;
@@ -146,7 +147,8 @@ export async function inherit(
     if (target === DATABASE && !own.some(({ table }) => table === name))
       triggers.push(...(await triggersOf(database, name, dependencies)));
   }
-  // Triggers fire in creation order, so put the inherited ones first.
+  // Triggers fire in creation order, so put the triggers of the existing tables before those of the
+  // dump.
   objects.clear();
   for (const one of [
     ...triggers.filter(({ type, name }) => !plan.drops(source, type, name)),

@@ -17,7 +17,8 @@ after(() => installation.remove());
 
 test('imports a dump with keys, a view and a trigger', LIMIT, async () => {
   const file = join(import.meta.dirname, 'testing/phpmyadmin.sql');
-  // Without `get` on the subresources, this user may not open a WebSocket.
+  // Grant `create` but not `get` on pods/exec and pods/portforward. Such a user may not open a
+  // WebSocket, and the import must still work.
   const { env, grant } = viewerIn(installation.namespace);
   grant('create', 'pods/exec,pods/portforward');
   grant('get', 'secrets,leases');
@@ -28,22 +29,26 @@ test('imports a dump with keys, a view and a trigger', LIMIT, async () => {
   assert.match(created.stderr, /The account blog now owns 3 of 3 imported objects/);
 });
 
-test("completes when the primary's pod is deleted", LIMIT, async () => {
-  await installation.healthy();
-  const file = join(temporaryDirectory('holdfast-import-'), 'large.sql');
-  await writeLargeDump(file, 20);
-  const cli = start('import', file);
-  await waitFor('the first rows', () => Promise.resolve(/^Loading/m.test(cli.output())), 120_000);
-  await installation.delete('pods', await installation.primary());
-  const { code, stderr } = await cli.ended;
-  assert.deepEqual([code, stderr], [0, '']);
-  await installation.healthy();
-  assert.equal(await query('SELECT COUNT(*), SUM(id) FROM large.item'), '20000\t200010000\n');
-});
+test(
+  "an import completes when the primary's pod is deleted while it loads rows",
+  LIMIT,
+  async () => {
+    await installation.healthy();
+    const file = join(temporaryDirectory('holdfast-import-'), 'large.sql');
+    await writeLargeDump(file, 20);
+    const cli = start('import', file);
+    await waitFor('the first rows', () => Promise.resolve(/^Loading/m.test(cli.output())), 120_000);
+    await installation.delete('pods', await installation.primary());
+    const { code, stderr } = await cli.ended;
+    assert.deepEqual([code, stderr], [0, '']);
+    await installation.healthy();
+    assert.equal(await query('SELECT COUNT(*), SUM(id) FROM large.item'), '20000\t200010000\n');
+  },
+);
 
 test('holdfast mysql connects even when max_connections is reached', LIMIT, async () => {
-  // The two replicas then use up the single connection and the extra one reserved for
-  // administrators.
+  // With max_connections = 1, the two replicas use up both that connection and the extra one
+  // reserved for administrators.
   await query('SET ROLE ALL; SET GLOBAL max_connections = 1');
   assert.equal(await query('SELECT CURRENT_USER()'), 'holdfast_migration@%\n');
 });

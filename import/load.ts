@@ -189,7 +189,8 @@ export class Loader {
   async #define(step: TableStep): Promise<void> {
     const { kind, database, name, cursor } = step;
     const { plan } = this.#workspace;
-    // Skip a view's placeholder table, which can be too wide to create.
+    // Dumps create a placeholder table for each view. Skip it, because it can exceed MySQL's row
+    // size limit.
     if (plan.database(database).objects.has(`VIEW ${name}`)) return;
     const { edits, references, counterIndex, queryStart } = (
       kind === 'create' ? readCreate : readAlter
@@ -228,7 +229,9 @@ export class Loader {
   }
 
   /**
-   * @param checksKeys whether the file's `foreign_key_checks` applies
+   * Runs a statement against the staging copy of its table.
+   * @param checksKeys whether to honor the dump's `foreign_key_checks`; if false, the checks are
+   * off
    * @returns the number of affected rows
    */
   async #execute(step: TableStep, more: readonly Edit[], checksKeys: boolean): Promise<number> {
@@ -265,8 +268,9 @@ export class Loader {
   }
 
   /**
-   * Returns the name to use for a foreign key's parent table. A staged parent gets its staging
-   * name, because the key follows it through RENAME TABLE. Any other parent gets its final name.
+   * Returns the name to use for a foreign key's parent table. A parent that is also imported is
+   * referenced in its staging database, because MySQL updates the key when RENAME TABLE moves the
+   * parent. Any other parent gets its final name.
    */
   #parent({ database, name }: Reference): string {
     const planned = this.#workspace.plan.databases.get(database);

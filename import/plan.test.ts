@@ -113,7 +113,7 @@ const REFUSED: Readonly<Record<string, readonly [content: string | Buffer, messa
 };
 
 for (const [name, [content, message]] of Object.entries(REFUSED))
-  test(`refuses ${name}`, () => assert.rejects(planOf(content), message));
+  test(`dump validation rejects ${name}`, () => assert.rejects(planOf(content), message));
 
 test('refuses a missing file, a directory, and a file that changes between passes', async () => {
   await assert.rejects(DumpFile.open(join(directory, 'none')), /no such file/);
@@ -125,14 +125,14 @@ test('refuses a missing file, a directory, and a file that changes between passe
   await assert.rejects(check(file, { database: undefined, onProgress() {} }), /file changed/);
 });
 
-test('--database renames the only database, but never to a system database', async () => {
+test("--database renames a dump's single database, and is rejected for a dump of several databases or for a system database name", async () => {
   assert.deepEqual(contents(await planOf(TABLE)), ['holdfast', 't']);
   assert.deepEqual(contents(await planOf(`USE a; ${TABLE}`, 'b')), ['b', 't']);
   await assert.rejects(planOf(`USE a; ${TABLE} USE b; ${TABLE}`, 'c'), /has a, b/);
   await assert.rejects(planOf(TABLE, 'holdfast_operator'), /system database/);
 });
 
-test('skips the epoch table of version 0.1.0 and qualified writes to system tables', async () => {
+test("skips a dump's statements on system tables, including the table holdfast.epoch of release 0.1.0", async () => {
   const plan = await planOf(`${TABLE} DROP TABLE IF EXISTS epoch, mysql.user;
     INSERT INTO epoch VALUES (1); REPLACE \`holdfast_operator\`.\`epoch\` VALUES (1);`);
   assert.deepEqual(contents(plan), ['holdfast', 't']);

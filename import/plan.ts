@@ -45,7 +45,10 @@ export const newTable = (): TablePlan => ({
   hasPrimaryKey: false,
 });
 
-/** Whether the `mysql` client would keep the rows of an existing table. */
+/**
+ * Whether running the dump with the `mysql` client would keep the table's existing rows, because
+ * the dump neither recreates nor empties it.
+ */
 export const keepsRows = ({ definition, isEmptied }: TablePlan): boolean =>
   definition !== 'own' && !isEmptied;
 
@@ -182,7 +185,8 @@ export async function check(file: DumpFile, options: CheckOptions): Promise<Plan
 function finish(plan: Plan): void {
   for (const { source, tables, objects } of plan.databases.values()) {
     for (const [name, { definition, hasPrimaryKey }] of tables) {
-      // Dumps create a placeholder table for each view first.
+      // Dumps create a placeholder table for each view before the view itself. Do not import it as
+      // a table.
       if (objects.has(`VIEW ${name}`)) tables.delete(name);
       else if (definition !== 'none' && !hasPrimaryKey)
         plan.notes.add('No primary key in the dump', `${source}.${name}`);

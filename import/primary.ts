@@ -17,8 +17,9 @@ export interface Following {
 }
 
 /**
- * @param working call this once the member has accepted a write, to reset the timeout for finding a
- * primary
+ * Work that runs on the primary, and is rerun after a failover.
+ * @param working the task calls this once the member has accepted a write, to reset the timeout for
+ * finding a primary
  */
 export type Task = (
   member: ImportMember,

@@ -45,7 +45,8 @@ export class Publisher {
     if (moves.length > 0) await this.#lock(session, moves);
     this.hasBegun = true;
     if (moves.length > 0) await this.#rename(session, moves);
-    // Writers wait for the lock, so none of them finds a table without its triggers.
+    // Create the triggers of the moved tables before UNLOCK TABLES, so that no application can
+    // write to a table that lacks its triggers.
     const isLocked = ({ database, table }: StoredObject): boolean =>
       moves.some(
         ({ staging, name }) => name === table && staging === this.#workspace.staging(database),
@@ -142,7 +143,8 @@ export class Publisher {
   }
 
   async #rename(session: DumpSession, moves: readonly Move[]): Promise<void> {
-    // A table with triggers cannot move to another database.
+    // Drop the triggers first, because RENAME TABLE cannot move a table with triggers to another
+    // database.
     const triggers = await session.query(`SELECT trigger_schema, event_object_table, trigger_name
       FROM information_schema.triggers`);
     for (const [database = '', table, trigger = ''] of triggers) {

@@ -79,8 +79,9 @@ async function tryCreating(
     return undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    // The EVENT privilege is deliberately withheld here. MySQL checks the syntax first, so an
-    // access error means that the syntax is valid.
+    // The account lacks the EVENT privilege in staging databases, so that no event runs there.
+    // MySQL checks syntax before privileges, so an access error means that the CREATE EVENT is
+    // valid.
     return object.type === 'EVENT' && error.errno === ER_DBACCESS_DENIED ? undefined : error;
   }
 }

@@ -68,7 +68,8 @@ export class DumpSession {
   /** Runs one of holdfast's own statements. @returns its rows, with NULL as an empty string */
   async query(sql: string): Promise<readonly (readonly string[])[]> {
     const isAscii = bytesOf(sql) === sql;
-    // Avoid an unnecessary SET, which would clear the previous statement's warnings.
+    // An ASCII statement needs no SET of the character set. Skip that SET, because it would clear
+    // the warnings that SHOW WARNINGS is to read.
     const rows = await (isAscii && this.#settings !== undefined
       ? this.#send(sql)
       : this.execute(bytesOf(sql), DEFAULT_SETTINGS));

@@ -14,8 +14,8 @@ import type { Workspace } from './workspace.ts';
 type Source = Pick<StoredObject, 'sql' | 'line' | 'settings'>;
 
 /**
- * A routine with one of these keywords could change the staged schema, or roll back the import's
- * transaction.
+ * A routine with one of these keywords is not created during the load, because calling it could
+ * change the staging databases' schema or roll back the import's transaction.
  */
 const UNSAFE_IN_ROUTINE = /^(?:CREATE|DROP|RENAME|PREPARE|ROLLBACK)$/;
 

@@ -7,7 +7,7 @@ import type { Workspace } from './workspace.ts';
 /** MySQL error codes for a foreign key violation in which the parent row is missing. */
 export const NO_PARENT: ReadonlySet<number> = new Set([1216, 1452]);
 
-/** The remedy for an incorrect string value. */
+/** Advice appended to MySQL's "Incorrect string value" error. */
 export const WRONG_ENCODING =
   "The file's encoding is not the one that it declares. Dump again with " +
   '--default-character-set=utf8mb4, and do not save the file from an editor';
@@ -39,8 +39,8 @@ export async function checkWarnings(
   const table = `${step.database}.${step.name}`;
   const enums = new Map<string, boolean>();
   const warnings = await session.query('SHOW WARNINGS');
-  // If a statement contains the words SET NAMES, the driver sends a follow-up query, which clears
-  // the warnings.
+  // The warnings can be gone: if a statement contains the words SET NAMES, the driver sends a
+  // follow-up query that clears them. Tell the user that the rows were not checked.
   if (warnings.length === 0 && step.kind === 'rows')
     notes.add("Could not read MySQL's warnings; compare the rows with the source", table);
   for (const [, code, message = ''] of warnings) {

@@ -11,7 +11,8 @@ import type { Login } from './session.ts';
 const LOADER = /^holdfast_import_[0-9a-f]{12}$/;
 const DEFINER = /^holdfast_definer_[0-9a-f]{12}$/;
 /**
- * EVENT is omitted, because the scheduler would run an event that is created in a staging database.
+ * The privileges of the import's accounts on the staging databases. EVENT is omitted, because the
+ * scheduler would run an event created there.
  */
 const STAGING_PRIVILEGES = `SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES,
   LOCK TABLES, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER`;
@@ -21,7 +22,8 @@ const account = (user: string): string => `'${user}'@'%'`;
 type Grant = readonly [privileges: string, database: string, user: string];
 
 async function grant(root: Root, grants: readonly Grant[]): Promise<void> {
-  // Without partial revokes, as on a member of an older release, `_` and `%` are wildcards.
+  // Escape `_` and `%` in database names if partial_revokes is off, as on members of an older
+  // release, because GRANT then treats them as wildcards.
   const [isLiteral] = await root<number>('SELECT @@partial_revokes');
   await root(
     ...grants.map(([privileges, database, user]) => {
@@ -83,7 +85,10 @@ export class Workspace {
     return this.staging(source).replace('_new_', '_old_');
   }
 
-  /** Creates the loader without privileges. Its session then takes the import lock. */
+  /**
+   * Creates the account that runs the dump's statements. It gets privileges only after its session
+   * has taken the import lock.
+   */
   async createLoader(root: Root): Promise<void> {
     const { user, password } = this.loader;
     await root(`CREATE USER IF NOT EXISTS ${account(user)} IDENTIFIED BY '${password}'`);
@@ -142,7 +147,8 @@ export class Workspace {
         .filter((name) => !plan.databases.has(name))
         .map((name): Grant => ['REFERENCES', name, loader]),
       ...neighbors.map((name): Grant => ['SELECT, INSERT, UPDATE, DELETE, EXECUTE', name, definer]),
-      // The service's procedures read the epoch row.
+      // The HTTP API's stored procedures read the operator's epoch table, so their definer needs
+      // SELECT on it.
       ...(isService ? [['SELECT', OPERATOR_DATABASE, definer] as const] : []),
     ];
   }

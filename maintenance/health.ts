@@ -1,7 +1,7 @@
 import type { MemberView, OperatorView } from '../operator/view.ts';
 import type { ObservedProcess } from './installation.ts';
 
-/* The health gate: whether the installation can afford a planned disruption. */
+/* Checks whether the installation is healthy enough for a planned restart or switchover. */
 
 /** The maximum replication lag, in seconds. A replica with more lag could not take over quickly. */
 const MAX_LAG_S = 3;
@@ -24,13 +24,15 @@ export function whyNotReady(member: MemberView): string | undefined {
   // Check the heartbeat too, because a disconnected replica shows no lag while nothing is written.
   if (heardSeconds === null || heardSeconds > MAX_LAG_S)
     return `${name} is not receiving from the primary`;
-  // Omit the actual lag, because the reconciler treats any change in the reason as progress.
+  // Leave the actual lag out of the message, because every new message resets the maintenance
+  // operation's timeout.
   return (lagSeconds ?? 0) > MAX_LAG_S
     ? `${name} is more than ${MAX_LAG_S} s behind the primary`
     : undefined;
 }
 
 /**
+ * Explains why the MySQL cluster is not healthy.
  * @param except a member that need not be ready
  * @returns undefined when there is a primary, and the other members are ready
  */
@@ -38,7 +40,8 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   if (operator === null) return 'the operator is not responding';
   if (operator.paused) return 'the operator is paused';
   const { situation = 'starting', decision, primary, members } = operator;
-  // Strip durations, because the reconciler treats any change in the reason as progress.
+  // Strip durations from the message, because every new message resets the maintenance operation's
+  // timeout.
   const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
   if (primary === null || !['healthy', 'degraded'].includes(situation))
     return (

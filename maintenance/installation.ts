@@ -11,7 +11,10 @@ import type { Shards } from './shards/shards.ts';
  * because the reconciler retries interrupted steps.
  */
 export interface Installation {
-  /** Polled twice a second during an operation. */
+  /**
+   * Returns the current state of the MySQL cluster and the processes. Polled twice a second during
+   * an operation.
+   */
   readonly observe: () => Promise<Observation>;
   /** Counts the shards, including one that is still being added. Only valid on shard 0. */
   readonly shardCount: () => Promise<number>;
@@ -20,8 +23,9 @@ export interface Installation {
   /** The stored passwords. A process that starts after a write uses the new values. */
   readonly secrets: Store<Secrets>;
   /**
-   * The migration's logins, shared by all shards. The platform runs the follower while this store
-   * has an assignment.
+   * Stores the login for a migration's source server, shared by all shards. While it holds an
+   * `assignment`, the platform runs the follower, the process that copies the source's data and
+   * changes.
    */
   readonly migration: Store<Logins>;
   /**
@@ -87,7 +91,7 @@ export interface Observation {
 
 /** A MySQL installation on this machine, or an image on Kubernetes. */
 export interface Release {
-  /** Such as `9.7.4`. */
+  /** The MySQL version, such as `9.7.4`. */
   readonly version: string;
   /** The path of mysqld, or the image. */
   readonly name: string;
@@ -95,7 +99,10 @@ export interface Release {
   readonly programs?: unknown;
 }
 
-/** An upgrade in progress. It persists when an operation stops before the switchover. */
+/**
+ * A MySQL upgrade in progress. It stays recorded if the operation stops after upgrading only the
+ * replicas, so that it can be resumed or rolled back.
+ */
 export interface Upgrade {
   /** The version that all members ran before the upgrade. */
   readonly from: string;
@@ -122,7 +129,9 @@ export interface Releases {
   readonly finish: () => Promise<void>;
   /** Describes the manual steps that remain after {@link finish}. */
   readonly followUp: (to: Release) => string;
-  /** Deletes the record of an upgrade that no longer has any assigned member. */
+  /**
+   * Deletes the record of a rolled-back upgrade, once no member is configured for the new release.
+   */
   readonly abandon: () => Promise<void>;
 }
 

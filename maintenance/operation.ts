@@ -24,7 +24,7 @@ export interface Context<Desired extends Request = Request, Checkpoint = object>
   readonly installation: Installation;
   readonly id: string;
   readonly desired: Desired;
-  /** The checkpoint as of the start of this pass. Initially empty. */
+  /** The operation's saved progress, as of the start of this reconciler pass. Initially empty. */
   readonly checkpoint: Partial<Checkpoint>;
   /** Durably merges fields into the checkpoint. */
   readonly save: (fields: Partial<Checkpoint>) => Promise<void>;
@@ -59,8 +59,8 @@ export interface Operation<
     last: OperationRecord | undefined,
   ): Promise<Desired | undefined>;
   /**
-   * The operation fails and releases the lock after this long without an action or a new reason to
-   * wait.
+   * The operation fails after this long without progress. Progress is an action, or a wait for a
+   * reason not seen since the last action.
    */
   readonly timeoutMs: number;
   /** How long `next` must keep returning the same action before the action runs. Default: 0. */

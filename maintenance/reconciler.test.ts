@@ -23,7 +23,7 @@ function run(...results: (Decision<never> | Error)[]): Promise<string> {
   );
 }
 
-test('only a new reason to wait extends the deadline', async () => {
+test("a waiting operation's timeout is reset by a new wait reason, but not by a repeated reason or a different error", async () => {
   assert.equal(await run(wait('a'), wait('b')), 'Done.');
   await assert.rejects(run(wait('a'), wait('b'), wait('a')), { code: 'TIMEOUT' });
   await assert.rejects(run(new Error('a'), new Error('b')), { code: 'TIMEOUT' });

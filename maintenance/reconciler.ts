@@ -49,7 +49,10 @@ export interface ReconcilerOptions {
 const isBug = (error: Error): boolean =>
   error.cause === undefined && BUG_TYPES.some((type) => error instanceof type);
 
-/** Drivers and sockets throw plain errors when a server dies, so those are retried. */
+/**
+ * Decides whether an error fails the operation or is retried. Plain errors are retried, because
+ * drivers and sockets throw them when a server dies.
+ */
 function resultOf(error: Error): Wait | Outcome {
   if (isBug(error)) {
     const reason = `Internal error. Report it as a bug:\n${error.stack}`;
@@ -185,7 +188,10 @@ export class Reconciler {
     this.#options.signal.throwIfAborted();
   }
 
-  /** Only a new reason is progress, so reasons that alternate do not extend the deadline. */
+  /**
+   * Resets the operation's timeout if it waits for a new reason. Reasons seen before do not count,
+   * so two alternating reasons still time out.
+   */
   #noteWait(reason: string): void {
     if (!this.#awaited.has(reason)) this.#progressedAt = performance.now();
     this.#awaited.add(reason);

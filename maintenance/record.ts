@@ -24,7 +24,10 @@ export interface OperationRecord {
   readonly step: string | null;
   /** Set while the operation is waiting. `since` is not reset when only the reason changes. */
   readonly waiting: { readonly reason: string; readonly since: string } | null;
-  /** State that the operation must persist because it cannot be observed. */
+  /**
+   * Progress that the operation saves in order to resume, because it cannot be derived from the
+   * cluster's state.
+   */
   readonly checkpoint: object;
   /** The last lines of progress, numbered from 1. */
   readonly progress: readonly { readonly number: number; readonly text: string }[];

@@ -4,13 +4,16 @@ import type { MigrationSession } from './session.ts';
 import { StoredRow } from './stored-row.ts';
 
 /**
- * The follower's progress. It is stored on the destination, in the same transaction as the applied
- * changes.
+ * A migration's replication position. It is stored on the server that receives the changes (the
+ * destination), in the same transaction as those changes.
  */
 export interface Cursor {
   /** The destination has applied exactly the changes before this position. */
   readonly position: MigrationPosition;
-  /** While a session holds {@link VERIFY_LOCK}, the follower pauses at this position. */
+  /**
+   * The position at which replication pauses for a verification. It applies only while a session
+   * holds {@link VERIFY_LOCK}.
+   */
   readonly stopAt?: MigrationPosition | undefined;
   /** Set before a DDL statement, to tell after an interruption whether it has committed. */
   readonly pendingDdl?: string | undefined;

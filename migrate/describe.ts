@@ -35,8 +35,8 @@ function summaryOf(status: MigrationStatus): string {
 const sentence = (text: string): string => printable(text.replace(/\.?$/, '.'));
 
 /**
- * Appends the next command to the reason why a migration stopped, unless the reason already names
- * one.
+ * Appends advice on which `holdfast migrate` command to run to the error that stopped a migration,
+ * unless the error already names one.
  */
 export function withRemedy(broken: string, phase: Phase): string {
   if (broken.includes('holdfast migrate')) return sentence(broken);
@@ -44,7 +44,10 @@ export function withRemedy(broken: string, phase: Phase): string {
   return `${sentence(broken)} If you can fix the cause, repeat npx holdfast migrate start. Otherwise run npx holdfast migrate ${end}.`;
 }
 
-/** @param status null while the follower has no report */
+/**
+ * Formats a migration's status for display.
+ * @param status null while the replication process has not reported its status
+ */
 export function describeMigration(status: MigrationStatus | null): MigrationText {
   const log = 'If this lasts, read npx holdfast logs follower.';
   if (status === null)

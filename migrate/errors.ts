@@ -10,7 +10,10 @@ export class Refused extends Problem {
   }
 }
 
-/** The destination cannot be kept equal to the origin. A retry would fail in the same way. */
+/**
+ * A permanent failure: the migration can no longer keep the data on both servers equal. A retry
+ * would fail in the same way.
+ */
 export class Broken extends Problem {
   override name = 'Broken';
   override readonly code = 'MIGRATION_BROKEN';

@@ -120,8 +120,8 @@ class Follower {
     } catch (error) {
       if (!isPermanent(error)) throw error;
       await briefly(cluster, signal, async (session) => {
-        // Do not mark the migration as broken if an operation changed its row, since that may have
-        // caused the error.
+        // Do not mark the migration as broken if a step such as cutover or cancel has changed its
+        // state meanwhile, since that may have caused the error.
         if ((await this.#read(session))?.sequence !== row.sequence) return;
         await record(session, row, { broken: error.message });
         log(`stopped: ${error.message}`);
@@ -134,8 +134,8 @@ class Follower {
     const { id } = row.value;
     const direction = await this.#prepare(row.value);
     const onProgress = (progress: CopyProgress): void => this.#report({ ...IDLE, copy: progress });
-    // Watch only the origin. The copy survives a cluster failover, and checks the migration row
-    // before each write.
+    // Watch only the source for a failover or freeze. The copy survives a failover of the cluster,
+    // and itself checks for a cancellation before each write.
     await watched({ servers: [direction.origin], signal: stop }, (signal) =>
       copy(direction, { id, signal, onProgress }),
     );
@@ -169,14 +169,14 @@ class Follower {
     return watched({ servers: [cluster, source], signal: this.#options.signal }, async (signal) => {
       await briefly(phase === 'promoted' ? source : cluster, signal, endAbandonedSession);
       await syncAccounts({ ...migration, source, cluster }, signal).catch((error: unknown) => {
-        // Only log a permanent error. A cutover synchronizes the accounts again, and fails for the
-        // same reason.
+        // If accounts cannot be synchronized, log that and keep replicating data. The cutover
+        // synchronizes them again, and fails if the problem remains.
         if (!isPermanent(error)) throw error;
         this.#options.log(error.message);
       });
       if (phase === 'promoted') return { origin: cluster, destination: source, databases };
-      // Recheck the phase: syncAccounts may have waited for a cancellation, which drops the
-      // applier's account.
+      // Recheck the phase: `migrate cancel` may have run while syncAccounts waited, and applierOn
+      // below must not recreate the account that it dropped.
       const row = await briefly(cluster, signal, (session) => this.#read(session));
       if (taskOf(row?.value) !== phase) throw new Superseded();
       return {

@@ -58,7 +58,10 @@ function tlsOptions(ca: string): SslOptions {
   }
 }
 
-/** Without a CA, TLS is used if the source offers it, and is not verified: `--ssl-mode=PREFERRED`. */
+/**
+ * Describes how to connect to the source. Without a CA certificate, TLS is used if offered but is
+ * not verified, like `--ssl-mode=PREFERRED`.
+ */
 export function sourceServer({ host, port, user, password, ca = '' }: SourceLogin): Server {
   const access: Access = {
     login: { host, port, user, password, ssl: tlsOptions(ca) },

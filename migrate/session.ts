@@ -35,7 +35,8 @@ const TRANSIENT = new Set<number>([...UNAVAILABLE_ERRORS, RETRYABLE.deadlock]);
 function connectionFailure({ code, message }: DriverError): string {
   if (/in closed state|^Connection lost|ECONNRESET|EPIPE|socket has been ended/.test(message))
     return 'the connection was lost';
-  // The error for a host with several addresses has only a code.
+  // Fall back to the error code, because Node's connection error has no message if the host has
+  // several addresses.
   return message.replace(/;[^;]*--use-system-ca.*/, '') || String(code);
 }
 
@@ -48,7 +49,10 @@ export function translated({ kind }: Server, error: unknown): Rejected | Unavail
     : new Rejected(errno, `The ${kind} reports: ${textOf(message)}`);
 }
 
-/** A connection to either side. Methods throw Rejected or Unavailable. */
+/**
+ * A MySQL connection to the migration's source or to the cluster. Methods throw Rejected (an SQL
+ * error) or Unavailable (retryable).
+ */
 export class MigrationSession {
   readonly server: Server;
   /** The underlying connection, exposed for streaming results. */
@@ -77,8 +81,8 @@ export class MigrationSession {
     signal: AbortSignal,
   ): Promise<MigrationSession> {
     const stream = access.connect(signal).setNoDelay().setKeepAlive(true, 5000);
-    // The driver's connect timeout ends when the first byte arrives, so it does not cover the whole
-    // login.
+    // Time the whole login here, because the driver's connect timeout ends when the first byte
+    // arrives.
     const timer = setTimeout(
       () =>
         stream.destroy(new Error(`no MySQL login completed within ${CONNECT_TIMEOUT_MS / 1000} s`)),
@@ -132,9 +136,9 @@ export class MigrationSession {
   }
 
   /**
-   * Confirms that this session's reads and commits so far will survive a failover. A demoted
-   * primary reports unacknowledged commits as successful to privileged sessions, but sets
-   * `offline_mode` first.
+   * Confirms that this session's reads and commits so far will survive a failover, by checking that
+   * the server is still writable. A demoted primary can report unreplicated commits as successful
+   * to privileged sessions, but only after setting `offline_mode`.
    */
   async confirm(): Promise<void> {
     const isClosed = await this.value('SELECT @@global.read_only OR @@global.offline_mode');
@@ -142,7 +146,8 @@ export class MigrationSession {
   }
 
   [Symbol.dispose](): void {
-    // The driver's own destroy() would leave a pending statement unsettled.
+    // Destroy the socket directly, because the driver's destroy() would leave a pending query's
+    // promise unsettled.
     this.#socket.destroy();
   }
 

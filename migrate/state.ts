@@ -10,21 +10,28 @@ export interface Selection {
 }
 
 /**
- * - `copying`, `following`: applications use the source.
- * - `promoted`: they use the cluster, which the source follows if there is a way back.
+ * The phase of a migration.
+ * - `copying`, `following`: applications use the source, while the cluster gets the initial copy
+ * and then later changes.
+ * - `promoted`: applications use the cluster. With `--way-back`, its changes are replicated to the
+ * source.
  */
 export type Phase = 'copying' | 'following' | 'promoted';
 
 /**
- * A cutover in progress.
- * - `fencing`: not decided yet. An interrupted cutover is aborted.
- * - `opening`: decided, and the phase has changed. Both sides may still reject writes.
- * - `retiring`: the new side accepts writes, and the old side does not follow it yet.
+ * The stage of a cutover in progress.
+ * - `fencing`: the old server is being made read-only. An interruption aborts the cutover.
+ * - `opening`: the cutover is committed and the phase has changed, but both servers may still
+ * reject writes.
+ * - `retiring`: the new server accepts writes, but they are not yet replicated back to the old one.
  */
 export type Cutover =
   | {
       readonly stage: 'fencing';
-      /** The databases that were writable before the fence. An abort unfences only these. */
+      /**
+       * The databases that were writable before the cutover set them READ ONLY. An abort makes only
+       * these writable again.
+       */
       readonly writable: readonly string[];
     }
   | {
@@ -42,7 +49,7 @@ export interface Migration extends Selection {
   /** The source's address, as `HOST:PORT`. */
   readonly source: string;
   readonly phase: Phase;
-  /** Why the follower has stopped. */
+  /** The permanent error that has stopped copying or replication. */
   readonly broken?: string | undefined;
   readonly cutover?: Cutover | undefined;
   readonly wasPromoted?: boolean;
@@ -52,7 +59,10 @@ export interface Migration extends Selection {
   readonly isRestored?: boolean;
 }
 
-/** The side that applications use, and the side that follows it. */
+/**
+ * Returns which server applications write to in a phase (the origin), and which receives its
+ * changes (the destination).
+ */
 export const rolesIn = (phase: Phase): Record<'origin' | 'destination', Server['kind']> =>
   phase === 'promoted'
     ? { origin: 'cluster', destination: 'source' }
@@ -65,8 +75,8 @@ export const RESTORED =
 export const MIGRATION = new StoredRow<Migration>('migration');
 
 /**
- * The migration and source login for the follower, stored as a secret. The follower runs while an
- * assignment exists.
+ * Identifies the running migration and holds its source login, so it is stored as a secret. The
+ * process that copies and replicates the data (the follower) runs while this exists.
  */
 export interface Assignment {
   /** The ID of the {@link Migration}. */
@@ -76,17 +86,20 @@ export interface Assignment {
 }
 
 /**
- * The last cutover attempt toward the cluster. It has enough state to abort while the cluster is
- * down.
+ * The last attempt to cut over from the source to the cluster. It is stored outside MySQL, so that
+ * the source can be made writable again while the cluster is down.
  */
 export interface Attempt {
   readonly id: string;
   readonly writable: readonly string[];
-  /** `fencing` becomes either `deciding` or `reopening`, by compare-and-set. */
+  /**
+   * `fencing` (making the source read-only) becomes either `deciding` (committing the cutover) or
+   * `reopening` (aborting it). Compare-and-set ensures that only one of the two happens.
+   */
   readonly stage: 'fencing' | 'deciding' | 'reopening' | 'reopened';
 }
 
-/** The value of the platform's secret store. */
+/** The part of a migration's state that is kept in the platform's secret store instead of MySQL. */
 export interface Logins {
   readonly assignment?: Assignment;
   readonly attempt?: Attempt;

@@ -74,11 +74,11 @@ for (const [line, message] of [
   ['bench --load ab', /Unknown load generator "ab"/],
   ['bench memory', /"memory" was removed in 0\.2\.0.+"npx holdfast footprint"/],
 ] as const) {
-  test(`rejects "${line}"`, () =>
+  test(`rejects the old-style command line "${line}" with a usage error`, () =>
     assert.rejects(translate(line.split(' '), {}), { name: 'UsageError', message }));
 }
 
-test('restores the options that npm consumes', async () => {
+test('passes an option such as --json to the command even though `npm run` has consumed it', async () => {
   for (const [line, variable, expected] of [
     ['status', 'npm_config_json', 'status --json'],
     ['logs web-0', 'npm_config_force', 'logs --follow web-0'],
@@ -94,7 +94,7 @@ test('npm run bench runs all benchmarks, as in 0.1.0', async () => {
   assert.deepEqual((await translate(['bench'], npmRun('bench'))).args, ['bench', 'all']);
 });
 
-test("gives a hint for holdfast's npm scripts, but not for another project's", async () => {
+test("prints a deprecation hint when run from holdfast's own npm scripts, but not from another project's", async () => {
   assert.deepEqual((await translate(['operator', 'pause'], npmRun('operator'))).hints, [
     '"npm run operator" is deprecated. Use "npx holdfast pause".',
   ]);
@@ -102,7 +102,7 @@ test("gives a hint for holdfast's npm scripts, but not for another project's", a
   assert.deepEqual((await translate(['status'], env)).hints, []);
 });
 
-test('adds the old field names to a chaos report', () => {
+test('adds the field names of release 0.1.0 to the JSON report of holdfast chaos', () => {
   const sums = {
     rounds: 1,
     requests: 9,

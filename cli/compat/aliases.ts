@@ -139,7 +139,7 @@ function valueOf({ option, value }: Word): string {
   return value;
 }
 
-/** Replaces the command by its operand, as in `operator pause`. */
+/** Makes an operand the command, so that `operator pause` becomes `pause`. */
 function promote(draft: Draft, operand: Word): void {
   const command = operand.value ?? '';
   if (!draft.isNpmScript) {
@@ -152,7 +152,8 @@ function promote(draft: Draft, operand: Word): void {
 
 function npmScript(draft: Draft, script: string, env: Environment): void {
   deprecate(draft, `npm run ${script}`, `Use "npx holdfast ${draft.command}"`);
-  // The program refuses to run if npm has consumed --data, and detects that by this variable.
+  // program.ts refuses to run if npm has consumed --data. It checks that only when this variable
+  // equals the command name, so set it to the translated name.
   draft.env['npm_lifecycle_event'] = draft.command;
   const consumed = CONSUMED_BY_NPM.get(script);
   if (consumed !== undefined && env[consumed.variable] === 'true') {
@@ -210,7 +211,8 @@ async function drill(draft: Draft): Promise<void> {
 }
 
 /**
- * `--json` takes no value since 0.2.0, so the next argument can also be the name of a drill.
+ * Translates the old `--json FILE`. `--json` takes no value since 0.2.0, so the next argument is
+ * treated as a file only if it cannot be the name of a drill.
  * @returns the operand that was taken as the file
  */
 async function jsonFile(draft: Draft): Promise<Word | undefined> {

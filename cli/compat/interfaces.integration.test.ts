@@ -72,8 +72,12 @@ for (const commit of ['beffd0c', ...Object.keys(MODULES)])
     },
   );
 
-test("the oracle's --checkout loads the harness of a release", requiring('a998e23a'), async () => {
-  const released = await loadHarness(await checkOut('a998e23a'));
-  assert.equal(typeof released.start, 'function');
-  assert.notEqual(released, await loadHarness(ROOT));
-});
+test(
+  "the oracle's --checkout option loads the test harness of an earlier release instead of the current one",
+  requiring('a998e23a'),
+  async () => {
+    const released = await loadHarness(await checkOut('a998e23a'));
+    assert.equal(typeof released.start, 'function');
+    assert.notEqual(released, await loadHarness(ROOT));
+  },
+);

@@ -28,7 +28,8 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
   await healthy(data, main);
   await succeed(['seed', '--rows', '150', '--data', data], env, main);
   await succeed(['backup', '--data', data], env, main);
-  // Only the archived binary log has this row.
+  // This row is written after the full backup, so the restore must recover it from the archived
+  // binary log.
   const created = await post('1 Größe Street');
   const createdAt = Date.now();
   assert.equal(created.status, 201);

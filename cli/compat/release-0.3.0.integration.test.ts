@@ -38,7 +38,10 @@ holdfast mysql --data "$DATA" -Ne 'SELECT @@max_connections' > "$OUT-mysql.txt"
 holdfast synth --out "$DATA-manifests"
 `;
 
-/** 0.3.0 gave each table without a primary key the column `my_row_id`. */
+/**
+ * Selects `my_row_id`, which 0.3.0 added to each table without a primary key, to check that the
+ * column survives the upgrade.
+ */
 const VISITS = "SELECT GROUP_CONCAT(my_row_id, ' ', page ORDER BY my_row_id) FROM visit";
 const HAS_TAGS = "SELECT @@gtid_executed REGEXP ':[a-z_]'";
 

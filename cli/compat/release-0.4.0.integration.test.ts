@@ -24,7 +24,11 @@ const SOURCE = `CREATE DATABASE shop; CREATE TABLE shop.visit (id INT PRIMARY KE
   CREATE USER mover IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO mover WITH GRANT OPTION`;
 const VISITS = 'SELECT GROUP_CONCAT(id ORDER BY id) AS ids FROM shop.visit';
 
-/** Waits until both replicas name the primary as their guarantor, where 0.4.0 stores that name. */
+/**
+ * Waits until both replicas have recorded the primary's name as their guarantor for
+ * `mysql.durability: received`. Release 0.4.0 stores that name in SSL_CRL_PATH of the replication
+ * channel `epoch`.
+ */
 function untilGuarantorsStored(data: string): Promise<void> {
   const read = async (member: string): Promise<string> => {
     using root = await connectAsRoot(data, member);
@@ -43,7 +47,7 @@ function untilGuarantorsStored(data: string): Promise<void> {
 }
 
 test(
-  'resumes a migration and an operation of 0.4.0, and works with its data and backups',
+  "resumes a migration and a maintenance operation that release 0.4.0 started, and works with that release's data and backups",
   requiring(COMMIT),
   async (t) => {
     const main = join(await checkOut(COMMIT), 'cli/main.ts');
@@ -71,7 +75,8 @@ test(
     await archived(data, Date.now(), { env, main, write });
     await untilGuarantorsStored(data);
     {
-      // Stop 0.4.0 while a table lock blocks its verification.
+      // Stop release 0.4.0 while a table lock blocks `migrate verify`, to leave an unfinished
+      // operation for the current release.
       using root = await source.connect();
       await root.query('LOCK TABLES shop.visit WRITE');
       const { child } = startCli(['--data', data, 'migrate', 'verify'], env, main);

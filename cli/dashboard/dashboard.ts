@@ -28,12 +28,15 @@ interface Options {
   readonly port?: number;
 }
 
-/** Timeout for deleting the test clients' rows on exit, which is slow after a long round. */
+/**
+ * Timeout for deleting, on exit, the rows that the dashboard's load-generating clients wrote. This
+ * is slow if they ran for a long time.
+ */
 const CLEAN_UP_MS = 60_000;
 const RESPONSE_MS = 1500;
 /**
- * Multiplier for the pauses between the test clients' requests. A single-machine cluster has little
- * spare capacity.
+ * Multiplier for the pauses between the requests of the dashboard's test clients. It reduces the
+ * load, because a Kubernetes cluster on one machine has little spare capacity.
  */
 const SLOWDOWN = 3;
 
@@ -99,7 +102,11 @@ function show(url: string): void {
     .unref();
 }
 
-/** @param options.hasEdge false for a database-only installation, which gets no test clients */
+/**
+ * Serves the dashboard for an installation on Kubernetes.
+ * @param options.hasEdge whether nginx is deployed. Without it (database-only), no test clients
+ * generate API load.
+ */
 async function openFor(
   stack: InstalledStack,
   cuts: Cuts,

@@ -40,7 +40,7 @@ export class ShardsOnKubernetes implements ShardSource {
         stack,
         cuts: this.#cuts,
         ...(await permissionsOf(stack, this.#cuts)),
-        // Only shard 0 runs nginx.
+        // Only shard 0 runs nginx, so these two nginx callbacks do nothing for the other shards.
         addressOf: () => '',
         edgeBroken: () => undefined,
       });

@@ -36,7 +36,10 @@ const placeOf = (shard: number) => ({
   logOf: pathsOf(shard).log,
 });
 
-/** Opens shard 1 or above. These shards run no nginx and do not support network partitions. */
+/**
+ * Connects the dashboard to shard 1 or above. These shards run no nginx and cannot simulate network
+ * partitions, so the callbacks for both do nothing.
+ */
 const openShard = (shard: number) => ({
   platform: new ThisMachine({
     ...placeOf(shard),

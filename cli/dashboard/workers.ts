@@ -3,5 +3,5 @@ import { programPath } from '../../common/paths.ts';
 /** The worker that serves the dashboard of a local stack. */
 export const DASHBOARD_WORKER: string = programPath('cli/dashboard/thread.ts');
 
-/** The worker that generates and checks the dashboard's load. */
+/** The worker that sends test requests while the dashboard is open, and checks the responses. */
 export const LOAD_WORKER: string = programPath('proof/live/load-thread.ts');

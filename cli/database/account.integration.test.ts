@@ -51,20 +51,24 @@ before(async () => {
 
 after(() => stack.kill());
 
-test('an application creates and drops its test databases, and no others', LIMIT, async () => {
-  assert.equal(await holdfast('database create shop --also shop_test --for mysql2'), shop);
-  for (const name of ['test_shop', 'test_shop', 'test_shop_2', 'shop_test'])
-    await run(
-      shop,
-      `CREATE DATABASE ${name}`,
-      `CREATE TABLE ${name}.t LIKE item`,
-      `DROP DATABASE ${name}`,
-    );
-  await assertDenied(shop, {
-    'CREATE DATABASE test_shop_3': 1044,
-    'CREATE DATABASE testxshop': 1044,
-  });
-});
+test(
+  'an application account can create and drop the test databases listed in `also`, but no other databases',
+  LIMIT,
+  async () => {
+    assert.equal(await holdfast('database create shop --also shop_test --for mysql2'), shop);
+    for (const name of ['test_shop', 'test_shop', 'test_shop_2', 'shop_test'])
+      await run(
+        shop,
+        `CREATE DATABASE ${name}`,
+        `CREATE TABLE ${name}.t LIKE item`,
+        `DROP DATABASE ${name}`,
+      );
+    await assertDenied(shop, {
+      'CREATE DATABASE test_shop_3': 1044,
+      'CREATE DATABASE testxshop': 1044,
+    });
+  },
+);
 
 test('a read-only account can read its databases but cannot modify them', LIMIT, async () => {
   const reports = await holdfast('account url reports --for mysql2');
@@ -78,15 +82,19 @@ test('a read-only account can read its databases but cannot modify them', LIMIT,
   });
 });
 
-test('a cdc account takes a snapshot and reads the binary log', LIMIT, async () => {
-  const feed = await holdfast('account create feed --role cdc --databases shop --for mysql2');
-  const snapshot = ['FLUSH TABLES WITH READ LOCK', 'SHOW BINARY LOG STATUS', 'UNLOCK TABLES'];
-  assert.deepEqual(
-    await run(feed, ...snapshot, 'SHOW BINLOG EVENTS LIMIT 1', 'SELECT id FROM item'),
-    [[7]],
-  );
-  await assertDenied(feed, { 'DELETE FROM item': 1142, 'FLUSH LOGS': 1227 });
-});
+test(
+  'a change data capture (cdc) account can take a snapshot and read the binary log, but cannot write',
+  LIMIT,
+  async () => {
+    const feed = await holdfast('account create feed --role cdc --databases shop --for mysql2');
+    const snapshot = ['FLUSH TABLES WITH READ LOCK', 'SHOW BINARY LOG STATUS', 'UNLOCK TABLES'];
+    assert.deepEqual(
+      await run(feed, ...snapshot, 'SHOW BINLOG EVENTS LIMIT 1', 'SELECT id FROM item'),
+      [[7]],
+    );
+    await assertDenied(feed, { 'DELETE FROM item': 1142, 'FLUSH LOGS': 1227 });
+  },
+);
 
 test('an administrator manages schemas and accounts, but not replication', LIMIT, async () => {
   await run(
@@ -145,7 +153,7 @@ test(
 );
 
 test(
-  'changing the declared databases revokes access, and a rotated password is stored',
+  "removing a database from an account's settings revokes its access on reload, and account url prints a rotated password",
   LIMIT,
   async () => {
     declare('test_shop', 'blog');

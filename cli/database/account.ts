@@ -22,7 +22,9 @@ interface CreateOptions extends Options {
   readonly databases?: readonly string[];
 }
 
-/** `holdfast account create`. */
+/**
+ * `holdfast account create`: creates a MySQL account with a role, and prints its connection URL.
+ */
 export async function create(given: CreateOptions, name: string): Promise<number> {
   checkUserName(name, 'Choose another name.');
   const databases = databasesIn('--databases', given.databases);
@@ -42,7 +44,7 @@ export async function create(given: CreateOptions, name: string): Promise<number
   return EXIT.ok;
 }
 
-/** `holdfast account url`. */
+/** `holdfast account url`: prints an account's connection URL, including its password. */
 export async function url(given: Options, user: string): Promise<number> {
   checkUserName(user, 'npx holdfast account list shows the accounts.');
   const printUrl = urlPrinter(given);
@@ -64,7 +66,7 @@ export async function url(given: Options, user: string): Promise<number> {
   return EXIT.ok;
 }
 
-/** `holdfast account list`. */
+/** `holdfast account list`: prints the MySQL accounts with their roles and databases. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
   using adapters = await adaptersOf(options);

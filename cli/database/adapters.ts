@@ -14,10 +14,16 @@ import { installedShards } from '../../platform/kubernetes/shards.ts';
 import { localHomes } from '../../platform/local/databases/home.ts';
 import { whereOf } from '../options/shard.ts';
 
-/** The database adapters, indexed by shard number. */
+/**
+ * One adapter per shard, indexed by shard number. Each gives access to the shard's primary and
+ * stored passwords.
+ */
 export type DatabaseAdapters = readonly Databases[];
 
-/** Maps a shard's data directory or namespace, as set by `--shard`, back to the installation's. */
+/**
+ * Undoes the effect of `--shard`: replaces the shard's data directory or namespace with that of the
+ * whole installation.
+ */
 export function installationOf<T extends Where>(where: T): T {
   const { target, data, namespace, shard = 0 } = where;
   if (shard === 0) return where;
@@ -73,7 +79,8 @@ export async function holdersOf(
   name: string,
   wanted?: number,
 ): Promise<readonly number[]> {
-  // The API's database may exist on every shard.
+  // The HTTP API's own database may exist on every shard, so use the requested shard without
+  // searching.
   if (name === DATABASE) return [wanted ?? 0];
   const operation = `Finding the database ${printable(name)}`;
   if (wanted !== undefined) {

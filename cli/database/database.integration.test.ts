@@ -47,149 +47,167 @@ function interruptedAt(count: number, primary: Primary): Primary {
   };
 }
 
-slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async (t) => {
-  const stack = await TestStack.start('--set', 'gateway.replicas=0');
-  t.after(stack.kill);
-  active = stack;
-  const adapter = localDatabases(stack.dataDir);
-  const database = (...args: readonly string[]) => holdfast('database', ...args);
+slowTest(
+  'application accounts stay usable after interrupted commands, failovers and password rotations',
+  LIMIT,
+  async (t) => {
+    const stack = await TestStack.start('--set', 'gateway.replicas=0');
+    t.after(stack.kill);
+    active = stack;
+    const adapter = localDatabases(stack.dataDir);
+    const database = (...args: readonly string[]) => holdfast('database', ...args);
 
-  const created = await database('create', 'my_shop');
-  assert.match(created, /^mysql:\/\/my_shop:[\w-]{32}@127\.0\.0\.1:\d+\/my_shop$/);
-  await fill(created);
-  await assert.rejects(run(created, 'CREATE DATABASE myxshop'), { errno: 1044 });
-  assert.equal(await refusal('database', 'create', 'other', '--user', 'my_shop'), 'ACCOUNT_EXISTS');
-  assert.equal(await refusal('database', 'url', 'other'), 'PASSWORD_NOT_STORED');
-  assert.equal(await refusal('database', 'rotate', 'nobody'), 'ACCOUNT_NOT_FOUND');
-  // A second account does not replace the stored login.
-  assert.deepEqual(await run(await database('create', 'my_shop', '--user', 'second')), ROWS);
-  assert.deepEqual(await run(await database('rotate', 'second')), ROWS);
-  assert.equal(await database('url', 'my_shop'), created);
-
-  // A rotation that is interrupted before its password is stored must not revoke the stored one.
-  const unstored = onPrimary(adapter, 'Rotating', (primary) =>
-    rotatePassword(interruptedAt(3, primary), { user: 'my_shop', password: 'never-stored' }, false),
-  );
-  await assert.rejects(unstored, /interrupted/);
-  const lost = created.replace(new URL(created).password, 'never-stored');
-  assert.deepEqual(await run(lost), ROWS);
-  for (const options of [[], ['--discard-old']])
+    const created = await database('create', 'my_shop');
+    assert.match(created, /^mysql:\/\/my_shop:[\w-]{32}@127\.0\.0\.1:\d+\/my_shop$/);
+    await fill(created);
+    await assert.rejects(run(created, 'CREATE DATABASE myxshop'), { errno: 1044 });
     assert.equal(
-      await refusal('database', 'rotate', 'my_shop', ...options),
-      'PASSWORD_ROTATION_REFUSED',
+      await refusal('database', 'create', 'other', '--user', 'my_shop'),
+      'ACCOUNT_EXISTS',
     );
-  const rotated = await database('rotate', 'my_shop', '--replace-new');
-  assert.equal(
-    await database('list'),
-    'DATABASE  ACCOUNTS\nmy_shop   my_shop@% (old password still valid), second@% (old password still valid)',
-  );
+    assert.equal(await refusal('database', 'url', 'other'), 'PASSWORD_NOT_STORED');
+    assert.equal(await refusal('database', 'rotate', 'nobody'), 'ACCOUNT_NOT_FOUND');
+    // A second account does not replace the stored login.
+    assert.deepEqual(await run(await database('create', 'my_shop', '--user', 'second')), ROWS);
+    assert.deepEqual(await run(await database('rotate', 'second')), ROWS);
+    assert.equal(await database('url', 'my_shop'), created);
 
-  await stack.primary();
-  await holdfast('switchover');
-  const again = await database('create', 'my_shop');
-  assert.notEqual(again, rotated);
-  assert.equal(again, at(again, rotated));
-  assert.deepEqual(await run(at(again, created)), ROWS);
-  await assert.rejects(run(at(again, lost)), DENIED);
-  assert.equal(await database('rotate', 'my_shop', '--discard-old'), '');
-  await assert.rejects(run(at(again, created)), DENIED);
-  assert.deepEqual(await run(again), ROWS);
-
-  // A creation has 13 steps. Whichever one is interrupted, the next attempt finishes it.
-  for (let count = 0; count < 13; count += 1) {
-    const wanted = { database: `blog${count}`, user: `writer${count}`, isDeclared: true };
-    const attempt = onPrimary(adapter, 'Creating', (primary) =>
-      ensureDatabase(interruptedAt(count, primary), wanted, 'first'),
+    // A rotation that is interrupted before its password is stored must not revoke the stored one.
+    const unstored = onPrimary(adapter, 'Rotating', (primary) =>
+      rotatePassword(
+        interruptedAt(3, primary),
+        { user: 'my_shop', password: 'never-stored' },
+        false,
+      ),
     );
-    await assert.rejects(attempt, /interrupted/);
-    await onPrimary(adapter, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
-    const { password } = (await adapter.store.read(wanted.database)) ?? assert.fail();
-    await fill(at(again, `mysql://${wanted.user}:${password}@127.0.0.1:1/${wanted.database}`));
-  }
+    await assert.rejects(unstored, /interrupted/);
+    const lost = created.replace(new URL(created).password, 'never-stored');
+    assert.deepEqual(await run(lost), ROWS);
+    for (const options of [[], ['--discard-old']])
+      assert.equal(
+        await refusal('database', 'rotate', 'my_shop', ...options),
+        'PASSWORD_ROTATION_REFUSED',
+      );
+    const rotated = await database('rotate', 'my_shop', '--replace-new');
+    assert.equal(
+      await database('list'),
+      'DATABASE  ACCOUNTS\nmy_shop   my_shop@% (old password still valid), second@% (old password still valid)',
+    );
 
-  // The primary dies after the commit. The retry must not rotate again, or refuse.
-  const password = 'set-before-the-failover';
-  const victim = await stack.primary();
-  let attempts = 0;
-  await onPrimary(adapter, 'Rotating', async (primary) => {
-    await rotatePassword(primary, { user: 'my_shop', password }, false);
-    if (++attempts > 1) return;
-    stack.signal(victim, 'SIGKILL');
-    await primary.query('DO SLEEP(10)');
-  });
-  assert.equal(attempts, 2);
-  const newest = await database('url', 'my_shop');
-  assert.equal(new URL(newest).password, password);
-  for (const url of [newest, rotated]) assert.deepEqual(await run(at(newest, url)), ROWS);
+    await stack.primary();
+    await holdfast('switchover');
+    const again = await database('create', 'my_shop');
+    assert.notEqual(again, rotated);
+    assert.equal(again, at(again, rotated));
+    assert.deepEqual(await run(at(again, created)), ROWS);
+    await assert.rejects(run(at(again, lost)), DENIED);
+    assert.equal(await database('rotate', 'my_shop', '--discard-old'), '');
+    await assert.rejects(run(at(again, created)), DENIED);
+    assert.deepEqual(await run(again), ROWS);
 
-  const logs = globSync(join(stack.dataDir, '**/{*.log,*bin*.0*}'));
-  assert.ok(logs.length > 5);
-  for (const url of [created, rotated, newest])
-    for (const log of logs) assert.ok(!readFileSync(log).includes(new URL(url).password), log);
-});
+    // Creating a database takes 13 queries and secret writes. Whichever one fails, a second attempt
+    // must finish the job.
+    for (let count = 0; count < 13; count += 1) {
+      const wanted = { database: `blog${count}`, user: `writer${count}`, isDeclared: true };
+      const attempt = onPrimary(adapter, 'Creating', (primary) =>
+        ensureDatabase(interruptedAt(count, primary), wanted, 'first'),
+      );
+      await assert.rejects(attempt, /interrupted/);
+      await onPrimary(adapter, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
+      const { password } = (await adapter.store.read(wanted.database)) ?? assert.fail();
+      await fill(at(again, `mysql://${wanted.user}:${password}@127.0.0.1:1/${wanted.database}`));
+    }
 
-slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, async (t) => {
-  const directory = temporaryDirectory('holdfast-database-');
-  const file = join(directory, 'holdfast.yaml');
-  const declare = (text: string) =>
-    writeFileSync(file, `\uFEFF# Saved on Windows\r\ndatabases: ${text} \r\n`);
-  const backups = ['--set', `backup.repository=${join(directory, 'repository')}`];
-  declare('[shop]');
-  const stack = await TestStack.start('--settings', file, ...backups);
-  t.after(stack.kill);
-  active = stack;
-  const shop = await holdfast('database', 'url', 'shop');
-  await fill(shop);
-  assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
+    // The primary dies after committing a password rotation. The retry must succeed without rotating
+    // the password again.
+    const password = 'set-before-the-failover';
+    const victim = await stack.primary();
+    let attempts = 0;
+    await onPrimary(adapter, 'Rotating', async (primary) => {
+      await rotatePassword(primary, { user: 'my_shop', password }, false);
+      if (++attempts > 1) return;
+      stack.signal(victim, 'SIGKILL');
+      await primary.query('DO SLEEP(10)');
+    });
+    assert.equal(attempts, 2);
+    const newest = await database('url', 'my_shop');
+    assert.equal(new URL(newest).password, password);
+    for (const url of [newest, rotated]) assert.deepEqual(await run(at(newest, url)), ROWS);
 
-  // Remove the declaration of shop. The failure to create wiki must not block the next database.
-  await stack.query('CREATE USER taken');
-  declare('{wiki: {user: taken}, Blog_1: {user: writer}}');
-  assert.equal(await refusal('reload'), 'DATABASE_COMMAND_FAILED');
-  await fill(await holdfast('database', 'url', 'Blog_1'));
-  assert.deepEqual(await run(shop), ROWS);
-  declare('[shop]');
-  assert.equal(await holdfast('reload'), 'changed: databases\nAll processes are up to date.');
-  assert.equal(await holdfast('database', 'url', 'shop'), shop);
+    const logs = globSync(join(stack.dataDir, '**/{*.log,*bin*.0*}'));
+    assert.ok(logs.length > 5);
+    for (const url of [created, rotated, newest])
+      for (const log of logs) assert.ok(!readFileSync(log).includes(new URL(url).password), log);
+  },
+);
 
-  await holdfast('database', 'create', 'shop', '--also', 'test_shop');
-  const ops = await holdfast('account', 'create', 'ops', '--role', 'admin');
-  const grants = await stack.query('SHOW GRANTS FOR ops');
-  const written = new Date().toISOString();
-  await stack.until(
-    'a verified backup of all writes',
-    ({ backup }) =>
-      typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > written,
-  );
-  await stack.stop();
+slowTest(
+  'databases declared in holdfast.yaml keep their data and accounts after a reload, a re-seed and a restore',
+  LIMIT,
+  async (t) => {
+    const directory = temporaryDirectory('holdfast-database-');
+    const file = join(directory, 'holdfast.yaml');
+    const declare = (text: string) =>
+      writeFileSync(file, `\uFEFF# Saved on Windows\r\ndatabases: ${text} \r\n`);
+    const backups = ['--set', `backup.repository=${join(directory, 'repository')}`];
+    declare('[shop]');
+    const stack = await TestStack.start('--settings', file, ...backups);
+    t.after(stack.kill);
+    active = stack;
+    const shop = await holdfast('database', 'url', 'shop');
+    await fill(shop);
+    assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
 
-  // The new directory has no stored passwords, and two of its members are seeded by CLONE.
-  const copy = await TestStack.create();
-  t.after(copy.kill);
-  await copy.output('restore', '--of', stack.dataDir);
-  active = await copy.start('--settings', file);
-  await copy.assertEverywhere('SHOW GRANTS FOR ops', grants);
-  await holdfast('switchover', 'mysql-2');
-  const current = await holdfast('database', 'url', 'shop');
-  assert.notEqual(new URL(current).password, new URL(shop).password);
-  for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
-  assert.equal(await refusal('database', 'url', 'Blog_1'), 'PASSWORD_NOT_STORED');
-  const blog = await holdfast('database', 'create', 'Blog_1', '--user', 'writer');
-  assert.deepEqual(await run(blog), ROWS);
+    // Remove the declaration of shop. The failure to create wiki must not block the next database.
+    await stack.query('CREATE USER taken');
+    declare('{wiki: {user: taken}, Blog_1: {user: writer}}');
+    assert.equal(await refusal('reload'), 'DATABASE_COMMAND_FAILED');
+    await fill(await holdfast('database', 'url', 'Blog_1'));
+    assert.deepEqual(await run(shop), ROWS);
+    declare('[shop]');
+    assert.equal(await holdfast('reload'), 'changed: databases\nAll processes are up to date.');
+    assert.equal(await holdfast('database', 'url', 'shop'), shop);
 
-  await run(current, 'CREATE DATABASE test_shop');
-  assert.equal(await refusal('account', 'url', 'ops'), 'PASSWORD_NOT_STORED');
-  for (const url of [await holdfast('account', 'create', 'ops', '--role', 'admin'), ops])
-    assert.deepEqual(await run(at(current, url), 'SELECT id FROM shop.item'), ROWS);
+    await holdfast('database', 'create', 'shop', '--also', 'test_shop');
+    const ops = await holdfast('account', 'create', 'ops', '--role', 'admin');
+    const grants = await stack.query('SHOW GRANTS FOR ops');
+    const written = new Date().toISOString();
+    await stack.until(
+      'a verified backup of all writes',
+      ({ backup }) =>
+        typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > written,
+    );
+    await stack.stop();
 
-  // The password file of the original data directory no longer matches MySQL. A reload makes its
-  // passwords valid again.
-  await holdfast('database', 'rotate', 'shop', '--discard-old');
-  await assert.rejects(run(at(current, shop)), DENIED);
-  const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));
-  writeFileSync(join(copy.dataDir, 'database-secrets.json'), stale);
-  assert.equal(await refusal('database', 'url', 'shop'), 'PASSWORD_NOT_STORED');
-  await holdfast('reload');
-  assert.equal(await holdfast('database', 'url', 'shop'), at(current, shop));
-  for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
-});
+    // Restore the backup into a new data directory. It has no stored passwords, and two of its
+    // members get their data through CLONE.
+    const copy = await TestStack.create();
+    t.after(copy.kill);
+    await copy.output('restore', '--of', stack.dataDir);
+    active = await copy.start('--settings', file);
+    await copy.assertEverywhere('SHOW GRANTS FOR ops', grants);
+    await holdfast('switchover', 'mysql-2');
+    const current = await holdfast('database', 'url', 'shop');
+    assert.notEqual(new URL(current).password, new URL(shop).password);
+    for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
+    assert.equal(await refusal('database', 'url', 'Blog_1'), 'PASSWORD_NOT_STORED');
+    const blog = await holdfast('database', 'create', 'Blog_1', '--user', 'writer');
+    assert.deepEqual(await run(blog), ROWS);
+
+    await run(current, 'CREATE DATABASE test_shop');
+    assert.equal(await refusal('account', 'url', 'ops'), 'PASSWORD_NOT_STORED');
+    for (const url of [await holdfast('account', 'create', 'ops', '--role', 'admin'), ops])
+      assert.deepEqual(await run(at(current, url), 'SELECT id FROM shop.item'), ROWS);
+
+    // The password file of the original data directory no longer matches MySQL. A reload makes its
+    // passwords valid again.
+    await holdfast('database', 'rotate', 'shop', '--discard-old');
+    await assert.rejects(run(at(current, shop)), DENIED);
+    const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));
+    writeFileSync(join(copy.dataDir, 'database-secrets.json'), stale);
+    assert.equal(await refusal('database', 'url', 'shop'), 'PASSWORD_NOT_STORED');
+    await holdfast('reload');
+    assert.equal(await holdfast('database', 'url', 'shop'), at(current, shop));
+    for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
+  },
+);

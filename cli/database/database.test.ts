@@ -29,7 +29,7 @@ for (const [args, message] of [
   [['url', '../a'], /ASCII letters/],
   [['create', 'shop', '--copy-to', 'app'], /Add --target kubernetes/],
 ] as const) {
-  test(`refuses ${JSON.stringify(args)}`, () =>
+  test(`holdfast database rejects the arguments ${JSON.stringify(args)} with a usage error`, () =>
     assert.rejects(database(...args), { name: 'UsageError', message }));
 }
 

@@ -48,7 +48,9 @@ async function holderOf(
   throw new UsageError(`The database ${database} is on shard ${holder}. Omit --shard.`);
 }
 
-/** `holdfast database create`. */
+/**
+ * `holdfast database create`: creates a database and its account, and prints the connection URL.
+ */
 export async function create(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
   const printUrl = urlPrinter(given);
@@ -72,7 +74,7 @@ export async function create(given: Options, database: string): Promise<number> 
   return EXIT.ok;
 }
 
-/** `holdfast database url`. */
+/** `holdfast database url`: prints a database's connection URL, including the password. */
 export async function url(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
   const printUrl = urlPrinter(given);
@@ -91,13 +93,14 @@ export async function url(given: Options, database: string): Promise<number> {
   return EXIT.ok;
 }
 
-/** `holdfast database list`. */
+/** `holdfast database list`: prints the application databases and their accounts. */
 export async function list(given: Options): Promise<number> {
   const options = installationOf(given);
   using adapters = await adaptersOf(options);
   const databases = await listAll(adapters, 'databases', listDatabases, options.shard);
   if (options.json === true) {
-    // Escapes the control characters that JSON allows in strings.
+    // JSON.stringify leaves some control characters in strings. Escape them so that they cannot
+    // affect the terminal.
     print(printable(JSON.stringify(databases)));
   } else if (databases.length === 0) {
     hint(`There are no application databases. Create one with ${command(options)} create NAME.`);
@@ -114,7 +117,10 @@ export async function list(given: Options): Promise<number> {
   return EXIT.ok;
 }
 
-/** `holdfast database rotate` and `holdfast account rotate`. */
+/**
+ * `holdfast database rotate` and `holdfast account rotate`: gives an account a new password, or
+ * revokes the old one with `--discard-old`.
+ */
 export async function rotate(given: Options, user: string): Promise<number> {
   checkUserName(
     user,

@@ -10,8 +10,9 @@ import { onPrimary } from '../../maintenance/databases/primary.ts';
 import { adaptersOf, installationOf } from './adapters.ts';
 
 /**
- * Transfers the imported views, routines, triggers and events to the accounts of their databases.
- * @throws Problem when a transfer was interrupted
+ * Makes each database's application account the DEFINER of its imported views, routines, triggers
+ * and events.
+ * @throws Problem when that change was interrupted
  */
 export async function transferToOwners(where: Where, plan: Plan): Promise<void> {
   for (const { target: database, objects } of plan.databases.values()) {
@@ -42,7 +43,8 @@ export async function transferToOwners(where: Where, plan: Plan): Promise<void> 
           `${message}\nThe rows are imported, but a routine or a trigger may be missing until ${later}`,
           { code: 'IMPORT_FAILED', cause },
         );
-      // Only warn: the import is complete, and it needs fewer RBAC permissions than the transfer.
+      // Only warn, because the import itself is complete. The user may just lack the extra RBAC
+      // permissions needed to change the objects' owner.
       print(`Warning: ${message} ${later}`);
     }
   }

@@ -54,7 +54,10 @@ async function checked(
 
 const clusterAt = async (where: Where): Promise<Cluster> => (await stackAt(where)).cluster();
 
-/** `holdfast import`. @param path `-` for standard input */
+/**
+ * `holdfast import`: validates an SQL dump and loads it into the cluster.
+ * @param path `-` for standard input
+ */
 export async function importDump(options: ImportOptions, path: string): Promise<number> {
   const started = performance.now();
   // Keep importing if standard output is closed, for example by the reader of a pipe.
@@ -76,8 +79,8 @@ export async function importDump(options: ImportOptions, path: string): Promise<
       cluster.close();
       cluster = await clusterAt(where);
     }
-    // The first pass was needed to choose the shard. Plan again if that shard stores lowercase
-    // names.
+    // The dump was first parsed with case-sensitive names, because the shard was not yet chosen.
+    // Parse it again if that shard has lower_case_table_names = 1.
     if (await storesLowerCaseNames(cluster)) plan = await checked(file, options, progress, true);
     const place = where.shard === undefined ? '' : ` on shard ${where.shard}`;
     const replace = options.replace === true;
@@ -93,7 +96,10 @@ export async function importDump(options: ImportOptions, path: string): Promise<
   }
 }
 
-/** The first signal lets the import clean up. A second one ends the process. */
+/**
+ * Returns an AbortSignal that fires on SIGINT or SIGTERM, so that the import can clean up. Sending
+ * the same signal again ends the process.
+ */
 function interruption(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => controller.abort());

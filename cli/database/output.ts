@@ -11,7 +11,10 @@ interface Login {
   readonly password: string | null;
 }
 
-/** The command prefix for hints, with the options that select the same installation. */
+/**
+ * Returns the start of a command to suggest to the user, such as `npx holdfast database`, with the
+ * options that select the same installation.
+ */
 export const command = ({ target, namespace }: Options, group = 'database'): string =>
   `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}${group}`;
 
@@ -21,7 +24,8 @@ export const hint = (line: string): void => {
 };
 
 /**
- * Returns a function that prints a login in the requested format. Call this before making changes.
+ * Returns a function that prints a login in the format that `--for` or `--json` selects. Call this
+ * before changing anything, so that an invalid `--for` fails early.
  * @throws UsageError for an unknown driver
  */
 export function urlPrinter(options: Options): (login: Login, address: Address) => void {
@@ -64,7 +68,10 @@ export function whereStored(options: Options, key: string): string {
   return `The Secret ${secretNameOf(key)} in the ${namespaces} has this login, as do any other copies.`;
 }
 
-/** Warns of an address that does not follow failovers. */
+/**
+ * Warns if the printed address is that of the current primary instead of the gateway, and so does
+ * not follow failovers.
+ */
 export function explain({ followsFailovers }: Address): void {
   if (followsFailovers) return;
   hint(

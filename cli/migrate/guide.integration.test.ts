@@ -14,7 +14,7 @@ const [account = '', ...commands] = [...GUIDE.matchAll(/^```(?:sql|sh)\n(.*?)\n`
 
 const [stack, source] = await Promise.all([startStack(), startPlainServer()]);
 
-test("the guide's commands cut over, switch back and cut over again during concurrent writes", async (t) => {
+test('the commands in the migration guide cut over to holdfast, back to the source and to holdfast again while clients write', async (t) => {
   t.after(source[Symbol.asyncDispose]);
   const bed = await TestBed.create(stack, source, 'shop');
   await source.sql(account);

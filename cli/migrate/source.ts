@@ -10,7 +10,7 @@ export interface Source {
 }
 
 const SCHEME = /^(?:jdbc:)?([\w+]+):\/\//i;
-/** A user name can contain `@`. */
+/** Splits USER@SERVER/PATH. The user pattern is greedy, because a user name can contain `@`. */
 const PARTS = /^(?<user>.+)@(?<server>[^/]+)(?:\/(?<path>[^/]*)\/?)?$/;
 const SERVER = /^(?:\[(?<ipv6>.+)\]|(?<name>[\w.-]+))(?::(?<port>\d+))?$/;
 

@@ -33,13 +33,18 @@ async function request(
   return target;
 }
 
-/** `holdfast migrate check`. */
+/**
+ * `holdfast migrate check`: reports anything that would prevent a migration from the source server.
+ */
 export async function check(options: SourceOptions, source: string): Promise<number> {
   await request('check', options, source);
   return EXIT.ok;
 }
 
-/** `holdfast migrate start`. */
+/**
+ * `holdfast migrate start`: starts a migration, and waits until the copy has caught up with the
+ * source server.
+ */
 export async function start(options: SourceOptions, source: string): Promise<number> {
   const target = await request('start', options, source);
   const { phase } = await untilCaughtUp(target);

@@ -9,7 +9,7 @@ import { parseReplica, splitNames } from './source.ts';
 import { detachOnInterrupt, targetAt, type Target } from './target.ts';
 import { statusText } from './watch.ts';
 
-/** `holdfast migrate status`. */
+/** `holdfast migrate status`: prints the phase, progress and lag of the migration. */
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
   const { stack, show } = await targetAt(where);
   const migration = await stack.migration();
@@ -47,8 +47,9 @@ const command =
     const { records, assignment, show } = target;
     const login = (await assignment())?.login;
     const source = login === undefined ? 'the source' : sourceName(login);
-    // Without a stored login, cutover and back will be rejected, so skip their prompt. A migration
-    // that was restored from a backup has no login, but can still be canceled or finished.
+    // Without a stored login for the source server, `cutover` and `back` will be rejected, so skip
+    // their confirmation prompt. `cancel` and `finish` still prompt, because they work without the
+    // login, as after a restore from a backup.
     const prompts =
       where.yes !== true && (login !== undefined || !['cutover', 'back'].includes(step));
     if (consequence && prompts && !(await isConfirmed(consequence(source)))) {

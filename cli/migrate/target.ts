@@ -4,8 +4,8 @@ import { printableLines } from '../../common/terminal/printable.ts';
 import { platformAt, stackAt } from '../operations/running-stack.ts';
 
 /**
- * Opens the stack, operation record and login store for a migrate command. These are always in
- * shard 0, whichever shard receives the data.
+ * Opens what a migrate command needs: the running stack, the record of maintenance operations, and
+ * the stored source login. All are in shard 0, whichever shard receives the data.
  */
 export async function targetAt(where: Where) {
   const located = await platformAt(where).locate();

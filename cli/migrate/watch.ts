@@ -9,7 +9,10 @@ import type { Target } from './target.ts';
 const POLL_MS = 500;
 /** A lag below this counts as caught up. Under constant writes, the lag never reaches 0. */
 const CAUGHT_UP_SECONDS = 2;
-/** How long the follower may still report its previous failure after `migrate start` is rerun. */
+/**
+ * How long a reported failure is ignored after `migrate start` is rerun, because the status may
+ * still show the previous attempt's failure.
+ */
 const STALE_MS = 5000;
 
 export function statusText(status: MigrationStatus | null): string {
@@ -23,8 +26,8 @@ function isCaughtUp({ phase, wayBack, waiting, lagSeconds }: MigrationStatus): b
 }
 
 /**
- * @returns the follower's status, a string that explains why it is unavailable, or undefined if the
- * migration has ended
+ * @returns the migration's status, a string that explains why it is unavailable, or undefined if
+ * the migration has ended
  */
 async function poll({ stack, assignment }: Target): Promise<MigrationStatus | string | undefined> {
   try {

@@ -31,7 +31,7 @@ const FAILOVER_MS = 120_000;
  */
 const DATA_MS = 3_600_000;
 
-/** `holdfast status`. */
+/** `holdfast status`: prints the processes, replication state and recent events. */
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
   const found = await (await stackAt(where)).status();
   if (where.json === true) print(JSON.stringify(found, undefined, 2));
@@ -45,7 +45,7 @@ export async function status(where: Where & { readonly json?: boolean }): Promis
   return EXIT.ok;
 }
 
-/** `holdfast logs`. */
+/** `holdfast logs`: prints a process's log. */
 export const logs = async (
   where: Where & { readonly follow?: boolean },
   name?: string,
@@ -78,19 +78,19 @@ async function sendToOperator(where: Where, request: Order): Promise<number> {
   return EXIT.ok;
 }
 
-/** `holdfast switchover`. */
+/** `holdfast switchover`: has the operator promote a replica to primary. */
 export const switchover = (where: Where, member?: string): Promise<number> =>
   sendToOperator(where, switchoverCommand(member));
 
-/** `holdfast pause`. */
+/** `holdfast pause`: suspends automatic failover and repair. */
 export const pause = (where: Where): Promise<number> =>
   sendToOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
 
-/** `holdfast resume`. */
+/** `holdfast resume`: resumes automatic failover and repair. */
 export const resume = (where: Where): Promise<number> =>
   sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
 
-/** `holdfast kill`. */
+/** `holdfast kill`: kills a MySQL session on a member. */
 export const kill = (where: Where, member: string, session: number): Promise<number> =>
   sendToOperator(where, {
     path: OPERATOR_API.kill,
@@ -98,7 +98,10 @@ export const kill = (where: Where, member: string, session: number): Promise<num
     timeoutMs: PAUSE_MS,
   });
 
-/** `holdfast failover --accept-loss`. */
+/**
+ * `holdfast failover --accept-loss`: shows which transactions would be lost, and forces the
+ * failover after confirmation.
+ */
 export async function failover(where: Where & { readonly yes?: boolean }): Promise<number> {
   const stack = await stackAt(where);
   const { text, plan, lostCount, away } = offerIn(
@@ -119,8 +122,8 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
 }
 
 /**
- * Builds a command for data that is not in the binary log: it previews the effect, prompts for
- * confirmation, then runs.
+ * Builds the handler of `data keep` or `data discard`, which resolve data that a member wrote
+ * without binary logging. The handler previews the effect, prompts for confirmation, then runs.
  */
 const decideOnData =
   (path: string) =>
@@ -136,10 +139,13 @@ const decideOnData =
     return EXIT.ok;
   };
 
-/** `holdfast data keep`. */
+/** `holdfast data keep`: copies data that a member wrote without binary logging to all members. */
 export const keepData = decideOnData(OPERATOR_API.keepData);
 
-/** `holdfast data discard`. */
+/**
+ * `holdfast data discard`: drops data that a member wrote without binary logging, by re-seeding the
+ * member from the primary.
+ */
 export const discardData = decideOnData(OPERATOR_API.discardData);
 
 /**

@@ -2,7 +2,7 @@ import { EXIT, print, UsageError, type Where } from '../../common/terminal/comma
 import { requestOperation } from '../../maintenance/request.ts';
 import { platformAt } from './running-stack.ts';
 
-/** `holdfast passwords change`. */
+/** `holdfast passwords change`: rotates the generated MySQL and Redis passwords. */
 export async function change(where: Where): Promise<number> {
   const { root, shard } = await platformAt(where).locate();
   if (shard > 0)

@@ -23,7 +23,7 @@ function local(where: Where) {
      */
     locate: () =>
       Promise.resolve({ root: { ...where, data: shard === 0 ? data : dirname(data) }, shard }),
-    /** The operation record, which is in shard 0. */
+    /** Opens the record of the current maintenance operation. Only shard 0 stores one. */
     record: async () =>
       (await import('../../platform/local/commands/control.ts')).localRecord(data),
     inspectRelease: async (to: string | undefined, progress: Progress) =>

@@ -14,7 +14,7 @@ const countsText = (counts: WantedCounts): string =>
     .map((tier) => `${tier}=${counts[tier]}`)
     .join(' ');
 
-/** The settings for these counts, as lines of holdfast.yaml. */
+/** Formats the number of processes per tier as lines of holdfast.yaml. */
 function settingLines(counts: Partial<Counts>): readonly string[] {
   const settings = TIERS.filter((tier) => counts[tier] !== undefined).map((tier) => {
     const [section = '', key = ''] = COUNT_PATHS[tier].split('.');
@@ -26,7 +26,10 @@ function settingLines(counts: Partial<Counts>): readonly string[] {
   ]);
 }
 
-/** `holdfast scale`. Without arguments it only prints the counts. */
+/**
+ * `holdfast scale`: changes the number of processes per tier, or adds shards. Without arguments, it
+ * prints the current numbers.
+ */
 export async function scale(
   where: Where & { readonly json?: boolean },
   words: readonly string[],

@@ -1,7 +1,7 @@
 import { start as startStack } from '../../platform/local/commands/start.ts';
 import { DASHBOARD_WORKER } from '../dashboard/workers.ts';
 
-/** `holdfast start`: the local stack, with its dashboard. */
+/** `holdfast start`: starts the local stack and its dashboard. */
 export const start = (options: {
   readonly data: string;
   readonly links?: boolean;

@@ -37,7 +37,9 @@ interface Upgrading extends Checking {
   readonly store: RecordStore;
 }
 
-/** `holdfast upgrade-mysql`. */
+/**
+ * `holdfast upgrade-mysql`: checks, starts, resumes or rolls back the MySQL upgrade of one shard.
+ */
 export async function upgradeMysql(options: Options): Promise<number> {
   if (options.to?.trim() === '') throw new UsageError('--to needs a directory or an image.');
   const upgrading = await upgradingAt(options);
@@ -91,8 +93,8 @@ async function pendingAt(
   const pending = await platformAt(options).pendingUpgrade();
   if (record?.outcome !== null || options.check === true) return pending;
   if (!concerns(record, shard)) throw refusal(record);
-  // While the pre-upgrade backups run, the upgrade exists only as a request in the operation
-  // record.
+  // No upgrade state is stored until the pre-upgrade backups finish, so fall back to the running
+  // operation's request.
   const request = record.request as UpgradeRequest | RollbackRequest;
   return pending ?? (request.kind === 'upgrade' ? { ...request, assigned: [] } : undefined);
 }

@@ -7,7 +7,7 @@ import { UsageError } from '../../common/terminal/command.ts';
 import type { Invocation } from './invocation.ts';
 import { acceptsKubernetes, scopeOf } from './target.ts';
 
-/** If `applies` is true, the flags have no effect. `reason` continues "--flag has no effect". */
+/** If `applies` is true, each of the flags causes the warning "--flag has no effect <reason>". */
 type Rule = readonly [applies: boolean, flags: readonly string[], reason: string];
 
 const LOCATION = ['--target', '--namespace', '--data'];

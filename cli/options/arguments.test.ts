@@ -25,7 +25,7 @@ test('accepts common number formats, and rejects ambiguous ones', () => {
   assert.throws(() => factor('1,500'), INVALID);
 });
 
-test('expands ~ and removes quotes in paths, and reports a directory named ~', (t) => {
+test('expands ~ and removes quotes in path arguments, and warns if a directory literally named ~ exists', (t) => {
   const here = temporaryDirectory('holdfast-paths-');
   Object.assign(process.env, { INIT_CWD: here, HOME: '/home/ada' });
   const write = t.mock.method(process.stderr, 'write', () => true);

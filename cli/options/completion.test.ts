@@ -25,7 +25,7 @@ test("completes a command's arguments, options and option values", async () => {
   assert.deepEqual(await complete('measure', 'st'), ['stack']);
 });
 
-test('completes the logs of the given data directory', async () => {
+test('completes the argument of holdfast logs with the log names found in the --data directory', async () => {
   const data = temporaryDirectory('holdfast-completion-');
   mkdirSync(join(data, 'logs'));
   writeFileSync(join(data, 'logs/web-7.log'), '');

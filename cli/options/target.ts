@@ -6,7 +6,7 @@ export type Scope =
   | 'local installation'
   /** Files or temporary servers on this machine. */
   | 'this machine'
-  /** Nothing that depends on the target. */
+  /** The command behaves the same for every `--target`. */
   | 'any target';
 
 const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {

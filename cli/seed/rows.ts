@@ -126,6 +126,6 @@ function typeOf(point: number): (typeof TYPES)[number] {
   return TYPES.find(({ share }) => (reached += share) > point) ?? TYPES[0];
 }
 
-/** Prices grow by 4 % a year. */
+/** The price multiplier for a sale time, assuming that prices grow by 4% a year. */
 const yearly = (sold: number | null): number =>
   1.04 ** (((sold ?? LAST_SALE) - FIRST_SALE) / 31_557_600 - 10);

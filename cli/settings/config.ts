@@ -7,7 +7,7 @@ import { withScaledCounts } from '../../platform/local/stack/scaled-counts.ts';
 
 interface Options extends Where, Sources {
   readonly json?: boolean;
-  /** Whether `--namespace` was given. It then overrides the setting. */
+  /** Whether `--namespace` was given, in which case it overrides the `namespace` setting. */
   readonly hasNamespace: boolean;
 }
 

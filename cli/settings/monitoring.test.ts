@@ -67,7 +67,7 @@ test('alert rules for Kubernetes use the configured namespace, and omit disabled
   assert.doesNotMatch(stdout, /holdfast-web|HoldfastApiErrors|HoldfastBackup/);
 });
 
-test('dashboard prints JSON', async () => {
+test('holdfast monitoring dashboard prints the Grafana dashboard as JSON', async () => {
   assert.equal((JSON.parse((await cli('dashboard')).stdout) as { uid: string }).uid, 'holdfast');
 });
 
@@ -76,7 +76,7 @@ for (const [args, message] of [
   [['--name', 'shop', '--target', 'kubernetes'], /Replace --name with --namespace/],
   [['-n', 'shop'], /--target kubernetes/],
 ] as const) {
-  test(`refuses ${args.join(' ')}`, async () => {
+  test(`holdfast monitoring rules rejects the options ${args.join(' ')}`, async () => {
     const { code, stdout, stderr } = await cli('rules', ...args);
     assert.deepEqual([code, stdout], [2, '']);
     assert.match(stderr, message);

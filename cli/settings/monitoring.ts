@@ -10,9 +10,9 @@ import { loadLocalConfig } from '../../platform/local/stack/config.ts';
 import { withScaledCounts } from '../../platform/local/stack/scaled-counts.ts';
 
 interface Options extends Where, Sources {
-  /** The `namespace` label of a local installation. */
+  /** The value of the Prometheus label `namespace` for a local installation. */
   readonly name?: string;
-  /** Whether `--namespace` was given. It then overrides the setting. */
+  /** Whether `--namespace` was given, in which case it overrides the `namespace` setting. */
   readonly hasNamespace: boolean;
 }
 
@@ -50,7 +50,8 @@ function textOf(options: Options, file: File): string {
     ? withScaledCounts(loadLocalConfig(sources), data)
     : loadSettings(target, sources);
   printWarnings(warnings);
-  // Shards that `holdfast scale` has added are only in the data directory.
+  // Also count the shards in the data directory, because `holdfast scale` adds shards without
+  // changing the settings.
   const shards = Math.max(given.mysql.shards, isLocal ? storedShards(data) : 1);
   const settings = { ...given, mysql: { ...given.mysql, shards } };
   if (file === 'dashboard') return grafanaDashboard(shards);

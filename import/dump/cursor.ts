@@ -48,8 +48,8 @@ export class Cursor extends TokenCursor {
   }
 
   /**
-   * Throws a Refusal that quotes the statement.
-   * @param reason the rest of the sentence, such as `is incomplete`
+   * Rejects the dump with an error that quotes this statement and its line number.
+   * @param reason the text after the quoted statement, such as `is incomplete`
    */
   refuse(reason: string): never {
     throw new Refusal(`Line ${this.statement.line}: "${excerpt(this.statement.sql)}" ${reason}.`);

@@ -6,7 +6,10 @@ import { Cursor } from './cursor.ts';
 import type { Settings } from './settings.ts';
 import type { ObjectStep, ObjectType } from './steps.ts';
 
-/** A view, routine, trigger or event. These are published after the tables. */
+/**
+ * A view, routine, trigger or event of the dump. These are created in the target database after the
+ * tables are in place.
+ */
 export interface StoredObject extends Named {
   readonly type: ObjectType;
   /** The CREATE statement without its DEFINER clause, as latin1 (one character per byte). */
@@ -32,7 +35,8 @@ export function readObject({
   const on = findWords(tokens, 'ON');
   const tableAt = tokens[on + 2]?.word === '.' ? on + 3 : on + 1;
   const table = type === 'TRIGGER' ? tokens[tableAt] : undefined;
-  // mysqldump keeps the semicolon that ended a trigger's body, which MySQL then rejects.
+  // mysqldump keeps the semicolon that ended a trigger's body. Remove it, because MySQL would
+  // reject it.
   const semicolon = tokens.slice(-1).filter(({ word }) => word === ';');
   const text = edited(sql, [...cursor.edits, ...removal(semicolon)]);
   // Clone the SQL text, because a substring would keep its whole file chunk in memory.

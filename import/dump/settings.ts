@@ -9,7 +9,10 @@ const DEFAULTS = {
   character_set_client: 'utf8mb4',
   /** May also be a character set name, which means that character set's default collation. */
   collation_connection: 'utf8mb4',
-  /** The value that mysqldump sets in its header, which `--compact` omits. */
+  /**
+   * The value that mysqldump sets in its header. It is the default here because `--compact` dumps
+   * omit that header.
+   */
   sql_mode: 'NO_AUTO_VALUE_ON_ZERO',
   time_zone: '+00:00',
   foreign_key_checks: 'off',
@@ -31,8 +34,8 @@ const CLIENT_SETTINGS: Settings = {
 };
 
 /**
- * Variables that are skipped with a note, because they affect replication, storage engines or the
- * import's own statements.
+ * Variables whose assignments in a dump are skipped and reported to the user, because they affect
+ * replication, storage engines or the import's own statements.
  */
 const SKIPPED =
   /^(?:sql_log_|gtid_|binlog_|session_track_|completion_type$|max_error_count$|resultset_metadata$)|storage_engine$/;
@@ -57,7 +60,10 @@ const IGNORED = new Set([
  * the footer.
  */
 const RESTORED_IN_FOOTER = /^old_(?:sql_mode|character_set_client|time_zone)$/;
-/** Character sets in which the second byte of a character can be a backslash or a backtick. */
+/**
+ * Unsupported character sets: the second byte of a character can be a backslash or a backtick,
+ * which would break the parsing of quotes.
+ */
 const AMBIGUOUS_CHARSETS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const REMOVED_MODES = /^(?:NO_AUTO_CREATE_USER|NO_(?:FIELD|KEY|TABLE)_OPTIONS)$/;
 
@@ -98,7 +104,7 @@ export class SettingsTracker {
   current = CLIENT_SETTINGS;
   /** Whether a dump header, which saves the session settings, has been read. */
   hasHeader = false;
-  /** False from a header until the matching footer is read. */
+  /** False after a dump's header has saved the session settings, until its footer restores them. */
   isClosed = true;
   readonly #saved = new Map<string, Value>();
 

@@ -33,7 +33,10 @@ const LOOKAHEAD = 1024;
 /** The bytes that can begin a string, a comment or a client command. */
 const MARKS = byteSet(/['"`#/\\-]/);
 const BLANK = /^(?:[ \t\r\n\f\v]|\xef\xbb\xbf)*/;
-/** mysqldump's standard error, which `2>&1` and `docker exec -t` mix into the dump. */
+/**
+ * Matches mysqldump's prompts and warnings, so that they can be skipped. `2>&1` and `docker exec
+ * -t` mix them into the dump.
+ */
 const WARNING =
   /^Enter password: *|^(?:mysqldump: \[Warning\]|Warning: |In order to ensure ).*\r?\n/;
 const DELIMITER = /^delimiter[ \t]+(\S+)[^\n]*(?:\n|$)/i;

@@ -45,7 +45,10 @@ export interface ObjectStep extends Named {
   readonly cursor: Cursor;
 }
 
-/** Statements without an effect on the result. The import has its own transactions and locks. */
+/**
+ * Statements that are skipped because they do not affect the imported data. The import manages its
+ * own transactions and locks.
+ */
 const IGNORED = [
   'LOCK TABLES',
   'LOCK TABLE',
@@ -88,13 +91,17 @@ const SKIPPED: Readonly<Record<string, readonly string[]>> = {
   'Skipped histograms; recreate them with ANALYZE TABLE': ['ANALYZE'],
 };
 
-/** Percona's mysqldump probes for RocksDB with prepared statements. */
+/**
+ * Matches the prepared statements with which Percona's mysqldump tests for RocksDB. The import
+ * skips them.
+ */
 const ROCKSDB_PROBE =
   /^\/\*!50(?:112|717) (?:.*@(?:old_)?rocksdb_|EXECUTE s |DEALLOCATE PREPARE s )/;
 
 /** The database that mysqldump or phpMyAdmin names in its first comments. */
 function databaseInHeader(head: string): string | undefined {
-  // phpMyAdmin translates its comment, and some languages have a full-width colon.
+  // phpMyAdmin translates the word "Database", so accept any label, followed by an ASCII or
+  // full-width colon.
   const [, plain, inBackticks] =
     /^-- (?:Host: .* Database: (.+)|[^`\n]*[:：] *`([^`\n]+)`\s*)$/m.exec(textOf(head)) ?? [];
   const name = (plain ?? (head.includes('phpMyAdmin') ? inBackticks : undefined))?.trim() ?? '';
@@ -117,7 +124,8 @@ export class StepReader {
   }
 
   /**
-   * Whether the dump has a footer. Without one, truncation between two statements is undetectable.
+   * Whether the dump starts with mysqldump's SET statements, and so must end with those that
+   * restore the settings. Without that footer, truncation between two statements is undetectable.
    */
   get hasFooter(): boolean {
     return this.#tracker.hasHeader;

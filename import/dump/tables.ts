@@ -18,7 +18,10 @@ import type { TableStep } from './steps.ts';
 const CONVERTED_ENGINES = /^(?:MYISAM|MEMORY|HEAP|CSV|ARCHIVE|ARIA|ROCKSDB|TOKUDB|NDB|NDBCLUSTER)$/;
 /** These engines do not store rows in the table itself, so converting to InnoDB would be wrong. */
 const REFUSED_ENGINES = /^(?:MRG_MYISAM|MERGE|FEDERATED|BLACKHOLE)$/;
-/** Table options that refer to files on the source server, or apply only to other engines. */
+/**
+ * Table options that the import removes, because they refer to files on the source server or apply
+ * only to engines other than InnoDB.
+ */
 const REMOVED_OPTIONS = [
   ['DATA', 'DIRECTORY'],
   ['INDEX', 'DIRECTORY'],

@@ -13,7 +13,10 @@ export class TransactionTracker {
   #hasBegun = false;
   #uncommittedLine: number | undefined;
 
-  /** @param cursor at the start of a statement */
+  /**
+   * Updates the transaction state for the dump's next statement.
+   * @param cursor positioned at the start of that statement
+   */
   see(cursor: Cursor): void {
     const verb = cursor.peek()?.word ?? '';
     const isOpen = this.#hasBegun || cursor.settings.autocommit === 'off';

@@ -105,8 +105,8 @@ async function adoptOne(
     sql: await statementFor(query, object, definition.sql, owner.user),
   };
   try {
-    // For a routine or a trigger, this only verifies that MySQL accepts the statement, before the
-    // DROP.
+    // This alters a view or an event. For a routine or a trigger it is a CREATE … IF NOT EXISTS,
+    // which only proves that MySQL accepts the definition before the object is dropped below.
     await run(query, statement);
   } catch (error) {
     if (!(error instanceof Problem)) throw error;

@@ -25,7 +25,10 @@ export interface Created extends AccessChange {
    */
   readonly isStored: boolean;
   readonly address: Address;
-  /** Messages about the imported objects that were transferred to the account. */
+  /**
+   * Messages that say which imported views, routines, triggers and events now have this account as
+   * their definer.
+   */
   readonly adoption: readonly string[];
   /** The account's TLS requirement, if it was changed. */
   readonly requirement?: 'SSL' | 'NONE';
@@ -36,7 +39,7 @@ const pendingMark = (key: string): string => `creating ${key}`;
 const isPending = ({ isLocked, mark }: Account, key: string): boolean =>
   isLocked && mark === pendingMark(key);
 
-/** The remedy for a user name that is taken. */
+/** Returns the advice for the error message when a user name is already taken. */
 export function anotherName({ role, isDeclared }: Wanted): string {
   if (role !== undefined) return 'Choose another name, or drop that account with DROP USER.';
   return `Choose another name ${isDeclared ? 'in the setting databases' : 'with --user'}.`;
@@ -92,7 +95,10 @@ async function checkAccess(
   }
 }
 
-/** @throws Problem when the account would gain write access to a migration's copy */
+/**
+ * @throws Problem when the account would gain write access to a database that `holdfast migrate` is
+ * still replicating from another server
+ */
 async function checkMigration(
   query: Query,
   wanted: Wanted,
@@ -109,8 +115,8 @@ async function checkMigration(
 }
 
 /**
- * Stores the login, unless another account's login is stored for the database. A declared account
- * always replaces it.
+ * Saves the user name and password in the credential store, unless it already has another account's
+ * login for the database. An account declared in the settings replaces that login.
  */
 async function storeLogin(
   { read, store }: Primary,
@@ -134,9 +140,9 @@ function urlDatabase({ role, isDeclared, database }: Wanted, account: Account | 
 }
 
 /**
- * Transfers imported objects to the account. For an existing declared account, only an interrupted
- * transfer is finished: declarations are applied at every start, and must not recreate the routines
- * of a running application.
+ * Makes the account the definer of its database's imported objects. For an existing account
+ * declared in the settings, this only finishes an interrupted change: the settings are applied at
+ * every start, which must not recreate the routines of a running application.
  */
 async function adoptImported(
   query: Query,
@@ -211,8 +217,9 @@ export async function ensureDatabase(
   }
   if (account.mark === fingerprint) return { ...result, outcome: 'unchanged' };
   if (!isStored) return { ...result, password: null, outcome: 'unchanged' };
-  // MySQL has a different password, after a restore or because the stored one was lost. Keep it
-  // valid, since clients may still use it.
+  // The account's password in MySQL differs from the stored one, after a restore or because the
+  // stored one was lost. Set the stored password, but keep the other valid, since clients may still
+  // use it.
   await setPassword('RETAIN CURRENT PASSWORD');
   return { ...result, outcome: account.hasOldPassword ? 'password replaced' : 'password added' };
 }

@@ -34,7 +34,10 @@ const withRsa = url('mysql', `?${RSA}`);
 const jdbc: Form = (to) =>
   `jdbc:mysql://${serverOf(to)}/${to.database}?user=${to.user}&password=${encodeURIComponent(to.password)}&${RSA}`;
 
-/** Without `parseTime`, no column can be scanned into a `time.Time`. */
+/**
+ * Formats a DSN for Go's MySQL driver, which needs `parseTime` to scan date columns into a
+ * `time.Time`.
+ */
 const go: Form = (to) =>
   `${to.user}:${to.password}@tcp(${serverOf(to)})/${to.database}?parseTime=true`;
 
@@ -76,7 +79,7 @@ const FORMS: Readonly<Record<string, Form>> = {
   rails: url('mysql2'),
   sequelize: withRsa,
   sqlalchemy: url('mysql+pymysql'),
-  // TypeORM ignores the query string of a URL.
+  // TypeORM ignores the query string of a URL, so pass the driver option in `extra`.
   typeorm: (to) =>
     JSON.stringify({
       type: 'mysql',

@@ -48,7 +48,8 @@ function privilegesOf(role: Role | undefined): string {
  * privileges.
  */
 export async function grantInitial(query: Query, { database, user, role }: Wanted): Promise<void> {
-  // With partial_revokes, _ is not a wildcard here, and escaping it would name another database.
+  // Do not escape `_` in the database name: the members run with partial_revokes, so GRANT takes
+  // the name literally.
   const all = role === undefined ? [`GRANT ALL ON ${quoted(database)}.* TO ?@'%'`] : GLOBAL[role];
   for (const sql of all) await query(sql, [user]);
 }

@@ -7,8 +7,8 @@ import { scryptSync } from 'node:crypto';
  */
 
 /**
- * Uses a slow hash, because the password may have been chosen by an administrator rather than
- * generated.
+ * Hashes a password for storage in an account attribute. The hash is slow (scrypt), because an
+ * administrator may have chosen a guessable password.
  */
 export const fingerprintOf = (user: string, password: string): string =>
   scryptSync(password, `holdfast ${user}`, 16).toString('base64url');

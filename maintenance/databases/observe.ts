@@ -7,11 +7,16 @@ export interface Account {
   readonly isLocked: boolean;
   readonly hasOldPassword: boolean;
   readonly requiresTls: boolean;
-  /** The `holdfast` attribute: see marks.ts. */
+  /**
+   * The account attribute `holdfast`: a fingerprint of the current password (see marks.ts), or a
+   * marker that the account is still being created.
+   */
   readonly mark: string | null;
   /** The `holdfast_database` attribute: the key under which its password is stored. */
   readonly storedWith: string | null;
-  /** The `holdfast_role` attribute. */
+  /**
+   * The role (`read-only`, `cdc` or `admin`) from the account attribute `holdfast_role`, if any.
+   */
   readonly role: string | null;
   /** The databases in the `holdfast_access` attribute on which the account still has privileges. */
   readonly access: readonly string[];
@@ -67,7 +72,8 @@ export async function accountsOf(query: Query, user: string): Promise<readonly A
     mark,
     storedWith,
     role,
-    // With lower_case_table_names, a grant is stored in lowercase.
+    // Also match the lowercase name, which is how MySQL stores a grant under
+    // lower_case_table_names.
     access: (access ?? []).filter((name) =>
       grants.some((grant) => grant.host === host && [name, name.toLowerCase()].includes(grant.db)),
     ),

@@ -92,7 +92,8 @@ export async function rotatePassword(
   const fingerprint = fingerprintOf(user, password);
   if (mark !== fingerprint) {
     checkRotation(user, account, replaceNew);
-    // Without RETAIN, MySQL leaves the secondary password as it is.
+    // If the account already has a secondary (old) password, omit RETAIN, so that MySQL keeps it
+    // and replaces only the newer one.
     const retain = hasOldPassword ? '' : 'RETAIN CURRENT PASSWORD';
     const alter = `ALTER USER ?@'%' IDENTIFIED BY ? ${retain} ${marked(fingerprint)}`;
     await query(alter, [user, password]);
@@ -146,7 +147,8 @@ export async function discardOldPassword(
         { code: 'PASSWORD_ROTATION_REFUSED' },
       );
     }
-    // An interrupted rotation may have missed a copy of the Secret.
+    // Store the login again, because an interrupted rotation may have left the old password in a
+    // copy of the Kubernetes Secret.
     await store(stored);
   }
   await query("ALTER USER ?@'%' DISCARD OLD PASSWORD", [user]);

@@ -13,7 +13,10 @@ import { onPrimaries, onPrimary, type Query } from './primary.ts';
  * is indexed by shard number.
  */
 
-/** How long a search waits for the remaining shards after the first match. */
+/**
+ * After one shard has reported the database or account, how long the search still waits for the
+ * other shards.
+ */
 const GRACE_MS = 2000;
 
 const NEVER = new AbortController().signal;
@@ -152,7 +155,8 @@ export async function createOnShard(
   )
     return createDatabase(adapter, wanted, signal);
 
-  // First check each shard separately, so that no shard stays locked while another is down.
+  // First look for name conflicts on each shard separately, so that no shard's lock is held while
+  // waiting for another shard that is down.
   let conflict: Problem | undefined;
   const conflicts = async (query: Query, other: number): Promise<boolean> => {
     const found = await conflictOn(query, other, wanted, shard);

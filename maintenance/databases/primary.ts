@@ -9,7 +9,10 @@ import type { Credentials, Address, Databases } from './home.ts';
 /** Runs one statement. @returns its rows, if it has any */
 export type Query = <Row>(sql: string, values?: readonly string[]) => Promise<readonly Row[]>;
 
-/** A session on the writable primary. It holds the lock that serializes all changes. */
+/**
+ * A session on the writable primary. It holds the named lock that serializes holdfast's changes to
+ * databases and accounts.
+ */
 export interface Primary {
   readonly query: Query;
   readonly address: Address;
@@ -34,9 +37,9 @@ export const SETUP = `SET autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
 const LOCK = "SELECT GET_LOCK('holdfast.database', 10) AS ok";
 
 /**
- * Checked after each statement. A demotion does not disconnect the operator's account, which can
- * then get an OK for a commit that no replica has. A demotion sets offline_mode first, so an OK is
- * reliable only if this check passes afterward.
+ * Checks after each statement that the member is still writable. This session uses the operator's
+ * account, so it survives a demotion of the primary, and could get an OK for a commit that no
+ * replica has. A demotion sets offline_mode first, which this query detects.
  */
 const IS_OPEN = 'SELECT @@global.read_only = 0 AND @@global.offline_mode = 0 AS ok';
 
@@ -100,7 +103,8 @@ async function attempt<T>(
       hasTls: login.ssl !== undefined,
       query: (sql, values) => confirmed(send(sql, values)),
       read: adapter.store.read,
-      // If the lock was lost meanwhile, the next attempt makes MySQL and the store agree.
+      // Check the session after writing to the credential store. If it was lost, so was its lock,
+      // and the retry makes the passwords in MySQL and the store agree.
       store: (credentials) => confirmed(adapter.store.write(credentials, address)),
     });
   } finally {

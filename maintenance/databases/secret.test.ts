@@ -8,13 +8,13 @@ import {
   updatedSecret,
 } from './secret.ts';
 
-test("the address is the installation's gateway, or else the primary of the shard", () => {
+test("a database's Secret points at the gateway Service, or at the shard's primary Service if there is no gateway", () => {
   assert.match(serviceAddress('db', true, 1).host, /^gateway\.db\.svc/);
   assert.match(serviceAddress('db', false, 1).host, /^mysql-primary\.db-shard-1\.svc/);
   assert.match(serviceAddress('db', false, 0).host, /^mysql-primary\.db\.svc/);
 });
 
-test('the Secret of a database on shard 1 is refused for shard 0', () => {
+test('refuses to use a database on shard 0 when its Secret records that it is on shard 1', () => {
   const login = { database: 'blog', user: 'blog', password: 'secret' };
   const secret = updatedSecret(
     undefined,

@@ -12,7 +12,7 @@ import { Problem } from '../../common/errors/problem.ts';
 import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
 import { keyOf, urlOf, type Address, type Credentials } from './home.ts';
 
-/* The Secret of a database or an account on Kubernetes. */
+/* Reads and builds the Kubernetes Secret that holds the login of a database or an account. */
 
 type Strings = Readonly<Record<string, string>>;
 
@@ -20,7 +20,10 @@ export type Secret = Omit<V1Secret, 'metadata'> & {
   readonly metadata: Omit<V1ObjectMeta, 'name'> & { readonly name: string };
 };
 
-/** The Service for applications. The gateway serves all shards from the installation's namespace. */
+/**
+ * Returns the Kubernetes Service that applications connect to: the gateway, which serves all
+ * shards, or the shard's primary if there is no gateway.
+ */
 export const serviceAddress = (
   namespace: string,
   hasGateway: boolean,

@@ -24,7 +24,10 @@ import { clusterOf, shardsBesides, type Found } from './observe.ts';
 import type { StepRequest } from './request.ts';
 import { attach, checkAndStart, type MigrateContext } from './start.ts';
 
-/** Timeout for steps that may run while neither side accepts writes. */
+/**
+ * Timeout for steps that may run during a cutover, while neither the source nor the cluster accepts
+ * writes.
+ */
 const SHORT_MS = 20_000;
 /** Timeout for steps whose duration grows with the number of tables. */
 const LONG_MS = 600_000;
@@ -96,7 +99,7 @@ function directionOf(servers: Sides<Server>, { phase, databases }: Migration): D
 }
 
 /**
- * Verifies that both sides have the same data.
+ * Verifies that the source and the cluster have the same data.
  * @throws Refused if they differ, or if replication lag is too high
  */
 async function compare(
@@ -133,8 +136,8 @@ async function compare(
 }
 
 /**
- * Resolves and checks the source's replicas, to fail before the verification, which can take hours.
- * The cutover checks them again.
+ * Checks the source's replicas named in `--replicas`, so that a mistake is reported before the
+ * table comparison, which can take hours. The cutover checks them again.
  */
 async function chosenReplicas(
   servers: Sides<Server>,

@@ -35,8 +35,8 @@ export async function discover(
 }
 
 /**
- * Removes a stale offered login, which a command leaves behind if it is killed between storing the
- * login and recording its request.
+ * Removes a source login that `migrate check` or `migrate start` stored for the reconciler, but
+ * left behind because it was killed before it recorded its request.
  */
 async function expireOffer(store: Store<Logins>, { offer }: Logins): Promise<void> {
   if (offer === undefined) return;

@@ -19,7 +19,10 @@ export async function updateLogins(
   }
 }
 
-/** Removes the login that a command offered, unless a newer offer has replaced it. */
+/**
+ * Removes the source login that a CLI command stored for the reconciler (its offer), unless a later
+ * command has replaced it.
+ */
 export const withdraw = (store: Store<Logins>, id: string): Promise<void> =>
   updateLogins(store, (stored) => {
     const { offer, ...rest } = stored;

@@ -10,8 +10,8 @@ export interface Checkpoint {
   /** The result message, which is reported once any remaining cleanup is done. */
   readonly summary: string;
   /**
-   * Whether a cutover was attempted. A request fences at most once, so that automatic retries never
-   * pause writes.
+   * Whether this request has attempted its cutover. Each attempt pauses application writes, so
+   * there is no automatic second one.
    */
   readonly hasAttempted: boolean;
   readonly pausedMs: number;
@@ -25,10 +25,14 @@ export interface Observed extends Partial<Checkpoint> {
   readonly unavailable?: string;
   /** The ID of the migration whose source login is stored. */
   readonly assigned: string | undefined;
-  /** Whether the current operation stored that login, and is thus starting the migration. */
+  /**
+   * Whether the current operation is the one that stored the source login, and so is still starting
+   * the migration.
+   */
   readonly isStarting: boolean;
   /**
-   * Whether the source may be fenced, and is safe to unfence because no promotion has been sent.
+   * Whether a cutover may have blocked writes on the source, but has not yet tried to promote the
+   * cluster, so that unblocking the source is safe.
    */
   readonly canReopen: boolean;
   readonly hasReopened: boolean;
@@ -62,7 +66,8 @@ export function next(request: MigrateRequest, observed: Observed): Next {
       code: 'UNAVAILABLE',
       reason: `A step of the migration is incomplete, and will be retried. ${repairError}`,
     };
-  // start and cancel must work even when the source is gone or rejects the stored login.
+  // `start` and `cancel` continue even if unfencing the source has failed, because they must work
+  // when the source is gone or rejects the stored login.
   const mayGoOn = ['start', 'cancel'].includes(step) && repairError !== undefined;
   if (observed.canReopen && !mayGoOn) return { kind: 'reopen', reason: 'reopening the source' };
   if (unavailable !== undefined)
@@ -103,7 +108,8 @@ function toContinue({ step }: StepRequest, found: Found, observed: Observed): Ne
 
   const hasSwitched =
     step === (phase === 'promoted' ? 'cutover' : 'back') && migration.wasPromoted === true;
-  // Applications must be redirected now, even if the old side cannot be retired yet.
+  // Report the cutover as successful even though cleanup on the previously writable server has
+  // failed, because the user must redirect applications now.
   if (hasSwitched && cutover?.stage === 'retiring' && observed.repairError !== undefined)
     return switched(
       migration,

@@ -24,8 +24,8 @@ export const shardsBesides = async (
     .map((shard) => clusterOf(installation, shard));
 
 /**
- * Finds the migration row. Searches all shards if no assignment is stored, because a restored
- * backup has the row but not the assignment.
+ * Finds the MySQL row that holds the migration's state. If the login store does not name its shard,
+ * as after a restore from a backup, all shards are searched.
  */
 export async function findMigration(
   installation: Installation,

@@ -8,8 +8,8 @@ import { findMigration } from './observe.ts';
 import type { MigrateRequest } from './request.ts';
 
 /**
- * Runs one step of a migration. Between steps, the follower keeps working without the operation
- * lock.
+ * Runs one `holdfast migrate` step, such as start or cutover. Between steps, a separate process
+ * (the follower) keeps replicating, without blocking other maintenance operations.
  */
 export const migrate: Operation<MigrateRequest, Observed, MigrateAction, Checkpoint> = {
   timeoutMs: 60_000,

@@ -15,7 +15,10 @@ export interface StartRequest extends Selection {
   readonly source: string;
 }
 
-/** Cutover options that select the source's replicas on which the fence must be confirmed. */
+/**
+ * Cutover options that select which of the source's replicas must be confirmed to reject
+ * application writes too.
+ */
 export interface ReplicaOptions {
   readonly replicas?: readonly Pick<SourceLogin, 'host' | 'port'>[];
   readonly ignoreOtherReplicas?: boolean;
@@ -33,8 +36,9 @@ export interface StepRequest extends ReplicaOptions {
 export type MigrateRequest = StartRequest | StepRequest;
 
 /**
- * Whether the operation is a recovery. Any other step may replace it, because it can be stuck
- * waiting for a new password or an unreachable source.
+ * Whether the operation is the automatic `recover` step, which completes an interrupted migration
+ * step. Any user-requested step may replace it, because it can be stuck waiting for a new password
+ * or an unreachable source.
  */
 export const isRecovery = ({ request }: OperationRecord): boolean =>
   request.kind === 'migrate' && (request as MigrateRequest).step === 'recover';
@@ -67,7 +71,8 @@ export async function requestStart(
   try {
     return await requestOperation(records, request, { report, replaces: isRecovery });
   } finally {
-    // Errors can be ignored, because the reconciler also expires leftover offers.
+    // Remove the temporarily stored source login. A failure is harmless, because the reconciler
+    // also removes leftover logins.
     await withdraw(logins, offer.id).catch(() => undefined);
   }
 }

@@ -18,9 +18,9 @@ import type { MigrateRequest, StartRequest } from './request.ts';
 export type MigrateContext = Context<MigrateRequest, Checkpoint>;
 
 /**
- * Runs `work` with the login that the command offered, then removes the offer, unless the work will
- * be retried.
- * @param work returns the summary
+ * Runs `work` with the source login that the CLI command stored (its offer), then deletes that
+ * offer, unless the work will be retried.
+ * @param work returns the summary for the user
  */
 async function withOffer(
   { installation, save }: MigrateContext,
@@ -75,8 +75,8 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
 const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n');
 
 /**
- * Starts a migration. The migration row is written last: if an assignment has no row, the
- * reconciler removes it along with everything created so far.
+ * Starts a migration. Its state row in MySQL is written last, so if the start is interrupted, the
+ * reconciler finds a stored login without that row and removes everything created so far.
  */
 async function start(
   request: StartRequest,
@@ -106,7 +106,10 @@ async function start(
   await cluster.confirm();
 }
 
-/** Replaces the login of a migration, and retries a follower that has stopped. */
+/**
+ * Handles a repeated `migrate start`: replaces the stored source login, and resumes replication if
+ * an error has stopped it.
+ */
 export const attach = ({ shard, row }: Found, context: MigrateContext): Promise<void> =>
   withOffer(context, row.value.source, async (offered) => {
     const { installation, signal } = context;

@@ -33,7 +33,7 @@ for (const [rotation, completed, when, step] of [
   ['none', ['revoke'], 'sharded', 'next shard'],
   ['none', ['revoke'], 'healthy', 'done'],
 ] as const)
-  test(`the next step is "${step}" with rotation state ${rotation} and completed steps [${completed.join(', ')}] (${when})`, () => {
+  test(`a password rotation continues with "${step}" in state ${rotation} after the steps [${completed.join(', ')}] (${when})`, () => {
     const clients = [{ name: 'web-0', kind: 'web' }];
     const usual = { shard: 0, shardCount: 1, isUpgrading: false, clients, status: HEALTHY };
     const observed = { ...usual, rotation, completed, ...CASES[when] };

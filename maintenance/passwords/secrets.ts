@@ -1,7 +1,10 @@
 import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import type { Secrets } from '../installation.ts';
 
-/* From the first step of a rotation to the last, each new password is also stored as `next.KEY`. */
+/*
+ * During a password rotation, each new password is stored under its usual key with this prefix,
+ * such as `next.root`.
+ */
 
 const NEXT = 'next.';
 

@@ -14,7 +14,7 @@ const secrets = (prefix: string) =>
     ]),
   );
 
-test('every member accepts the old and new passwords after the new ones are added twice', async (t) => {
+test('every member still accepts both the old and new passwords when the rotation step that adds the new ones is retried', async (t) => {
   const { members, stop } = await startMembers({ count: 3 });
   t.after(stop);
   await openReplication(members);

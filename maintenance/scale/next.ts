@@ -45,8 +45,8 @@ export type ScaleAction = {
 );
 
 /**
- * edge is scaled before web, because scaling web makes keep-alive clients reconnect, which spreads
- * them over the new nginx replicas.
+ * The order in which tiers are scaled. nginx (edge) precedes Koa (web), because scaling Koa makes
+ * keep-alive clients reconnect, which spreads them over the new nginx replicas.
  */
 const ORDER: readonly Tier[] = ['edge', 'web', 'redis', 'sentinel'];
 
@@ -54,9 +54,9 @@ export const currentTier = ({ counts }: ScaleRequest, checkpoint: Checkpoint): T
   ORDER.find((tier) => counts[tier] !== undefined && checkpoint[tier]?.isFinished !== true);
 
 /**
- * Returns the counts from settings that the last operation rejected. Applying the manifests once
- * can cause two requests. The second one repeats these counts, so that the status still shows the
- * rejection.
+ * Returns the replica counts from the settings that the last scale operation rejected. One `kubectl
+ * apply` can cause two scale requests. The second repeats these counts, so that `holdfast status`
+ * still shows the rejection.
  */
 export function refusedSettings(
   last?: Pick<OperationRecord, 'request' | 'checkpoint'>,
@@ -113,8 +113,8 @@ function advance(situation: Situation): Decision<ScaleAction> {
   if (count < wanted) return set(situation, nextCount(situation));
   const draining = isFirstStep ? undefined : drain(situation);
   if (draining !== undefined) return draining;
-  // Wait even before the first step, because the Sentinels may still count peers that were removed
-  // earlier.
+  // Wait for the platform's pending work even before the first scale-down step, because the
+  // Sentinels may still count peers that an earlier operation removed.
   if (pending !== undefined && ready >= count) return wait(`${tier}: ${pending}`);
   if (count === wanted) return finish(situation);
   const down = remaining(situation).find(({ state }) => state !== 'ready');
@@ -123,11 +123,11 @@ function advance(situation: Situation): Decision<ScaleAction> {
 }
 
 function nextCount({ tier, count, wanted, isSetting, maxSurge = Infinity }: Situation): number {
-  // Sentinels count removed peers until they are reset, so each step must leave a majority of the
-  // current count.
+  // Scale Sentinels down in steps that each keep a majority of the current count, because they
+  // count removed peers toward the quorum until they are reset.
   if (tier === 'sentinel') return Math.max(wanted, quorumOf(count));
-  // Apply a changed setting in one step, because nothing would retry it after a timeout between two
-  // steps.
+  // A count from the settings is applied in one step, because nothing would request it again if the
+  // operation timed out halfway.
   if (tier !== 'web' || isSetting) return wanted;
   // Scale up gradually, because many starting processes would take CPU from the few that are
   // serving.

@@ -8,7 +8,8 @@ import type { ObservedTier, Replica } from './tiers.ts';
  */
 export function whyNotSentinels(count: number, nodes: number): string | undefined {
   const together = Math.ceil(count / nodes);
-  // With fewer than three nodes, no count survives the loss of one.
+  // Accept any count on fewer than three nodes, where no Sentinel count could survive the loss of
+  // any node.
   if (nodes < 3 || count - together >= quorumOf(count)) return undefined;
   return (
     `sentinel=${count} is not highly available on ${nodes} nodes: one node would run ${together} ` +
@@ -54,7 +55,7 @@ export function whyMisplaced(
   if (count < wanted || placed.length !== count) return undefined;
   const nodes = new Set(placed).size;
   if (tier === 'sentinel') return whyNotSentinels(wanted, nodes);
-  // Skip the check during a rollout, when old and new pods share nodes.
+  // Skip the one-nginx-per-node check during a rollout, when old and new pods share nodes.
   const isChecked = isPerNode === true && wanted > before && pending === undefined;
   return isChecked ? whyNotEdges(wanted, nodes) : undefined;
 }

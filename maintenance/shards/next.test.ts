@@ -30,7 +30,7 @@ const CASES: readonly (readonly [Partial<Observed>, RegExp])[] = [
 ];
 
 for (const [observed, expected] of CASES)
-  test(`the next step matches ${expected}`, () => {
+  test(`while a second shard is added, the reconciler's next step matches ${expected}`, () => {
     const base = { isJoined: false, shards: [READY, READY], isPublished: true, outdated: [] };
     const { kind, reason } = next({ kind: 'shards', count: 2 }, { ...base, ...observed });
     assert.match(`${kind} ${reason}`, expected);

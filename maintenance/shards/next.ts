@@ -4,7 +4,10 @@ import { wait, type Decision } from '../operation.ts';
 import { nextRestart } from '../rolling-restart.ts';
 import type { ObservedShard, ObservedShards } from './shards.ts';
 
-/** How long the first backup of a shard may keep failing. An attempt in progress may finish. */
+/**
+ * How long a new shard's first backup may keep failing before adding the shard fails. A running
+ * backup attempt is allowed to finish.
+ */
 const BACKUP_PROBLEM_MS = 30_000;
 
 export interface ShardsRequest {
@@ -13,7 +16,10 @@ export interface ShardsRequest {
 }
 
 export interface Observed extends ObservedShards {
-  /** Needed only while clients are outdated. */
+  /**
+   * The installation's health, read only while processes still need a restart to learn of the new
+   * shards.
+   */
   readonly health?: Observation | undefined;
 }
 

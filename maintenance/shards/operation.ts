@@ -5,8 +5,8 @@ import { next, type Observed, type ShardsAction, type ShardsRequest } from './ne
 const TIMEOUT_MS = 600_000;
 
 /**
- * Adds shards. It needs no checkpoint, so it can also finish an addition that an earlier release
- * began.
+ * The operation that adds shards. It derives each step from the observed state alone, so it can
+ * also finish an addition that an earlier release began.
  */
 export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
   timeoutMs: TIMEOUT_MS,
@@ -27,14 +27,14 @@ export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
   },
 
   /**
-   * Requests the operation only when the declared shards are ready to join, so that a shard that
-   * cannot start does not hold the operation lock.
+   * Requests the operation for shards added to the manifests, but only once they are ready for use,
+   * so that a shard that cannot start does not block other maintenance.
    */
   async discover({ shards }, last) {
     const request = { kind: 'shards', count: shards.declared ?? 1 } as const;
     if (request.count === 1) return undefined;
-    // Back off after a failed join, leaving the operation lock free for as long as a timed-out
-    // attempt held it.
+    // After a failed attempt, wait until twice the timeout has passed since it began, so that other
+    // maintenance operations get time to run.
     const hasFailed =
       last?.request.kind === 'shards' && last.outcome?.kind === 'failed' && last.step !== null;
     if (hasFailed && Date.now() - Date.parse(last.requestedAt) < 2 * TIMEOUT_MS) return undefined;

@@ -8,7 +8,10 @@ interface FirstBackup {
 }
 
 export interface ObservedShard {
-  /** A prepared shard has the service's schema and the gateway's procedures. */
+  /**
+   * `prepared` means that the HTTP API's schema and the gateway's stored procedures are installed
+   * on the shard.
+   */
   readonly state: 'absent' | 'started' | 'prepared';
   /** Why the shard cannot be prepared or used yet. */
   readonly pending?: string | undefined;
@@ -23,7 +26,10 @@ export interface ObservedShards {
   readonly shards: readonly ObservedShard[];
   /** Whether a client that starts now is configured with all shards. */
   readonly isPublished: boolean;
-  /** The clients that the reconciler must restart, in order. */
+  /**
+   * The processes that do not know all shards yet, in the order in which the reconciler must
+   * restart them.
+   */
   readonly outdated: readonly { readonly name: string; readonly kind: string }[];
   /** Why the platform's own rollout of the clients is incomplete. */
   readonly rollout?: string | undefined;

@@ -31,7 +31,8 @@ export async function act(action: UpgradeAction, context: Upgrading): Promise<vo
       report(
         `switchover: promoting a member with MySQL ${seriesOf(desired.to.version)}; this cannot be undone`,
       );
-      // Throws if a rollback was requested during the checks.
+      // This empty save throws if a rollback request has replaced the upgrade during the checks,
+      // which prevents the irreversible switchover.
       await save({});
       return report(`switchover: ${await switchOver(installation, context)}`);
     case 'finish':
@@ -81,8 +82,8 @@ export async function actOnRollback(
     }
     case 'set aside':
       await own.releases.setDataAside(action.member);
-      // The member acts on the request later, or never. Throw a retryable error, so that this step
-      // counts as a wait and can time out.
+      // The member moves its data aside asynchronously, and may fail to. Throw a retryable error,
+      // so that the reconciler waits for it with a timeout.
       throw new Problem(`${action.member} still has its upgraded data`, { code: 'UNAVAILABLE' });
     case 'abandon':
       return await own.releases.abandon();

@@ -6,7 +6,7 @@ import { primaryIn, whyNotHealthy } from '../health.ts';
 import type { Observation, Release } from '../installation.ts';
 import { runs } from './next.ts';
 
-/** The series that each series can be upgraded to. */
+/** The supported upgrade paths, from one MySQL release series to the next. */
 const UPGRADES: Readonly<Record<string, string>> = { '8.4': '9.7' };
 export const QUERIES_MS = 600_000;
 const POLL_MS = 500;
@@ -25,7 +25,7 @@ export interface Checking {
   readonly observe: () => Promise<Observation>;
   /** Finds the release that `--to` names, and runs its mysqld without data. */
   readonly inspect: () => Promise<Candidate>;
-  /** The result of `findIncompatible`. */
+  /** Lists the reasons why the existing databases are incompatible with the new MySQL release. */
   readonly incompatible: () => Promise<readonly string[]>;
   readonly progress: Progress;
 }

@@ -15,8 +15,9 @@ export interface RollbackRequest {
 
 export interface RollbackCheckpoint {
   /**
-   * For each member, the primary's executed GTID set, read after that member refused to start on
-   * its upgraded data.
+   * By rolled-back member, the GTID set that the other members must have before its upgraded data
+   * is discarded. It is the primary's gtid_executed, read after that member failed to start on the
+   * old release.
    */
   readonly required: Readonly<Record<string, string | undefined>>;
 }
@@ -38,7 +39,8 @@ export const NOTHING_TO_UNDO =
   'No upgrade is in progress. A finished one cannot be rolled back: restore a backup from before it.';
 
 /**
- * Explains why the upgrade can no longer be rolled back; undefined before the point of no return.
+ * Explains why the upgrade can no longer be rolled back: the primary runs the new release, or all
+ * members are configured for it. Otherwise returns undefined.
  */
 export function whyIrreversible(
   operator: OperatorView | null,
@@ -70,12 +72,14 @@ export function nextRollback(
     ({ name, problem = '' }) => !assigned.includes(name) && REFUSES.test(problem),
   );
   if (refusing !== undefined) return discardData(operator, refusing.name, required[refusing.name]);
-  // After an interrupted step, a member may run the new release without being assigned to it.
+  // Also check the running version: after an interrupted step, a member may still run the new
+  // release although it is configured for the old one.
   const member = operator?.members.find(
     (one) =>
       assigned.includes(one.name) || (runs(one, upgrade.to.version) && one.role !== 'unreachable'),
   );
-  // An empty member acknowledges nothing, so it can be stopped at any time.
+  // A member without data acknowledges no commits, so it can be restarted even while the cluster is
+  // unhealthy.
   const unhealthy = member?.executed === '' ? undefined : whyNotHealthy(operator, member?.name);
   if (unhealthy !== undefined) return wait(unhealthy);
   if (member === undefined)

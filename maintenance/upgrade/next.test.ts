@@ -35,7 +35,7 @@ for (const [series, backedUp, step] of [
   ['9.7', ['8.4.2'], 'back up'],
   ['9.7', ['8.4.2', '9.7.4'], 'done'],
 ] as const)
-  test(`the next step is "${step}" on MySQL ${series} after ${backedUp.length} backups`, () => {
+  test(`an upgrade from 8.4 to 9.7 continues with "${step}" when the members run ${series} and it has taken ${backedUp.length} backups`, () => {
     const status = { ...observation(`${series} primary`), backup: {} };
     assert.equal(next(DESIRED, { status, upgrade: undefined, backedUp, followUp: '' }).kind, step);
   });
@@ -71,7 +71,7 @@ test('supports only the upgrade from 8.4 to 9.7', () => {
   );
 });
 
-test('finds removed functions and new reserved words in code, but not in strings or comments', () => {
+test('the upgrade check finds functions removed and words reserved in MySQL 9.7 in SQL code, but not in strings or comments', () => {
   assert.equal(refusedIn(String.raw`concat(_utf8mb4\'cube\',md5(a))`).length, 1);
   assert.equal(refusedIn(String.raw`SELECT 'my_app\'s cube', @library`).length, 0);
   assert.equal(refusedIn('SELECT md5 (url) FROM library').length, 2);

@@ -13,7 +13,10 @@ export interface UpgradeRequest {
   readonly shard: number;
   readonly from: string;
   readonly to: Release;
-  /** Where to stop. The switchover is the point of no return. */
+  /**
+   * Where the upgrade stops. `switchover` stops before an upgraded replica is promoted, while a
+   * rollback is still possible.
+   */
   readonly until: 'switchover' | 'end';
 }
 
@@ -78,9 +81,9 @@ function nextMember(
   const old = (operator?.members ?? []).filter((member) => !runs(member, series));
   const first = old[0];
   const last = old.at(-1);
-  // A member on the old series does not replicate from a newer primary, and may have errant
-  // transactions, so it need not be healthy. It is repaired after its upgrade, when a clone donor
-  // of its version exists.
+  // Once the primary is upgraded, do not wait for the last old member to be healthy: it does not
+  // replicate from a newer primary, and may have errant transactions. It is repaired after its own
+  // upgrade, when it can clone from a member of the same version.
   const isDetached =
     runs(primaryIn(operator), series) && !['unreachable', 'reseeding'].includes(last?.role ?? '');
   const unhealthy = whyNotHealthy(operator, isDetached ? last?.name : undefined);
@@ -118,8 +121,9 @@ function failedStart(
 }
 
 /**
- * Returns progress lines for the point of no return and for each upgraded member. They come from
- * the observed state, so they also cover the effect of a failover.
+ * Returns a progress line for each upgraded member, and a warning once the primary is upgraded,
+ * which rules out a rollback. The lines come from the observed state, so they also cover a
+ * promotion by failover.
  */
 export function milestones({ operator }: Observation, version: string): readonly string[] {
   const upgraded = (operator?.members ?? []).filter(

@@ -39,8 +39,9 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
   next,
   act,
   /**
-   * Resumes an upgrade that release 0.3.0 left past the point of no return. Before that point, the
-   * upgrade may have been stopped on purpose or partly rolled back, so only a command resumes it.
+   * Resumes an upgrade that holdfast 0.3.0 left unfinished and that can no longer be rolled back.
+   * One that can still be rolled back may have been stopped on purpose, so only a command resumes
+   * it.
    */
   async discover(installation, last) {
     if (last?.outcome?.kind === 'failed' || last?.request.kind === 'upgrade') return undefined;
@@ -56,7 +57,7 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
   ...TIMING,
 };
 
-/** Undoes an upgrade before its point of no return. */
+/** Undoes a MySQL upgrade, which is possible until an upgraded member becomes the primary. */
 export const rollback: Operation<
   RollbackRequest,
   RollbackObserved,

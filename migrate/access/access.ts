@@ -19,8 +19,9 @@ import {
 } from './unclosable.ts';
 
 /*
- * Controls which side of a migration applications can use: they can write to an open side, but not
- * to a closed one. The steps appear in the order in which they run, and each is safe to retry.
+ * Controls whether applications can write to the source server or to the cluster, the two sides of
+ * a migration. A side is open if they can write to it, and closed otherwise. The steps appear in
+ * the order in which they run, and each is safe to retry.
  */
 
 export interface Sides extends Selection {
@@ -29,8 +30,8 @@ export interface Sides extends Selection {
   readonly cluster: Server;
   readonly otherShards?: readonly Server[] | undefined;
   /**
-   * Sessions to use instead of new ones, so that killing them stops the caller. `source` is absent
-   * if the source is unreachable.
+   * The caller's existing sessions, used instead of new ones so that a process that takes over the
+   * migration can stop the caller by killing them. `source` is absent if the source is unreachable.
    */
   readonly held?: {
     readonly cluster: MigrationSession;
@@ -98,8 +99,8 @@ export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<vo
 }
 
 /**
- * Copies account changes from the open side to the closed side. Does nothing unless exactly one
- * side is closed.
+ * Copies account changes from the server that applications use (source or cluster) to the other
+ * one. Does nothing unless applications are locked out of exactly one of them.
  * @throws Refused
  */
 export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =>
@@ -108,17 +109,17 @@ export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =
     signal,
     async ({ entries: { source, cluster } }, on) => {
       if (Boolean(source) === Boolean(cluster)) return;
-      // If the source failed over, the promoted replica still has sessions from before the accounts
-      // were locked.
+      // Kill the locked accounts' sessions again: if the source has failed over, the promoted
+      // replica still has sessions from before the lock.
       if (source) await disconnect(await on('source'), source.locked);
       await synchronize(on, source ? 'cluster' : 'source', false);
     },
   );
 
 /**
- * Synchronizes accounts and, with a way back, pauses the origin's events. Call this before fencing,
- * because the fence prevents disabling events. After a failure, call {@link openSide} for the
- * origin.
+ * Prepares a cutover: synchronizes accounts and, with `--way-back`, disables the scheduled events
+ * on `origin`, the side that applications now use. Call this before making that side read-only,
+ * which blocks ALTER EVENT. After a failure, call {@link openSide} for it.
  * @throws Refused
  */
 export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
@@ -132,16 +133,16 @@ export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
       const last = ledger.entries.rootWrites;
       const rootWrites = await countRootWrites(target.session);
       await ledger.record({ rootWrites });
-      // A server restart resets the count, so any change to a nonzero value means that root has
-      // written.
+      // Refuse the cutover if root has written on the source since the last check. A server restart
+      // resets the counter, so any change to a nonzero value counts, even a decrease.
       if (rootWrites !== last && rootWrites > 0) refuse([ROOT_HAS_WRITTEN]);
     }
     await pauseEvents(target);
   });
 
 /**
- * Synchronizes accounts and checks events a final time. Call this while the origin is fenced, once
- * the destination has caught up.
+ * Synchronizes accounts and checks scheduled events a final time during a cutover. Call this while
+ * writes to `origin` are blocked, once the other side has caught up.
  * @throws Refused
  */
 export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
@@ -156,8 +157,9 @@ export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
   });
 
 /**
- * Unlocks a side's accounts and resumes its events. Call this for the destination after the cutover
- * decision, or for the unfenced origin after an abort.
+ * Lets applications use the source or the cluster: unlocks its accounts and resumes its scheduled
+ * events. Call this for the new side once a cutover is committed, or for the unfenced old side
+ * after an abort.
  */
 export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
@@ -178,8 +180,8 @@ export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise
   });
 
 /**
- * Locks applications out of the old origin while it is still fenced. If this throws, the fence must
- * stay.
+ * After a cutover, locks application accounts out of the side that they used before, while its
+ * databases are still read-only. If this throws, they must stay read-only.
  */
 export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (_, on) =>

@@ -14,7 +14,10 @@ export interface AccountName {
 }
 
 export interface Grant {
-  /** Identifies the database, table, column or routine on both sides. */
+  /**
+   * Identifies the database, table, column or routine, for matching grants between the source and
+   * the cluster.
+   */
   readonly key: string;
   /** The text after ON in the GRANT statement. */
   readonly on: string;

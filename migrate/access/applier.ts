@@ -6,15 +6,15 @@ import { clusterServer, type Server } from '../server.ts';
 import { lockAccounts, openBounded } from './ledger.ts';
 
 /**
- * The applier's global privileges. None bypasses `read_only` or `offline_mode`. SYSTEM_USER is
- * needed for objects whose definer is root.
+ * The global privileges of the account that applies the source's changes to the cluster. None
+ * bypasses `read_only` or `offline_mode`. SYSTEM_USER is needed for objects whose definer is root.
  */
 const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
   ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT, SYSTEM_USER`;
 
 /**
- * Creates the account with which the follower writes to the cluster. Demoting the primary blocks
- * this account like any application account.
+ * Creates the account with which the migration writes the source's data to the cluster. Demoting
+ * the primary blocks this account like any application account.
  */
 export async function applierOn(
   cluster: Server,

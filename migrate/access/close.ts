@@ -97,7 +97,8 @@ export async function disconnect(
   accounts: readonly AccountName[],
 ): Promise<void> {
   const users = accounts.map(({ user }) => user);
-  // information_schema lists a session that runs a stored routine under the routine's definer.
+  // Also search performance_schema, because information_schema lists a session that is running a
+  // stored routine under the routine's definer instead of its own user.
   const list = (): Promise<readonly Record<'id' | 'user', string>[]> =>
     session.query(`SELECT id AS id, user AS user FROM information_schema.processlist
       WHERE CAST(user AS BINARY) IN ${literals([...users, 'unauthenticated user'])}

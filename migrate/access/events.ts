@@ -5,7 +5,10 @@ import type { MigrationSession } from '../session.ts';
 import { nameOf, parseName } from './accounts.ts';
 import type { Target } from './ledger.ts';
 
-/* Scheduled events are always disabled on the destination. A cutover carries over the origin's status. */
+/*
+ * During a migration, scheduled events are disabled on the server that receives the replicated
+ * changes. A cutover enables there the events that were enabled on the other server.
+ */
 
 interface ScheduledEvent {
   /** The event's name, qualified and quoted. */
@@ -30,8 +33,8 @@ export async function readEvents(
 }
 
 /**
- * Whether the operator has yet to restore the event's status after a failover. Doing so could
- * overwrite a change made in the meantime.
+ * Whether the event is still REPLICA_SIDE_DISABLED after a failover. The operator will restore its
+ * earlier status, which could overwrite a change made before then.
  */
 const awaitsOperator = ({ status }: ScheduledEvent, { server }: MigrationSession): boolean =>
   server.kind === 'cluster' && status === 'REPLICA_SIDE_DISABLED';

@@ -34,7 +34,8 @@ const MAY_WRITE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds stored objects and proxy users that could write to a side after its accounts are locked.
+ * Finds stored objects and proxy users that could still write to the migrated databases on a server
+ * after its application accounts are locked.
  * @param migrated on the cluster, the user names that get locked; other application accounts lose
  * their privileges instead
  */
@@ -112,7 +113,10 @@ function writingViews(programs: readonly Program[]): readonly Program[] {
   return [...writing].filter(({ kind }) => kind === 'view');
 }
 
-/** MySQL normalizes a view's text, so a call cannot be mistaken for a column of the same name. */
+/**
+ * Whether `caller` may call `routine`. In a view, whose text MySQL normalizes, the name must be
+ * followed by `(`, which rules out a column of the same name. Elsewhere, any mention counts.
+ */
 const mayCall = (caller: Program, routine: Program): boolean =>
   caller.kind === 'view'
     ? word(routine.name.replaceAll('`', '``'), '`?\\(').test(caller.text)

@@ -4,7 +4,10 @@ import { MigrationSession } from '../session.ts';
 import { StoredRow, type Sequenced } from '../stored-row.ts';
 import type { AccountName } from './accounts.ts';
 
-/** The account changes that closed a side to applications. Opening the side reverts them. */
+/**
+ * The account changes that keep applications from writing to the source or the cluster. They are
+ * reverted when applications move to that server.
+ */
 export interface Closure {
   readonly locked: readonly AccountName[];
   /**
@@ -16,28 +19,34 @@ export interface Closure {
 interface Entries {
   /** The migrated databases. import/migrating.ts reads this field. */
   readonly databases: readonly string[];
-  /** The user names that are synchronized. */
+  /** The user names whose accounts are kept in sync between the source and the cluster. */
   readonly users: readonly string[];
   /** The subset of `users` that is unlocked on the side that applications use. */
   readonly logins: readonly string[];
-  /** The events to enable on the side that opens next. */
+  /**
+   * The scheduled events to enable on the server that applications use once the cutover completes
+   * or aborts.
+   */
   readonly events: readonly string[];
   /** The number of write statements that root had run on the source at the last check. */
   readonly rootWrites?: number;
-  /** `source` and `cluster` are each set while that side is closed to applications. */
+  /**
+   * `source` and `cluster` are each set while applications are locked out of that server, and list
+   * the changes to revert.
+   */
   readonly source?: Closure | undefined;
   readonly cluster?: Closure | undefined;
 }
 
-/** The side that a step changes. */
+/** The server (source or cluster) whose accounts or scheduled events are being changed. */
 export interface Target {
   readonly ledger: Ledger;
   readonly session: MigrationSession;
   readonly databases: readonly string[];
   readonly otherShards?: readonly Server[] | undefined;
   /**
-   * If set, new accounts are added only when one is needed as a definer. The follower sets this,
-   * because it cannot check other shards for user name conflicts.
+   * If set, a new source account is not copied yet unless it is needed as a definer. The background
+   * replication process sets this, because it cannot check other shards for user name conflicts.
    */
   readonly postponesNewUsers?: boolean;
   readonly signal: AbortSignal;
@@ -70,7 +79,10 @@ export async function lockAccounts(cluster: MigrationSession): Promise<Migration
   return cluster;
 }
 
-/** Records each change on the cluster before it is made, so that any later process can undo it. */
+/**
+ * An undo log for a migration's changes to accounts and scheduled events. Each change is recorded
+ * on the cluster before it is made, so that any later process can revert it.
+ */
 export class Ledger {
   readonly cluster: MigrationSession;
   #row: Sequenced<Entries>;
@@ -93,7 +105,10 @@ export class Ledger {
     await this.cluster.confirm();
   }
 
-  /** Marks a side as closed, and records further changes to revert when it is opened. */
+  /**
+   * Records that applications are locked out of the source or the cluster, and adds the given
+   * account locks and revoked privileges to those to revert later.
+   */
   close(kind: Server['kind'], { locked = [], revoked = [] }: Partial<Closure>): Promise<void> {
     const last = this.entries[kind] ?? { locked: [], revoked: [] };
     const names = locked.map(({ user, host }) => ({ user, host }));
@@ -103,8 +118,8 @@ export class Ledger {
   }
 
   /**
-   * Runs a statement on either side, after checking that the account lock is still held on a
-   * writable primary.
+   * Runs a statement on the source or the cluster, after checking that the cluster session, which
+   * holds the named lock for account changes, is still on a writable primary.
    */
   async change(
     session: MigrationSession,

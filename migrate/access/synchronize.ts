@@ -32,7 +32,10 @@ export const NO_SUCH_OBJECT = [1049, 1146, 1054, 1305];
 export const hasTls = async (cluster: MigrationSession): Promise<boolean> =>
   Boolean(await cluster.value('SELECT @@tls_version'));
 
-/** The gateway refuses a user name that exists on two shards. */
+/**
+ * Reports migrated user names that already exist on another shard, because the gateway refuses a
+ * user name that exists on two shards.
+ */
 export async function shardCollisions(
   wanted: readonly Application[],
   shards: readonly Server[],
@@ -76,8 +79,8 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
       await ledger.change(session, `DROP USER ${nameOf(account)}`);
   const missing = wanted.filter((one) => !before.accounts.some((account) => isSame(account, one)));
   await ledger.record({
-    // Exclude placeholder definer accounts from an earlier migration, which this migration must not
-    // drop.
+    // Record only the accounts that this migration creates. A locked account that an earlier
+    // migration left as a definer is omitted, so that `migrate cancel` does not drop it.
     users: wanted
       .filter((one) => users.includes(one.user) || missing.includes(one))
       .map(({ user }) => user),
@@ -140,8 +143,8 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
   );
   const fresh = wanted.filter(({ user }) => !before.accounts.some((one) => one.user === user));
   await ledger.close('source', { locked: fresh });
-  // Objects created on the cluster with the definer `app@'%'` need that account, but the source may
-  // have only `app@localhost`.
+  // Also create missing definer accounts: an object created on the cluster as `app@'%'` needs that
+  // account on the source, which may have only `app@localhost`.
   const definers = wanted.filter(
     (one) =>
       cluster.definers.some((name) => isSame(name, one)) &&

@@ -5,8 +5,9 @@ import { nameOf, type Account, type Catalog } from './accounts.ts';
 import { canWrite, isAdministrator, withRoles } from './applications.ts';
 
 /*
- * While the old side follows the new one, only account locks keep applications from writing to it.
- * These checks find writers that the locks would miss.
+ * With `--way-back`, the old server keeps receiving changes after a cutover, so it cannot be
+ * read-only, and only account locks keep applications from writing to it. These checks find writers
+ * that the locks would miss.
  */
 
 const OR_ONE_WAY = 'or migrate without a way back.';
@@ -14,7 +15,10 @@ const OWN_ACCOUNT = `Give the application an account of its own, ${OR_ONE_WAY}`;
 
 export const STATEMENT_COUNTS = 'events_statements_summary_by_user_by_event_name';
 
-/** The accounts to lock. A grant for one host can also apply to the user name's other hosts. */
+/**
+ * Returns the non-administrator accounts to lock because they can write to the migrated databases.
+ * All hosts of such a user name are included, because a grant for one host can apply to the others.
+ */
 export function writersIn(catalog: Catalog): readonly Account[] {
   const ordinary = catalog.accounts.filter((one) => !isAdministrator(one, catalog));
   const users = new Set(ordinary.filter((one) => canWrite(one, catalog)).map(({ user }) => user));
@@ -45,7 +49,8 @@ export async function unclosableOnSource(
     ({ user, host, isLocked }) =>
       user === 'root' && !isLocked && !['localhost', '127.0.0.1', '::1'].includes(host),
   );
-  // Unlike information_schema, this shows the login of a session that runs a stored routine.
+  // Use performance_schema, because information_schema shows a session that runs a stored routine
+  // under the routine's definer instead of its login.
   const connected =
     await session.query(`SELECT DISTINCT user AS user, db AS db FROM performance_schema.processlist
     WHERE db IN ${literals(databases)} AND user IN ${literals(administrators.map(({ user }) => user))}

@@ -13,8 +13,8 @@ import { RowWriter } from './row-writer.ts';
 /** A batch accepts no more transactions once it reaches this duration or size. */
 const BATCH = { ms: 200, bytes: 1024 * 1024 };
 /**
- * The session's `wait_timeout`. The server releases the locks of a follower that is idle for this
- * long.
+ * The `wait_timeout` of the session that applies changes. If this process freezes, the server ends
+ * the session after this long, which releases its locks.
  */
 const SILENCE_SECONDS = 60;
 const KEEPALIVE_MS = 5000;
@@ -27,8 +27,8 @@ const nameOf = ({ transaction, end }: StreamedPart): string =>
     : `${end?.file}:${end?.offset}`;
 
 /**
- * Whether `next` may join the batch that starts with `first`. Lag is measured from the first part,
- * so a transaction may only join a batch that starts with a transaction.
+ * Whether `next` may be committed in the same batch as `first`. A transaction may not join a batch
+ * that starts with a non-transaction event, because lag is measured from the timestamp of `first`.
  */
 const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
   next.format === first.format &&
@@ -36,8 +36,8 @@ const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
   (first.transaction !== undefined || next.transaction === undefined);
 
 /**
- * Commits streamed transactions atomically with the cursor update. Discard the instance after an
- * error.
+ * Applies streamed transactions to the destination server, and updates the stored replication
+ * position (the cursor) in the same commit. Discard the instance after an error.
  */
 export class Applier {
   readonly #session: MigrationSession;
@@ -61,16 +61,17 @@ export class Applier {
   }
 
   /**
-   * Applies a batch of buffered transactions, up to `stopAt`. Only the first transaction of a batch
-   * may contain DDL.
-   * @returns whether the destination still has a cursor
+   * Applies a batch of buffered transactions, up to the position at which a verification has
+   * requested a pause, if any. Only the first transaction of a batch may contain DDL.
+   * @returns false if the stored replication position was removed, which ends replication
    */
   async applyNext(): Promise<boolean> {
     const first = await this.#parts.peek();
     if (first.isIdle) {
       await this.#parts.take();
-      // Skip the cursor query while more parts are buffered. Heartbeats pile up during long DDL,
-      // and must not delay later changes.
+      // On a heartbeat, check whether replication has been ended (cursor removed), but only if
+      // nothing else is buffered. Heartbeats pile up during long DDL, and one query for each would
+      // delay later changes.
       return !this.#parts.isEmpty || (await CURSOR.read(this.#session)) !== undefined;
     }
     await this.#session.query(`SET wait_timeout = ${SILENCE_SECONDS}`);

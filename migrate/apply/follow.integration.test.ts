@@ -31,7 +31,7 @@ slowTest('applies row changes to a server with stock settings', {}, (t) =>
   rowCases(t, destination, origin),
 );
 
-test('commits a backlog in batches, and resumes after a tagged GTID', async () => {
+test('applies a backlog of 500 transactions in few commits, and can restart from a position that has a tagged GTID', async () => {
   using pair = await link(origin, destination);
   const commits = async () => (await CURSOR.read(pair.session))?.sequence ?? NaN;
   const before = await commits();
@@ -43,7 +43,7 @@ test('commits a backlog in batches, and resumes after a tagged GTID', async () =
   await pair.assertEqual('TABLE app.t');
 });
 
-test('pauses exactly at stopAt during a verification, and exits when the cursor is removed', async () => {
+test('replication pauses exactly at the position that a verification requests, and ends when its stored position is removed', async () => {
   using pair = await link(origin, destination);
   const position = await pair.position();
   await origin.sql(insert(1, 2));
@@ -62,7 +62,7 @@ test('pauses exactly at stopAt during a verification, and exits when the cursor 
   await follower.ended;
 });
 
-test('reports lag while the first transaction is blocked', async () => {
+test('reports replication lag while a table lock on the destination blocks the first transaction', async () => {
   using pair = await link(origin, destination);
   await pair.session.query('LOCK TABLES app.t READ');
   await origin.sql(insert(1));
@@ -70,7 +70,7 @@ test('reports lag while the first transaction is blocked', async () => {
   await waitFor('a lag', () => lags.some((lag) => lag > 0));
 });
 
-test('a transaction is applied only once when two followers run concurrently', async () => {
+test('a transaction is applied only once when two replication processes run concurrently', async () => {
   using pair = await link(origin, destination, 'ALTER TABLE t DROP PRIMARY KEY');
   await pair.session.query(`DO GET_LOCK(${APPLY_LOCK}, 10)`);
   await origin.sql(insert(1));
@@ -84,7 +84,7 @@ test('a transaction is applied only once when two followers run concurrently', a
   assert.equal(await pair.ids(), '1');
 });
 
-test('stops when a failover of the source has lost an applied transaction', async () => {
+test('replication stops with an error when a failover of the source has lost a transaction that was already applied', async () => {
   await origin.sql('RESET BINARY LOGS AND GTIDS');
   using pair = await link(origin, destination);
   await pair.apply(
@@ -104,7 +104,7 @@ test('stops when the source reuses a GTID that was already applied', async () =>
   await assert.rejects(pair.apply(insert(2, 3)), /Broken: .*is now another transaction/);
 });
 
-test('stops when binary logs that it needs have been purged', async () => {
+test('replication stops with an error when the source has purged binary logs that are not applied yet', async () => {
   using pair = await link(origin, destination);
   const purge =
     'SET @all = @@gtid_executed; RESET BINARY LOGS AND GTIDS; SET GLOBAL gtid_purged = @all';
@@ -114,7 +114,7 @@ test('stops when binary logs that it needs have been purged', async () => {
   );
 });
 
-test('does not apply a commit that lacks a semisync acknowledgment, even when a demotion releases it', async (t) => {
+test('does not replicate a commit that lacks a semisync acknowledgment, even when demoting that primary lets the commit return', async (t) => {
   using pair = await link(origin, destination);
   t.after(() =>
     origin.sql('SET GLOBAL rpl_semi_sync_source_enabled = OFF, GLOBAL offline_mode = OFF'),
@@ -144,7 +144,7 @@ for (const [what, sabotage, sql, message] of [
   ],
   ['XA', 'DO 0', `XA START 'x'; ${insert(2)}; XA END 'x'; XA COMMIT 'x' ONE PHASE`, /Broken: .*XA/],
 ] as const)
-  test(`stops at ${what}`, async () => {
+  test(`replication stops with an error at ${what}`, async () => {
     using pair = await link(origin, destination, insert(1));
     await destination.sql(sabotage);
     await assert.rejects(pair.apply(sql), message);
@@ -163,7 +163,7 @@ test('stops at an Incident event in the binary log', async (t) => {
 });
 
 slowTest(
-  'resumes after a lock wait timeout, a killed statement and a low max_allowed_packet',
+  'replication resumes after the destination reports a lock wait timeout, a killed statement or too low a max_allowed_packet',
   {},
   async (t) => {
     using pair = await link(origin, destination, 'CREATE TABLE b (id SERIAL, data LONGBLOB)');
@@ -199,11 +199,15 @@ slowTest(
   },
 );
 
-slowTest('fails when the origin stops sending heartbeats', {}, async (t) => {
-  using pair = await link(origin, destination);
-  const { ended, lags } = pair.start();
-  await waitFor('no lag', () => lags.at(-1) === 0);
-  t.after(() => origin.process.kill('SIGCONT'));
-  await origin.process.kill('SIGSTOP');
-  await assert.rejects(ended, /Unavailable: .*no heartbeats/);
-});
+slowTest(
+  'replication fails with a retryable error when the source freezes and stops sending heartbeats',
+  {},
+  async (t) => {
+    using pair = await link(origin, destination);
+    const { ended, lags } = pair.start();
+    await waitFor('no lag', () => lags.at(-1) === 0);
+    t.after(() => origin.process.kill('SIGCONT'));
+    await origin.process.kill('SIGSTOP');
+    await assert.rejects(ended, /Unavailable: .*no heartbeats/);
+  },
+);

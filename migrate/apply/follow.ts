@@ -18,13 +18,17 @@ export interface FollowOptions {
 }
 
 interface Backlog {
-  /** When the origin logged the oldest change that is not applied; Infinity if there is none. */
+  /**
+   * When the oldest unapplied change was written to the binary log, in Unix milliseconds; Infinity
+   * if all changes are applied.
+   */
   since?: number;
 }
 
 /**
- * Applies the origin's changes after the destination's cursor, each exactly once, until the cursor
- * is removed. DDL may take hours, so statements have no timeout: abort if a server is frozen.
+ * Replicates the origin server's changes to the destination, each exactly once. Starts at the
+ * position stored on the destination (the cursor), and returns when that is removed. Statements
+ * have no timeout, since DDL may take hours, so the caller must abort if a server freezes.
  * @throws Unavailable, Broken, Rejected, or the signal's reason
  */
 export async function follow(direction: Direction, options: FollowOptions): Promise<void> {

@@ -5,7 +5,10 @@ import { Unavailable } from '../errors.ts';
 import { hasReached, type MigrationPosition } from '../position.ts';
 import type { StreamedPart } from '../stream/stream.ts';
 
-/** The position in a stream. A GTID set can be long, so it is formatted only on demand. */
+/**
+ * Tracks the binary log position up to which changes are applied. A GTID set can be long, so it is
+ * formatted only on demand.
+ */
 export class Progress {
   readonly #tally: GtidTally;
   #position: MigrationPosition;
@@ -40,14 +43,15 @@ export class Progress {
   }
 
   /**
-   * Whether the next part may be applied without passing `stopAt`. All parts of a transaction get
-   * the same result.
+   * Whether the next transaction, or piece of a large one, may be applied without passing the
+   * position `stopAt`. All pieces of a transaction get the same result.
    */
   admits({ transaction, changes }: StreamedPart, stopAt: MigrationPosition | undefined): boolean {
     if (stopAt === undefined || transaction === undefined) return true;
     if (stopAt.kind === 'gtid' && holds(parseGtidSet(stopAt.executed), transaction)) return true;
     if (hasReached(this.position, stopAt)) return false;
-    // gtid_executed can have gaps where transactions in other databases were still committing.
+    // Allow a transaction outside `stopAt` if it changes no migrated data: that GTID set can have
+    // gaps where transactions in other databases were still committing.
     if (stopAt.kind === 'file' || changes.every(({ kind }) => kind === 'savepoint')) return true;
     throw new Unavailable(
       `Cannot pause for a verification: ${gtidOf(transaction)} is logged out of order`,

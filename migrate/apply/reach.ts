@@ -7,9 +7,9 @@ import type { MigrationSession } from '../session.ts';
 const POLL_MS = 10;
 
 /**
- * Waits until the follower has applied everything before `goal`. The session must neither hold the
- * apply lock nor be in a transaction.
- * @throws Refused if the destination has no cursor
+ * Waits until the destination has applied all changes before the position `goal`. The session must
+ * neither hold APPLY_LOCK nor be in a transaction.
+ * @throws Refused if the destination has no stored replication position
  */
 export async function untilApplied(
   destination: MigrationSession,

@@ -38,13 +38,15 @@ export class RowWriter {
       // Reset gtid_next, because the Format_description event makes the session expect an explicit
       // GTID.
       await this.#session.query("SET gtid_next = 'AUTOMATIC'");
-      // Otherwise the server would log the whole BINLOG statement once for each event in it.
+      // Turn off Rows_query events, or the server would log the whole BINLOG statement once for
+      // each row event in it.
       await this.#session.query('SET binlog_rows_query_log_events = OFF');
       this.#maxPacket = Number(await this.#session.value('SELECT @@max_allowed_packet'));
       this.#format = format;
     }
-    // Without immediate_server_version, MySQL guesses which side has a generated invisible primary
-    // key, and can shift all columns by one. Each commit resets the variable.
+    // Tell MySQL which version wrote the events. Otherwise it guesses which server's table has a
+    // generated invisible primary key, and can shift all columns by one. Each commit resets this
+    // variable.
     await this.#session.query(`SET immediate_server_version = ${versionIn(format)}`);
     await this.#session.query('BEGIN');
   }
@@ -82,8 +84,8 @@ export class RowWriter {
     // dated with it.
     await this.#session.query('SET timestamp = DEFAULT');
     await this.#session.query('COMMIT').catch((cause: unknown) => {
-      // The rows were accepted, so this is a retryable server failure. The cursor shows whether the
-      // commit succeeded.
+      // The rows were accepted, so a failed COMMIT is a retryable server failure. On retry, the
+      // replication position stored in this transaction shows whether it committed.
       throw new Unavailable(`Committing changes failed. ${(cause as Error).message}`, { cause });
     });
   }

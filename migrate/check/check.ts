@@ -62,7 +62,8 @@ const INSPECTIONS: Readonly<Record<string, Inspection>> = {
 };
 
 /**
- * 8.0.22 is the first version with ALTER DATABASE … READ ONLY, which the cutover uses as its fence.
+ * The oldest supported source version. 8.0.22 added ALTER DATABASE … READ ONLY, with which the
+ * cutover stops writes on the source.
  */
 const OLDEST_VERSION = 80_022;
 const TIMEOUT_MS = 120_000;

@@ -3,7 +3,10 @@ import { Refused, Rejected } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
 import type { Subject } from './subject.ts';
 
-/* Each side builds its own FULLTEXT indexes, so equal rows can give different results of MATCH. */
+/*
+ * Checks that full-text searches will work the same after a migration. The source and the cluster
+ * each build their own FULLTEXT indexes, so different settings can make MATCH find different rows.
+ */
 
 type Sides = Pick<Subject, 'source' | 'cluster' | 'databases'>;
 
@@ -75,8 +78,8 @@ async function settings(sides: Sides, parsers: readonly string[]): Promise<reado
       ),
     );
   }
-  // Reject a stopword table even if both sides name the same one, because an index would be built
-  // before its rows are copied.
+  // Reject a custom stopword table even if the source and the cluster name the same one, because
+  // FULLTEXT indexes would be built before the stopwords are copied.
   for (const name of ['innodb_ft_server_stopword_table', 'innodb_ft_user_stopword_table']) {
     const [there, here] = await onBoth(sides, `SELECT @@global.${name}`);
     if (!there && !here) continue;

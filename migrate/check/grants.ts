@@ -21,7 +21,10 @@ const GLOBAL = [
   'SHOW_ROUTINE',
   'XA_RECOVER_ADMIN',
 ];
-/** MySQL shows triggers and events only to accounts that may change them. ALTER is for the fence. */
+/**
+ * The privileges needed on each migrated database. TRIGGER and EVENT are required even to read
+ * those objects, and ALTER lets the cutover make the database READ ONLY.
+ */
 const TO_READ = ['SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'LOCK TABLES', 'ALTER'];
 const TO_APPLY = ['REPLICATION_APPLIER', 'SESSION_VARIABLES_ADMIN'];
 /**

@@ -45,7 +45,8 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
   for (const { db, owner, name, shown } of columns) {
     const table = qualified(db, owner);
     const column = quoted(name);
-    // The derived table has the same default, and a row even if the table has none.
+    // DEFAULT() needs a row, so read it from a derived table, which inherits the column's default
+    // and has one row even if the table is empty.
     const sql = `SELECT DEFAULT(v) * 1e0 FROM
       (SELECT t.${column} AS v FROM (SELECT 1) AS one LEFT JOIN ${table} AS t ON FALSE LIMIT 1) AS d`;
     const exact = await schema.source.value(sql).catch((error: unknown) => {
@@ -55,7 +56,8 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
     findings.push(
       blocker(
         `MySQL exports the default of the column ${column} of ${table} rounded to ${shown}.`,
-        // Without `+ 0`, ALTER would store the literal as a constant default again.
+        // `+ 0` makes the default an expression, which MySQL exports exactly. A plain literal would
+        // be rounded again.
         `Run ALTER TABLE ${table} ALTER ${column} SET DEFAULT (${exact} + 0).`,
       ),
     );

@@ -50,8 +50,9 @@ export const references = async ({ source, databases }: Schema): Promise<readonl
     const certain = new Set(
       text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
     );
-    // Warn if only one method finds the name. information_schema unescapes strings, so the
-    // tokenizer can mistake code for a comment.
+    // Report an error if both the tokenizer and the regular expression find the database name, and
+    // a warning if only one does. The tokenizer can miss a name, because information_schema
+    // unescapes strings.
     return others
       .filter((name) => possible.has(name) || certain.has(name))
       .map((name) =>

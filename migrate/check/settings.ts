@@ -83,14 +83,15 @@ export const role: Inspection = ({ there, here }) =>
   );
 
 /**
- * Rejects a source that receives replicated writes, because the READ ONLY fence does not stop a
- * replication applier.
+ * Rejects a source that itself receives replicated writes, because the cutover's ALTER DATABASE …
+ * READ ONLY would not stop them.
  */
 export async function replication({
   source,
 }: Pick<Subject, 'source'>): Promise<readonly Finding[]> {
   const channels = (await source.query('SHOW REPLICA STATUS'))
-    // Ignore the dummy channel in which a holdfast member stores its epoch. It never runs.
+    // If the source is itself a holdfast member, ignore the dummy channel in which it stores its
+    // epoch (failover counter). That channel never runs.
     .filter((channel) => !channel['Source_Host']?.endsWith('.invalid'));
   return found(
     ...channels.map((channel) =>

@@ -41,7 +41,8 @@ async function copiesEverything(origin: PlainServer): Promise<void> {
   await using run = await migration(origin, cluster, EVERYTHING);
   await run.copy();
   assert.deepEqual(await run.differences(), []);
-  // CHECKSUM TABLE is an independent check of how the copy and the verification read values.
+  // Also compare with CHECKSUM TABLE, because the copy and holdfast's verification read values with
+  // the same code, and could share a bug.
   const checksums = 'USE shop; CHECKSUM TABLE numbers, times, `té?xt ``表`, shapes, parts, aux';
   assert.deepEqual((await cluster.sql(checksums))[1], (await origin.sql(checksums))[1]);
   await cluster.sql('INSERT INTO shop.numbers () VALUES (); INSERT INTO shop.aux VALUES (4)');
@@ -56,10 +57,14 @@ async function copiesEverything(origin: PlainServer): Promise<void> {
 test('copies every column type and kind of object', () => copiesEverything(source));
 
 for (const series of ['8.0', '8.4'] as const) {
-  slowTest(`copies everything from MySQL ${series}`, { skip: skipWithout(series) }, async () => {
-    await using origin = await startPlainServer({ series, gtids: false });
-    await copiesEverything(origin);
-  });
+  slowTest(
+    `copies every column type and kind of object from MySQL ${series}`,
+    { skip: skipWithout(series) },
+    async () => {
+      await using origin = await startPlainServer({ series, gtids: false });
+      await copiesEverything(origin);
+    },
+  );
 }
 
 slowTest('copies a value that exceeds max_allowed_packet once it is escaped', {}, async () => {
@@ -93,7 +98,7 @@ for (const ddl of [
   });
 }
 
-test('continues after DDL that leaves the snapshot valid', async () => {
+test('the copy does not restart when the source creates an index or a table meanwhile', async () => {
   await using run = await migration(source, cluster, TWINS);
   const ddl = 'USE shop; CREATE INDEX i ON a (x, y); CREATE TABLE c LIKE a; UPDATE a SET x = 9';
   await run.copyAround(HAS_DATABASE, () => source.sql(ddl));
@@ -108,7 +113,7 @@ test('releases the metadata locks of tables that have been copied', async () => 
 });
 
 slowTest(
-  'aborts the copy when application queries queue behind DDL that it blocks',
+  'aborts the copy when its metadata lock blocks an ALTER TABLE and application queries queue behind that ALTER',
   {},
   async () => {
     await using run = await migration(source, cluster, BIG);
@@ -121,7 +126,7 @@ slowTest(
   },
 );
 
-test('does not repeat a batch whose commit was not acknowledged', async () => {
+test('does not insert a batch of rows twice when its connection is killed during the commit', async () => {
   await using run = await migration(source, cluster, BIG);
   await run.copyAround(HAS_ROWS, async () => {
     await cluster.sql('SET GLOBAL binlog_group_commit_sync_delay = 1000000');
@@ -135,14 +140,14 @@ test('does not repeat a batch whose commit was not acknowledged', async () => {
   assert.deepEqual(await cluster.sql('SELECT COUNT(*) AS n FROM shop.big'), [{ n: 8 }]);
 });
 
-test('a copier writes nothing after a cancel', async () => {
+test('a running copy stops writing once the migration is canceled', async () => {
   await using run = await migration(source, cluster, TWINS);
   const copying = run.copyAround(HAS_DATABASE, () => MIGRATION.reset(run.session, undefined));
   await assert.rejects(copying, /no longer copying/);
   assert.equal(await CURSOR.read(run.session), undefined);
 });
 
-test('a stale copier cannot drop databases after another copier has finished', async () => {
+test('a superseded copy process cannot drop the databases after its successor has finished the copy', async () => {
   await using run = await migration(source, cluster, TWINS);
   using stale = new Writer(run.direction.destination, 'first', run.signal);
   await stale.claim();
@@ -156,7 +161,7 @@ test('a stale copier cannot drop databases after another copier has finished', a
   assert.deepEqual(await cluster.sql('TABLE shop.a'), [{ x: 7, y: 2 }]);
 });
 
-test('never drops a database that it has not created', async () => {
+test('the copy fails instead of dropping a database of the same name that already exists on the cluster', async () => {
   await using run = await migration(source, cluster, TWINS);
   await cluster.sql('CREATE DATABASE shop');
   await assert.rejects(run.copy(), /has a database of that name/);
@@ -211,10 +216,12 @@ test('verification compares a table again after concurrent DDL changes it', asyn
   ]);
 });
 
-test('verification reports no difference for a table swap that the follower has not applied yet', async () => {
+test('verification reports no difference when the source swaps two tables with RENAME and the cluster has not applied that yet', async () => {
   await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
   await run.copy();
-  // The first step runs before the small tables are compared, and the second before the large one.
+  // Verification calls one of these at each progress report. The first pauses replication and swaps
+  // the small tables before they are compared. The second resumes replication before the large
+  // table.
   const steps = [
     async () => {
       await run.session.query("DO GET_LOCK('holdfast.follow', 60)");
@@ -236,7 +243,7 @@ test('does not deadlock with DDL that is waiting for a table locked by the copy'
   assert.deepEqual(await cluster.sql('TABLE shop.p'), [{ x: 5, y: 6 }]);
 });
 
-test('an interrupted verification does not leave the follower paused', async () => {
+test('an interrupted verification does not leave replication paused', async () => {
   await using run = await migration(source, cluster, TWINS);
   await run.copy();
   const { position } = (await CURSOR.read(run.session))?.value ?? assert.fail();
@@ -247,7 +254,7 @@ test('an interrupted verification does not leave the follower paused', async () 
 
 for (const gtids of [true, false]) {
   slowTest(
-    `snapshots match their positions under load, with GTIDs ${gtids ? 'on' : 'off'}`,
+    `a snapshot taken during concurrent writes has exactly the changes before its binary log position, with GTIDs ${gtids ? 'on' : 'off'}`,
     {},
     async () => {
       await using origin = await startPlainServer({
@@ -255,7 +262,8 @@ for (const gtids of [true, false]) {
         options: ['--binlog-group-commit-sync-delay=10000'],
       });
       await using run = await migration(origin, cluster, TWINS);
-      // One writer leaves gaps between its commits. Several leave none, so the tables must be locked.
+      // Cover both ways to take a snapshot: one writer leaves gaps between commits, which allow a
+      // lock-free snapshot, while six writers leave none and force LOCK TABLES.
       for (const [writers, pause] of [
         [1, 0.01],
         [6, 0],

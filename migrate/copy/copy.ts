@@ -20,8 +20,9 @@ interface CopyOptions {
 const SCHEMA_ATTEMPTS = 5;
 
 /**
- * Replaces any partial copy with a snapshot of the origin, and sets CURSOR to the snapshot's
- * position. Does nothing if CURSOR is already set.
+ * Copies a consistent snapshot of the source to the cluster, replacing any partial copy. Then
+ * stores the snapshot's binary log position in CURSOR, where replication starts. Does nothing if
+ * CURSOR is already set.
  * @throws Unavailable if the copy must be restarted
  */
 export async function copy(direction: Direction, options: CopyOptions): Promise<void> {

@@ -4,7 +4,10 @@ import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from '../snapshot/definitions.ts';
 import { StoredRow } from '../stored-row.ts';
 
-/* Records which databases a migration has created. Callers hold the apply lock. */
+/*
+ * Records which databases a migration has created on the cluster, so that it never drops any
+ * others. Callers must hold APPLY_LOCK (see cursor.ts).
+ */
 
 interface Copied {
   /** The migration's ID. */

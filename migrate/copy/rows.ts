@@ -25,7 +25,8 @@ export async function batchesOf(
     read: () => connection.resume(),
   });
   const fail = (error: unknown): void => void batches.destroy(translated(reader.server, error));
-  // The driver emits no error on a streamed query when the connection is lost.
+  // Watch the socket, because the driver emits no error on a streamed query when the connection is
+  // lost.
   const onClose = (): void => fail(new Error('the connection was closed'));
   connection.stream.once('close', onClose);
 

@@ -9,8 +9,8 @@ import { systemZoneOn } from './time-zone.ts';
 import type { Writer } from './writer.ts';
 
 /**
- * Copying a definition failed. The cause is either DDL just after the snapshot, which a retry
- * fixes, or permanent.
+ * Copying the definition of a table or stored object failed. A retry helps if the cause was DDL on
+ * the source just after the snapshot.
  */
 export class SchemaNotCopied extends Broken {
   constructor(what: string, reason: string) {

@@ -19,8 +19,9 @@ export const LOAD_SETTINGS = `${SHOW_ALL_COLUMNS}, NAMES utf8mb4, time_zone = '+
   sql_generate_invisible_primary_key = OFF, explicit_defaults_for_timestamp = ON`;
 
 /**
- * The copy's owner and batch count. It is updated in each batch's transaction, so it shows after a
- * failover whether the batch committed.
+ * Identifies the process that runs the initial copy, and counts its committed row batches. The
+ * count is updated in each batch's transaction, so it shows after a failover whether the batch
+ * committed.
  */
 interface Copier {
   readonly owner: string;
@@ -56,7 +57,10 @@ export class Writer {
     this.#signal = signal;
   }
 
-  /** Takes over from any other copier. @returns false if the copy is complete */
+  /**
+   * Makes this process the only one allowed to write the copy.
+   * @returns false if the copy is already complete
+   */
   claim(): Promise<boolean> {
     return this.#locked(async (session) => {
       if ((await CURSOR.read(session)) !== undefined) return false;

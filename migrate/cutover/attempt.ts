@@ -7,8 +7,9 @@ import { takeControl } from './control.ts';
 import { unfence } from './fence.ts';
 
 /*
- * Records in the platform's secret store whether a promotion may have been sent. If none was, a
- * reconciler can unfence the source based on this record alone, even while the cluster is down.
+ * Records in the platform's secret store whether a cutover may have sent the commit that makes the
+ * cluster the writable side. If it has not, the reconciler can safely make the source writable
+ * again, even while the cluster is down.
  */
 
 export const isUndecided = (attempt: Attempt | undefined): attempt is Attempt =>
@@ -16,7 +17,7 @@ export const isUndecided = (attempt: Attempt | undefined): attempt is Attempt =>
 
 /**
  * Records the stage of a cutover attempt.
- * @param source a session that holds the control lock
+ * @param source a session from takeControl(), which holds the lock that excludes other cutovers
  */
 export async function noteAttempt(
   logins: Store<Logins>,
@@ -25,8 +26,8 @@ export async function noteAttempt(
 ): Promise<void> {
   for (;;) {
     const { value, version } = await logins.read();
-    // Check that the session still holds the lock. Any write by a successor then comes after the
-    // read above, and makes the compare-and-set below fail.
+    // Check that the session is alive, and so still holds the cutover lock. A reconciler that takes
+    // over can then write only after the read above, which makes the compare-and-set below fail.
     await source.query('DO 0');
     const { attempt: last } = value;
     const isOwn = last?.id === attempt.id && last.stage !== 'deciding';
@@ -41,7 +42,10 @@ export async function noteAttempt(
   }
 }
 
-/** Unfences the source after an undecided cutover attempt. Works even if the cluster is down. */
+/**
+ * Makes the source writable again after a cutover that was interrupted before it tried to promote
+ * the cluster. Works even if the cluster is down.
+ */
 export async function reopenUndecided(
   logins: Store<Logins>,
   server: Server,

@@ -17,29 +17,42 @@ import { RowFilter } from '../stream/rows.ts';
 import type { Control } from './control.ts';
 
 /*
- * Scans the destination's binary log for writes by other sessions, such as an administrator's. The
- * follower may overwrite such a row, so comparing the tables would not reveal the write.
+ * Scans the binary log of the server that receives the migrated changes for writes by anyone else,
+ * such as an administrator. Replication may overwrite such a row, so comparing the tables would not
+ * reveal the write.
  */
 
-/** A binary log range, not yet audited, that a side wrote while it was the destination. */
+/**
+ * A binary log range still to be scanned for unexpected writes, from a time when only the migration
+ * should have written to that server.
+ */
 interface Period {
   readonly kind: Server['kind'];
   readonly from: MigrationPosition;
-  /** The end of the range; undefined while the side is still the destination. */
+  /** The end of the range; undefined while the server still receives the migrated changes. */
   readonly until?: MigrationPosition;
 }
 
 export const AUDIT = new StoredRow<{
   readonly periods: readonly Period[];
-  /** The first warning for each combination of side and object. */
+  /**
+   * The first warning about an unexpected write, keyed by server (`source` or `cluster`) and
+   * changed object.
+   */
   readonly warnings: Readonly<Record<string, string>>;
 }>('audit');
 
 const ROWS = new Set<number>([EVENT.write, EVENT.update, EVENT.partialUpdate, EVENT.delete]);
-/** The follower runs DDL under thread IDs of at least this value: see ddl/attempt.ts. */
+/**
+ * The migration replays DDL under thread IDs of at least this value (see ddl/attempt.ts), so DDL
+ * with a lower ID came from another session.
+ */
 const FIRST_OWN_THREAD = 2 ** 31;
 
-/** Starts an audit period. Call this before a side becomes the destination. Idempotent. */
+/**
+ * Records the position from which a server's binary log is scanned for unexpected writes. Call this
+ * before the server starts to receive replicated changes. Idempotent.
+ */
 export async function beginPeriod(
   cluster: MigrationSession,
   side: MigrationSession,
@@ -63,7 +76,7 @@ export async function endPeriod(
 }
 
 /**
- * Scans the events logged since the last call.
+ * Scans the binary log events since the last call for writes that the migration did not make.
  * @returns all warnings since the migration started
  */
 export async function audit(sides: Control, databases: readonly string[]): Promise<string[]> {
@@ -100,8 +113,9 @@ export async function audit(sides: Control, databases: readonly string[]): Promi
 }
 
 /**
- * Returns the side's position, or undefined if it no longer follows. Its cursor is cleared before
- * applications can write to it.
+ * Returns the server's binary log position, or undefined if it no longer receives replicated
+ * changes. The position precedes any application write, because CURSOR is cleared before
+ * applications are let in.
  */
 async function positionWhileFollowing(
   side: MigrationSession,
@@ -111,8 +125,8 @@ async function positionWhileFollowing(
 }
 
 /**
- * Yields the writes of other sessions. The follower's own transactions are recognized by their
- * final cursor update.
+ * Yields the writes that the migration did not make. Its own transactions are recognized because
+ * they end by updating the stored replication position.
  */
 async function* foreignWrites(
   side: MigrationSession,

@@ -8,15 +8,19 @@ import type { Sequenced } from '../stored-row.ts';
 import { requireDistinct } from './watch.ts';
 
 /*
- * A side may be fenced, opened or closed only by a session that holds the control lock on it. A
- * successor kills that session, and gets the lock only after the session's last statement has
- * ended. Neither a queued statement nor a frozen process can therefore take effect later.
+ * Only a session that holds the control lock (a MySQL named lock) on the source or the cluster may
+ * block or allow application writes there. A process that takes over kills that session, and gets
+ * the lock only after the session's last statement has ended. Neither a queued statement nor a
+ * frozen process can therefore take effect later.
  */
 
 export type Sides<T> = Readonly<Record<Server['kind'], T>>;
 export type Row = Sequenced<Migration>;
 
-/** Sessions that hold the control lock. */
+/**
+ * Sessions on the cluster and the source, each holding the named lock that lets only one process
+ * run a cutover.
+ */
 export interface Control {
   readonly cluster: MigrationSession;
   /** Undefined if the source is unreachable. */
@@ -60,8 +64,8 @@ async function seize(session: MigrationSession, lock: string): Promise<void> {
 }
 
 /**
- * Takes the apply lock, killing its holder if necessary. No follower can write to this side until
- * the session ends.
+ * Takes the named lock that replication needs to apply changes, killing its holder if necessary.
+ * Nothing is replicated to this server until the session ends.
  */
 export const seizeApplyLock = (session: MigrationSession): Promise<void> =>
   seize(session, APPLY_LOCK);
@@ -86,8 +90,8 @@ export async function takeControl(
 }
 
 /**
- * Like {@link takeControl}, but returns undefined on failure, because opening the cluster must not
- * depend on the source.
+ * Like {@link takeControl}, but returns undefined on failure, because a committed cutover must be
+ * able to make the cluster writable while the source is down.
  */
 export async function controlIfReachable(
   source: Server,

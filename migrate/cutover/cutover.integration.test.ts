@@ -8,7 +8,7 @@ import { Rig, startServers } from './testing/rig.ts';
 const servers = await startServers();
 const { source, cluster } = servers;
 
-test('rejects a cutover when data differs, aborts one that is blocked, then cuts over and switches back', async (t) => {
+test('a cutover is refused while data differs and aborts while an open transaction blocks it, then succeeds and can be reversed', async (t) => {
   await using rig = await Rig.create(servers, 'shop', true);
   await rig.follow();
 
@@ -44,7 +44,7 @@ test('rejects a cutover when data differs, aborts one that is blocked, then cuts
   assert.deepEqual((await rig.logins.read()).value, {});
 });
 
-test("the source stays writable when a killed reconciler's fence statement arrives after the abort", async () => {
+test("the source stays writable when a killed reconciler's delayed READ ONLY statement arrives after the cutover was aborted", async () => {
   await using rig = await Rig.create(servers, 'queued');
   await rig.follow();
   const fencing = rig.links.source.hold(LAST_FENCE);
@@ -58,7 +58,7 @@ test("the source stays writable when a killed reconciler's fence statement arriv
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('a cutover completes if the source becomes unreachable after the decision', async () => {
+test("a cutover completes if the source becomes unreachable after the cluster's promotion is committed", async () => {
   await using rig = await Rig.create(servers, 'decided', true);
   await rig.follow();
   const opening = rig.links.reconciler.hold(UNLOCK);
@@ -74,38 +74,46 @@ test('a cutover completes if the source becomes unreachable after the decision',
   await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
 });
 
-slowTest('a check and a refused start leave nothing behind', {}, async () => {
-  await using rig = await Rig.create(servers, 'refused');
-  const history = () =>
-    Promise.all([source, cluster].map(({ sql }) => sql('SELECT @@gtid_executed')));
-  assert.match(await rig.request('check'), /^GRANT /m);
-  assert.deepEqual(await cluster.sql("SHOW DATABASES LIKE 'holdfast%'"), []);
-  await cluster.sql('CREATE DATABASE refused_b');
-  const before = await history();
-  await assert.rejects(rig.request('start', 'wrong'), { code: 'MIGRATION_REFUSED' });
-  await assert.rejects(rig.request('start'), /error: .*refused_b/);
-  assert.deepEqual(await history(), before);
-  assert.deepEqual((await rig.logins.read()).value, {});
-});
+slowTest(
+  'migrate check and a refused migrate start change neither server and store no login',
+  {},
+  async () => {
+    await using rig = await Rig.create(servers, 'refused');
+    const history = () =>
+      Promise.all([source, cluster].map(({ sql }) => sql('SELECT @@gtid_executed')));
+    assert.match(await rig.request('check'), /^GRANT /m);
+    assert.deepEqual(await cluster.sql("SHOW DATABASES LIKE 'holdfast%'"), []);
+    await cluster.sql('CREATE DATABASE refused_b');
+    const before = await history();
+    await assert.rejects(rig.request('start', 'wrong'), { code: 'MIGRATION_REFUSED' });
+    await assert.rejects(rig.request('start'), /error: .*refused_b/);
+    assert.deepEqual(await history(), before);
+    assert.deepEqual((await rig.logins.read()).value, {});
+  },
+);
 
-slowTest('repeating start replaces the password and retries a broken follower', {}, async (t) => {
-  await using rig = await Rig.create(servers, 'again');
-  const password = async () => (await rig.logins.read()).value.assignment?.login.password;
-  await rig.follow();
-  await cluster.sql('INSERT INTO again_a.t VALUES (2, 0)');
-  await rig.write('source', 'INSERT INTO again_a.t VALUES (2, 0), (3, 0)');
-  await waitFor('the follower to stop', () => Boolean(rig.status?.broken));
-  assert.match(await rig.step('cutover'), /^failed: The migration has stopped/);
-  await assert.rejects(rig.request('start', 'wrong'), /keeps its login/);
-  assert.equal(await password(), 'secret');
+slowTest(
+  'repeating migrate start replaces the stored source password and restarts replication that an error has stopped',
+  {},
+  async (t) => {
+    await using rig = await Rig.create(servers, 'again');
+    const password = async () => (await rig.logins.read()).value.assignment?.login.password;
+    await rig.follow();
+    await cluster.sql('INSERT INTO again_a.t VALUES (2, 0)');
+    await rig.write('source', 'INSERT INTO again_a.t VALUES (2, 0), (3, 0)');
+    await waitFor('the follower to stop', () => Boolean(rig.status?.broken));
+    assert.match(await rig.step('cutover'), /^failed: The migration has stopped/);
+    await assert.rejects(rig.request('start', 'wrong'), /keeps its login/);
+    assert.equal(await password(), 'secret');
 
-  await cluster.sql('DELETE FROM again_a.t WHERE id = 2');
-  await source.sql("ALTER USER mover IDENTIFIED BY 'changed' RETAIN CURRENT PASSWORD");
-  t.after(() => source.sql("ALTER USER mover IDENTIFIED BY 'secret'"));
-  assert.match(await rig.request('start', 'changed'), /^Retrying/);
-  assert.equal(await password(), 'changed');
-  await waitFor('the rows', async () => (await rig.ids('cluster')) === '1 2 3');
-});
+    await cluster.sql('DELETE FROM again_a.t WHERE id = 2');
+    await source.sql("ALTER USER mover IDENTIFIED BY 'changed' RETAIN CURRENT PASSWORD");
+    t.after(() => source.sql("ALTER USER mover IDENTIFIED BY 'secret'"));
+    assert.match(await rig.request('start', 'changed'), /^Retrying/);
+    assert.equal(await password(), 'changed');
+    await waitFor('the rows', async () => (await rig.ids('cluster')) === '1 2 3');
+  },
+);
 
 slowTest(
   'rejects a cutover while lag stays high, and cancel keeps the copy if the source is unreachable',
@@ -124,14 +132,18 @@ slowTest(
   },
 );
 
-slowTest('finish fences the old server and deletes the stored login', {}, async () => {
-  await using rig = await Rig.create(servers, 'ended', true);
-  await rig.follow();
-  assert.match(await rig.step('finish'), /^failed: Cannot finish/);
-  for (const step of ['cutover', 'back', 'cutover', 'cutover'] as const)
-    assert.match(await rig.step(step), /^The \w+ accepts writes/);
-  assert.match(await rig.step('finish'), /^The migration is finished/);
-  await assert.rejects(source.sql('DELETE FROM ended_b.t'), { errno: 3989 });
-  assert.equal(await rig.writable(), 'cluster cluster');
-  assert.deepEqual((await rig.logins.read()).value, {});
-});
+slowTest(
+  "migrate finish makes the source's databases read-only and deletes the stored source login",
+  {},
+  async () => {
+    await using rig = await Rig.create(servers, 'ended', true);
+    await rig.follow();
+    assert.match(await rig.step('finish'), /^failed: Cannot finish/);
+    for (const step of ['cutover', 'back', 'cutover', 'cutover'] as const)
+      assert.match(await rig.step(step), /^The \w+ accepts writes/);
+    assert.match(await rig.step('finish'), /^The migration is finished/);
+    await assert.rejects(source.sql('DELETE FROM ended_b.t'), { errno: 3989 });
+    assert.equal(await rig.writable(), 'cluster cluster');
+    assert.deepEqual((await rig.logins.read()).value, {});
+  },
+);

@@ -33,10 +33,10 @@ interface Options {
 }
 
 /**
- * Moves writes from the origin to the destination, in either direction. Always call `settle`
- * afterward: after an error, the cutover may or may not be decided.
- * @param verified the migration row as it was before the verification
- * @returns how long neither side accepted writes, in milliseconds
+ * Moves application writes from the source to the cluster, or back. Always call `settle` afterward
+ * to complete or abort the cutover: after an error, it may or may not have been committed.
+ * @param verified the migration's state row as it was before the tables were compared
+ * @returns how long neither server accepted writes, in milliseconds
  */
 export async function cutOver(
   servers: Sides<Server>,
@@ -47,7 +47,8 @@ export async function cutOver(
   const roles = rolesIn(phase);
   const timeout = new AbortController();
   const inTime = AbortSignal.any([signal, timeout.signal]);
-  // The timeout does not close the origin's session, which is still needed to lift the fence.
+  // The session on the currently writable server (origin) ignores the cutover timeout, because it
+  // is needed to undo READ ONLY after a timeout.
   using origin = await takeControl(servers[roles.origin], signal);
   using destination = await takeControl(servers[roles.destination], inTime);
   const isForward = roles.origin === 'source';
@@ -55,8 +56,8 @@ export async function cutOver(
   const control = { source, cluster, signal: inTime };
   const access = { ...accessOf(control, verified.value), otherShards };
 
-  // Only the source's replicas need checking. The cluster's fence survives a failover, because the
-  // decision is committed after it.
+  // Check that replicas have applied READ ONLY only when leaving the source. On the cluster, the
+  // cutover is committed after READ ONLY, so any new primary that has the cutover is read-only too.
   using replicas = isForward ? new Replicas(source, choice) : undefined;
   await replicas?.connect(cluster, inTime);
   if (isForward) refuse(await replication({ source }));
@@ -85,8 +86,8 @@ export async function cutOver(
     equalAt = await currentPosition(destination);
   } catch (error) {
     const cause = timeout.signal.aborted ? tooSlow(roles.destination) : error;
-    // No decision has been sent, so unfence. If that fails, the recorded attempt allows a retry
-    // without the cluster.
+    // The cutover is not committed yet, so make the old server writable again. If that fails, the
+    // stage recorded below lets the reconciler retry even while the cluster is down.
     await unfence(origin, writable).catch(() => undefined);
     if (isForward) await note('fencing').catch(() => undefined);
     throw cause;
@@ -105,8 +106,8 @@ const tooSlow = (kind: Server['kind']): Unavailable =>
   new Unavailable(`The ${kind} did not catch up within ${TIMEOUT_MS / 1000} s.`);
 
 /**
- * Rechecks the fence on a new connection. After a failover, the origin's address can point to a
- * server that never received the fence.
+ * Checks on a new connection that the old server's databases are still READ ONLY. After a failover,
+ * its address can point to a server that never received that statement.
  */
 async function requireFenced(
   origin: MigrationSession,
@@ -120,8 +121,9 @@ async function requireFenced(
     throw new Refused(`The ${kind} has failed over to another server.`);
   if ((await writableOf(current, databases)).length > 0)
     throw new Refused(`Another session has lifted READ ONLY on the ${kind}.`);
-  // A follower still connected to a former primary may have applied transactions that the current
-  // primary lacks.
+  // Wait until the old side's current primary has everything that was replicated from it.
+  // Replication may still have been reading from a former primary, with transactions that this one
+  // lacks.
   const cursor = await CURSOR.read(destination);
   if (cursor === undefined) throw new Refused(`The ${destination.server.kind} is not following.`);
   while (!hasReached(await currentPosition(current), cursor.value.position))

@@ -11,9 +11,9 @@ import { fence, fencesOf } from './fence.ts';
 import { keepFenced, settle, sideToSettle } from './settle.ts';
 
 /**
- * Cancels a migration, or finishes one that is promoted.
- * @param onSummary called before the migration row is removed, because a retry could not rebuild
- * the summary afterward
+ * Ends a migration: cancels it before the cutover, or finishes it afterward.
+ * @param onSummary called before the migration's state row is removed, because a retry could not
+ * rebuild the summary afterward
  */
 export async function endMigration(
   control: Control,
@@ -53,12 +53,16 @@ export async function endMigration(
 function canSettle(control: Control, migration: Migration): boolean {
   const { phase, cutover, ending } = migration;
   if (cutover === undefined || ending !== undefined) return false;
-  // The only remaining stage would set up the way back, which is no longer needed.
+  // Skip the cutover's last stage, which sets up replication back to the source, since the
+  // migration is ending.
   if (phase === 'promoted' && cutover.stage === 'retiring') return false;
   return control[sideToSettle(migration)] !== undefined;
 }
 
-/** Whether the copy is unfinished, or the source provably has every write that the copy has. */
+/**
+ * Whether the cluster's copy can be dropped without losing data: it is unfinished, or the source
+ * provably has every write that it has.
+ */
 async function isDisposable({ cluster, source }: Control, migration: Migration): Promise<boolean> {
   const { phase, databases, isRestored = false } = migration;
   if (phase === 'promoted' || isRestored) return false;

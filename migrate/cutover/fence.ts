@@ -23,7 +23,10 @@ export async function writableOf(
   return databases.filter((name) => fences.get(name) === false);
 }
 
-/** Stops all writes, even those of root. After an error, some databases may be fenced. */
+/**
+ * Sets the databases READ ONLY, which stops all writes, even those of root. After an error, some of
+ * them may be read-only.
+ */
 export async function fence(
   session: MigrationSession,
   databases: readonly string[],
@@ -64,8 +67,8 @@ async function setReadOnly(
 }
 
 /**
- * Describes the sessions that block the fence. Falls back to the oldest transactions if the
- * metadata locks are not readable.
+ * Describes the sessions that block ALTER DATABASE … READ ONLY. Falls back to the oldest
+ * transactions if the metadata locks are not readable.
  */
 async function blockersOf(session: MigrationSession, database: string): Promise<string> {
   const candidates = [

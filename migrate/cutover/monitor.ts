@@ -11,14 +11,14 @@ import { requireDistinct, watched } from './watch.ts';
 
 const INTERVAL_MS = 5000;
 /**
- * Audits are infrequent, because with GTIDs each one makes the server scan a binary log file from
- * its start.
+ * The number of polls between scans of the binary log for unexpected writes. Scans are rare,
+ * because with GTIDs each makes the server read a log file from its start.
  */
 const POLLS_PER_AUDIT = 60;
 
 /**
- * Polls between commands for conditions that could let both sides accept writes. Resolves when
- * aborted.
+ * Polls throughout a migration for conditions that could let both the source and the cluster accept
+ * writes. Resolves when aborted.
  */
 export async function monitor(
   servers: Sides<Server>,
@@ -63,8 +63,8 @@ async function inspect({ source, cluster }: Sides<MigrationSession>, row: Row): 
   await rememberTopology(source, cluster);
   if (phase !== 'promoted' || wayBack || broken !== undefined) return;
   if ((await writableOf(source, databases)).length === 0) return;
-  // Return to the `retiring` stage, in which the reconciler restores the fence and reports that it
-  // was lost.
+  // The source is writable again after the cutover. Return to the cutover's last stage, `retiring`,
+  // so that the reconciler makes it read-only again and warns the user.
   const equalAt = await currentPosition(cluster);
   await record(cluster, row, { cutover: { stage: 'retiring', equalAt } });
 }

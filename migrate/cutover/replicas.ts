@@ -9,9 +9,9 @@ import { fencesOf } from './fence.ts';
 import { uuidOf } from './watch.ts';
 
 /*
- * Checks that the source's replicas have applied the fence, since an unfenced replica accepts
- * writes once it is promoted. A replica can report any address, so the password is sent only to
- * replicas that the administrator names.
+ * Checks that the source's replicas have applied the cutover's ALTER DATABASE … READ ONLY (the
+ * fence), since one that has not would accept writes once promoted. A replica can report any
+ * address, so the password is sent only to replicas that the administrator names.
  */
 
 export interface ReplicaChoice {
@@ -20,10 +20,16 @@ export interface ReplicaChoice {
   readonly ignoresOthers: boolean;
 }
 
-/** Server descriptions, keyed by `server_uuid`. */
+/**
+ * A label for each of the source's servers, such as `server_id 2 (host:3306)`, keyed by
+ * `server_uuid`.
+ */
 type Topology = Readonly<Record<string, string>>;
 
-/** All servers seen during the migration, because MySQL lists only replicas that are connected. */
+/**
+ * Remembers the source and every replica of it seen during the migration, because SHOW REPLICAS
+ * lists only those that are connected now.
+ */
 export const TOPOLOGY = new StoredRow<Topology>('topology');
 
 export const GROUP_MEMBERS = 'replication_group_members';
@@ -40,8 +46,8 @@ export const isInGroup = async (session: MigrationSession): Promise<boolean> =>
   );
 
 /**
- * Lists a server's replicas and group members. Every MySQL replica registers with its source, even
- * without `report_host`. The follower does not.
+ * Lists a server's replicas and Group Replication peers. SHOW REPLICAS includes every connected
+ * MySQL replica, even without `report_host`, but not the migration's own binary log reader.
  */
 export async function replicasOf(session: MigrationSession): Promise<Topology> {
   const found: Record<string, string> = {};
@@ -75,7 +81,7 @@ export async function rememberTopology(
   return all;
 }
 
-/** Sessions on the named replicas. */
+/** Sessions on the source's replicas that the administrator listed in `--replicas`. */
 export class Replicas implements Disposable {
   readonly #sessions = new Map<string, MigrationSession>();
   readonly #choice: ReplicaChoice;
@@ -87,8 +93,9 @@ export class Replicas implements Disposable {
   }
 
   /**
-   * Connects to the replicas and waits for them to catch up. Call this before fencing, so that a
-   * stale fence from an aborted attempt is not mistaken for the new one.
+   * Connects to the replicas and waits for them to catch up. Call this before setting the source
+   * READ ONLY, so that a lagging replica's READ ONLY from an aborted cutover is not mistaken for
+   * the new one.
    */
   async connect(cluster: MigrationSession, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#choice.named)

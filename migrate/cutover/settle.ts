@@ -9,11 +9,17 @@ import { beginPeriod, endPeriod } from './audit.ts';
 import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
 import { fence, unfence, writableOf } from './fence.ts';
 
-/** The side that the next stage of a cutover changes. */
+/**
+ * Returns the server (`source` or `cluster`) that must be reachable to run the next stage of an
+ * unfinished cutover.
+ */
 export const sideToSettle = ({ phase, cutover }: Migration): Server['kind'] =>
   rolesIn(phase)[cutover?.stage === 'retiring' ? 'destination' : 'origin'];
 
-/** Aborts an undecided cutover, or advances a decided one to its next stage. */
+/**
+ * Aborts an unfinished cutover that was not committed, or advances a committed one to its next
+ * stage.
+ */
 export async function settle(control: Control, last: Row): Promise<Row> {
   const { cutover, phase, source } = last.value;
   if (cutover === undefined) return last;
@@ -22,8 +28,9 @@ export async function settle(control: Control, last: Row): Promise<Row> {
     throw new Unavailable(
       `The source ${source} is unreachable, rejects the login, or is stuck in a statement`,
     );
-  // The decision may be a commit that is still waiting for an acknowledgment, which reads do not
-  // show. This write either fails or prevents that commit from taking effect.
+  // Rewrite the migration's state row unchanged. The commit that decides the cutover may still
+  // await a semisync acknowledgment, invisible to reads. This compare-and-set either fails or
+  // prevents that commit from taking effect.
   let row = await record(control.cluster, last, {});
   if (cutover.stage === 'fencing') {
     await unfence(session, cutover.writable);
@@ -37,8 +44,8 @@ export async function settle(control: Control, last: Row): Promise<Row> {
 }
 
 /**
- * Fences the old side again if necessary. A failover there can lose the fence even after the
- * decision.
+ * Sets the databases on the previously writable server READ ONLY again if necessary. A failover
+ * there can lose that setting even after the cutover is committed.
  */
 export async function keepFenced(
   { cluster }: Control,
@@ -46,7 +53,8 @@ export async function keepFenced(
   row: Row,
 ): Promise<Row> {
   const writable = await writableOf(old, row.value.databases);
-  // If the old side has a cursor, its accounts are locked and it was unfenced on purpose.
+  // With `--way-back`, an old server that has a replication position (CURSOR) is writable on
+  // purpose: it receives the new server's changes, and its application accounts are locked.
   if (writable.length === 0 || (row.value.wayBack && (await CURSOR.read(old)))) return row;
   const broken =
     `The ${old.server.kind} lost its fence after the cutover, and was fenced again. Check its ` +
@@ -62,8 +70,8 @@ export async function openNewSide(
   row: Row,
   equalAt: MigrationPosition,
 ): Promise<Row> {
-  // This stops every follower, even a frozen one that resumes much later, since each change needs
-  // the lock and the cursor.
+  // End replication into this server before letting applications in. Each replicated change needs
+  // this lock and CURSOR, so even a frozen process that resumes much later cannot write.
   await seizeApplyLock(session);
   await CURSOR.clear(session);
   await openSide(accessOf(control, row.value), session.server.kind, control.signal);
@@ -79,7 +87,8 @@ async function retireOldSide(
   const { phase, wayBack, broken, databases } = row.value;
   await endPeriod(control.cluster, rolesIn(phase).origin, equalAt);
   if (wayBack && broken === undefined) {
-    // The fence would also stop the follower, so locked accounts take its place.
+    // READ ONLY would also block replication back to the old server, so lock its application
+    // accounts instead, and then lift READ ONLY.
     await closeSide(accessOf(control, row.value), session.server.kind, control.signal);
     await beginPeriod(control.cluster, session);
     await CURSOR.reset(session, { position: equalAt });

@@ -15,7 +15,8 @@ import { timeZoneFor } from './time-zone.ts';
 
 export interface DdlContext {
   /**
-   * The stored cursor, which must include every earlier transaction that changed the destination.
+   * The replication position stored on the destination. It must already cover every earlier
+   * transaction that changed the destination.
    */
   readonly cursor: Sequenced<Cursor>;
   /** Identifies the statement's transaction in the origin's log. */
@@ -28,8 +29,8 @@ const UNKNOWN_DATABASE = 1049;
 const LOCK_WAIT_TIMEOUT = 1205;
 
 /**
- * Session settings that keep the destination from adding to a definition, or rejecting one that the
- * origin accepted.
+ * Session settings for replaying DDL. They keep the destination server from changing a table
+ * definition, as by generating a primary key, or rejecting one that the origin accepted.
  */
 const NEUTRAL = {
   default_storage_engine: 'InnoDB',
@@ -50,8 +51,8 @@ const SINCE: Readonly<Record<string, number>> = {
 };
 
 /**
- * Selects the statement's default database. If that is not migrated, selects the follower's
- * database, so that unqualified names cannot match unrelated tables on the destination.
+ * Runs USE for the statement's default database. If that is not migrated, uses the migration's own
+ * bookkeeping database, so that unqualified names cannot match unrelated tables on the destination.
  */
 async function useDatabase(session: MigrationSession, { statement }: Ddl): Promise<void> {
   await session.query(`USE ${FOLLOW_DATABASE}`);

@@ -11,10 +11,10 @@ import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 
 /*
- * DDL commits implicitly, so it cannot update the cursor atomically. Instead it runs under a random
- * thread ID, which appears in the destination's binary log if and only if the statement committed.
- * A GTID tag would be easier to look up, but MySQL 8.0 and many binary log readers fail on a server
- * that has ever used one.
+ * Makes replayed DDL apply exactly once. DDL commits implicitly, so it cannot update the stored
+ * replication position atomically. Instead it runs under a random thread ID, which appears in the
+ * destination's binary log if and only if the statement committed. A GTID tag would be easier to
+ * look up, but MySQL 8.0 and many binary log readers fail on a server that has ever used one.
  */
 
 interface Attempt {
@@ -36,8 +36,8 @@ export async function recordAttempt(
 ): Promise<{ readonly cursor: Sequenced<Cursor>; readonly threadId: number }> {
   const threadId = randomInt(2 ** 31, 2 ** 32);
   const attempt: Attempt = { transaction, threadId, position: await currentPosition(session) };
-  // Disabling an event does not count as new DDL, because the cutover itself does that after the
-  // verification.
+  // A cutover aborts if `lastDdl` has changed since the tables were compared. Leave it unchanged
+  // for ALTER EVENT … DISABLE, which the cutover itself runs.
   const isPause = action === 'ALTER EVENT' && wordsOf(tail) === 'DISABLE';
   const lastDdl = isPause ? cursor.value.lastDdl : transaction;
   const value = { ...cursor.value, lastDdl, pendingDdl: JSON.stringify(attempt) };

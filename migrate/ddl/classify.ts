@@ -56,7 +56,8 @@ const NOT_ROWS = 'it was logged as a statement. Set binlog_format = ROW for ever
 const UNKNOWN = 'its effect is unknown. Do not run it during a migration';
 
 /**
- * Classifies a Query event for the destination, without side effects.
+ * Decides whether a binary log Query event is transaction control, DDL to replay, or irrelevant to
+ * the migration. Has no side effects.
  * @throws Broken if the statement cannot be applied
  */
 export function classify(query: QueryEvent, scope: Scope): Classified {
@@ -66,10 +67,12 @@ export function classify(query: QueryEvent, scope: Scope): Classified {
   const savepoint = statement.take('SAVEPOINT', 'ROLLBACK TO');
   if (savepoint) return { kind: 'savepoint', sql: requoted(savepoint, statement.next()) };
   if (statement.peek() === undefined || statement.take(...IRRELEVANT)) return SKIP;
-  // Only the row events show whether an XA transaction affects the migrated databases.
+  // Skip XA statements. An XA transaction is rejected later, if its row events show that it changes
+  // a migrated database.
   if (statement.take('XA')) return SKIP;
-  // Skip statement-format writes to `mysql`, which managed services use for heartbeats. Tables in
-  // that database have no triggers.
+  // Reject statement-format writes, except to the `mysql` database, where managed services write
+  // heartbeats. Those are safe to skip, because its tables have no triggers that could change
+  // migrated data.
   if (statement.take(...WRITES))
     return query.changedDatabases.join() === 'mysql' ? SKIP : statement.refuse(NOT_ROWS);
   if (statement.take('SELECT', 'WITH', 'DO', 'LOAD')) statement.refuse(NOT_ROWS);
@@ -120,7 +123,10 @@ function readDdl(statement: Statement): Ddl {
   return { ...ddl, target, tail: rest.slice(rest[1]?.word === '.' ? 3 : 1) };
 }
 
-/** MySQL logs the name of a view or routine in UTF-8, and its body in the client's character set. */
+/**
+ * Whether a view or routine has a non-ASCII name. MySQL logs the name in UTF-8 but the body in the
+ * client's character set, so the statement can mix two encodings.
+ */
 function hasUtf8Names(action: string, rest: readonly Token[]): boolean {
   if (!/^(?:ALTER VIEW|CREATE (?:VIEW|PROCEDURE|FUNCTION))$/.test(action)) return false;
   const names = rest.slice(0, findWords(rest, action.endsWith('VIEW') ? 'AS' : '('));
@@ -128,8 +134,9 @@ function hasUtf8Names(action: string, rest: readonly Token[]): boolean {
 }
 
 /**
- * Whether the statement is a cutover's fence or creates a loadable function, which belongs to no
- * database.
+ * Whether the statement is one of two kinds that are not replayed: ALTER DATABASE … READ ONLY,
+ * which a cutover runs on one server only, or the creation of a loadable function, which belongs to
+ * no database.
  */
 function isServerSetting({ action, tail }: Ddl): boolean {
   if (action === 'CREATE FUNCTION') return tail[0]?.word === 'RETURNS';
@@ -161,8 +168,8 @@ function otherDatabases({ statement, action, target, tail }: Ddl): readonly stri
         clause.filter(({ word }) => !/^(?:TO|AS|=)$/.test(word)),
       ),
     );
-  // CREATE TABLE … LIKE in an unrelated database does not affect the migrated table whose
-  // definition it copies.
+  // The table after LIKE counts only if the new table is in a migrated database. Copying a migrated
+  // table's definition to another database is harmless.
   const isCopy = /^(?:\( )?LIKE /.test(wordsOf(tail)) && statement.isSelected(target.database);
   return [
     ...renamed,

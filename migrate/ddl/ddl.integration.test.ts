@@ -59,22 +59,26 @@ async function pairOf({ signal }: TestContext, origin: PlainServer, destination:
 
 async function runCases(parent: TestContext, origin: PlainServer, destination: PlainServer) {
   for (const [name, sql] of Object.entries(APPLIED))
-    await parent.test(`follows ${name}`, async (t) => {
+    await parent.test(`both servers are equal after replicating DDL with ${name}`, async (t) => {
       const pair = await pairOf(t, origin, destination);
       await pair.run(sql);
       await pair.assertEqual();
     });
   for (const [sql, message] of STOPPED)
-    await parent.test(`stops at ${sql.split('; ').at(-1)}`, async (t) => {
-      const pair = await pairOf(t, origin, destination);
-      await assert.rejects(pair.run(sql), { name: 'Broken', message });
-      await origin.sql('DROP DATABASE shop; SET foreign_key_checks = 0; DROP DATABASE other');
-    });
+    await parent.test(
+      `replication stops with an error at the unsupported statement ${sql.split('; ').at(-1)}`,
+      async (t) => {
+        const pair = await pairOf(t, origin, destination);
+        await assert.rejects(pair.run(sql), { name: 'Broken', message });
+        await origin.sql('DROP DATABASE shop; SET foreign_key_checks = 0; DROP DATABASE other');
+      },
+    );
   await interruptions(parent, origin, destination);
 }
 
 /**
- * Running the RENAME twice would succeed and undo it. The CREATE has row events in its transaction.
+ * DDL statements that must be applied exactly once. Repeating the RENAME would silently swap the
+ * tables back, and the CREATE … SELECT also has row events in its transaction.
  */
 const NOT_IDEMPOTENT = ['RENAME TABLE a TO c, b TO a, c TO b', 'CREATE TABLE c SELECT * FROM a'];
 
@@ -89,36 +93,41 @@ async function interruptions(parent: TestContext, origin: PlainServer, destinati
     return (await read())[0]?.ID;
   }
   for (const sql of NOT_IDEMPOTENT)
-    await parent.test(`applies once if killed before and after its commit: ${sql}`, async (t) => {
-      const pair = await pairOf(t, origin, destination);
-      await pair.run('CREATE TABLE a SELECT 1 AS n; CREATE TABLE b SELECT 2 AS n');
-      using ddlLock = await destination.connect();
-      using cursorLock = await destination.connect();
-      await ddlLock.query('LOCK INSTANCE FOR BACKUP');
-      const isBlocked = "state = 'Waiting for backup lock'";
-      const first = assert.rejects(pair.run(sql), { name: 'Unavailable' });
-      const killed = await running(isBlocked);
-      await destination.sql(`KILL ${killed}`);
-      await first;
+    await parent.test(
+      `applies DDL exactly once when the applying session is killed before, and again after, its commit: ${sql}`,
+      async (t) => {
+        const pair = await pairOf(t, origin, destination);
+        await pair.run('CREATE TABLE a SELECT 1 AS n; CREATE TABLE b SELECT 2 AS n');
+        using ddlLock = await destination.connect();
+        using cursorLock = await destination.connect();
+        await ddlLock.query('LOCK INSTANCE FOR BACKUP');
+        const isBlocked = "state = 'Waiting for backup lock'";
+        const first = assert.rejects(pair.run(sql), { name: 'Unavailable' });
+        const killed = await running(isBlocked);
+        await destination.sql(`KILL ${killed}`);
+        await first;
 
-      const second = assert.rejects(catchUp(pair.direction, t.signal), { name: 'Unavailable' });
-      await running(`${isBlocked} AND id != ${killed}`);
-      await cursorLock.query('BEGIN; SELECT * FROM holdfast_follow.applied FOR UPDATE');
-      await ddlLock.query('UNLOCK INSTANCE');
-      await destination.sql(`KILL ${await running("info LIKE 'UPDATE holdfast_follow.applied%'")}`);
-      await second;
-      await cursorLock.query('ROLLBACK; FLUSH BINARY LOGS');
+        const second = assert.rejects(catchUp(pair.direction, t.signal), { name: 'Unavailable' });
+        await running(`${isBlocked} AND id != ${killed}`);
+        await cursorLock.query('BEGIN; SELECT * FROM holdfast_follow.applied FOR UPDATE');
+        await ddlLock.query('UNLOCK INSTANCE');
+        await destination.sql(
+          `KILL ${await running("info LIKE 'UPDATE holdfast_follow.applied%'")}`,
+        );
+        await second;
+        await cursorLock.query('ROLLBACK; FLUSH BINARY LOGS');
 
-      await catchUp(pair.direction, t.signal);
-      await pair.assertEqual();
-      const [{ executed = '' } = {}] = await destination.sql<{ executed?: string }>(
-        'SELECT @@gtid_executed AS executed',
-      );
-      assert.doesNotMatch(executed, /:[a-z_]/);
-    });
+        await catchUp(pair.direction, t.signal);
+        await pair.assertEqual();
+        const [{ executed = '' } = {}] = await destination.sql<{ executed?: string }>(
+          'SELECT @@gtid_executed AS executed',
+        );
+        assert.doesNotMatch(executed, /:[a-z_]/);
+      },
+    );
 }
 
-/** The same foreign key mode as on cluster members. */
+/** Makes InnoDB enforce foreign keys itself, as it does on holdfast's members. */
 const options = ['--innodb-native-foreign-keys=ON'];
 let current: PlainServer;
 before(async () => {
@@ -160,8 +169,12 @@ for (const series of ['8.0', '8.4'] as const)
     { skip: skipWithout(series) },
     async (t) => {
       await using old = await startPlainServer({ series, gtids: series === '8.4' });
-      await t.test('from the older version to 9.7', (t) => runCases(t, old, current));
-      await t.test('from 9.7 to the older version', (t) => runCases(t, current, old));
+      await t.test('replicates DDL from the older MySQL version to 9.7', (t) =>
+        runCases(t, old, current),
+      );
+      await t.test('replicates DDL from MySQL 9.7 back to the older version', (t) =>
+        runCases(t, current, old),
+      );
       const pair = await pairOf(t, old, current);
       await assert.rejects(pair.run('CREATE PROCEDURE p() DO MD5(1)'), /it calls MD5\(\)/);
     },

@@ -7,7 +7,10 @@ import type { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 
-/** ALTER EVENT makes the current user the definer, but the logged SQL does not name that user. */
+/**
+ * Whether the statement is an ALTER EVENT that makes the current user the definer without naming
+ * that user in the logged SQL.
+ */
 export const hasImplicitDefiner = ({ head }: Ddl): boolean =>
   /^ALTER (?:EVENT|DEFINER = CURRENT_USER )/.test(wordsOf(head));
 
@@ -24,14 +27,14 @@ function definingUser(ddl: Ddl): string | undefined {
 /** Whether the user name belongs to a cluster account that is not part of this migration. */
 async function isForeign(cluster: MigrationSession, user: string): Promise<boolean> {
   if (INTERNAL.test(user)) return true;
-  // The ledger is created before the cursor and removed after it, so it exists while a migration
-  // applies DDL.
+  // Read the list of migrated accounts. A migration stores it before replication starts and removes
+  // it afterward, so it exists whenever DDL is applied.
   const ledger = (await ACCESS.read(cluster))?.value;
   if (ledger === undefined || user === 'root' || ledger.users.includes(user)) return false;
   const accounts = await cluster.query(`SELECT User FROM mysql.user WHERE User = ${literal(user)}`);
   if (accounts.length === 0) return false;
-  // Allow a definer that the copy already uses: it may be a placeholder account from an earlier
-  // migration.
+  // Allow a definer that objects in the migrated databases already use: it may be a locked
+  // placeholder account from an earlier migration.
   const definers = await cluster.query<{ name: string }>(definersIn(ledger.databases));
   return !definers.some(({ name }) => parseName(name).user === user);
 }

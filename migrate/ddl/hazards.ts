@@ -18,7 +18,10 @@ export interface StoredColumn {
   readonly keyKind: string;
 }
 
-/** The target's columns before the statement. Empty if there is no such table. */
+/**
+ * Reads the current columns of the table that the DDL statement will change. Empty if there is no
+ * such table.
+ */
 export const storedColumns = (
   session: MigrationSession,
   { target }: Ddl,

@@ -25,14 +25,15 @@ const NEW_KEYWORDS = new Set([...RESERVED, 'MANUAL', 'PARALLEL']);
 
 /** Server-specific table options, each with a replacement that works on every server. */
 const TABLE_OPTIONS: readonly (readonly [RegExp, string])[] = [
-  // If another engine is named, the origin substituted InnoDB. Otherwise the statement would have
-  // been rejected earlier.
+  // Forcing InnoDB is safe: hazards.ts rejects non-InnoDB tables, so if another engine is named
+  // here, the origin server substituted InnoDB for it.
   [/^ENGINE (?:= )?\S+/, 'ENGINE = InnoDB'],
   [/^(?:TABLESPACE|(?:DATA|INDEX) DIRECTORY) (?:= )?\S+/, 'ENGINE = InnoDB'],
-  // Whether INSTANT is possible depends on the MySQL version and the table's history.
+  // Let the server choose the algorithm, because whether INSTANT is possible depends on the MySQL
+  // version and the table's history.
   [/^ALGORITHM (?:= )?INSTANT/, 'ALGORITHM = DEFAULT'],
-  // MySQL appends this to a logged CREATE TABLE … SELECT. The transaction that it starts could not
-  // update the cursor.
+  // MySQL appends START TRANSACTION to a logged CREATE TABLE … SELECT. Remove it, because such a
+  // transaction cannot also update the stored replication position.
   [/^START TRANSACTION/, ''],
 ];
 
@@ -62,7 +63,11 @@ function optionEdits({ tail }: Ddl): readonly Edit[] {
     );
 }
 
-/** MySQL 8 ignores REFERENCES in a column's definition, and MySQL 9 creates a foreign key. */
+/**
+ * Makes REFERENCES in a column definition act the same on every version. MySQL 8 ignores it, so it
+ * is removed from that version's DDL. MySQL 9 enforces it, so there it becomes an explicit FOREIGN
+ * KEY.
+ */
 function referenceEdits(ddl: Ddl): readonly Edit[] {
   return columnsOf(ddl).flatMap(({ name, definition }) => {
     const at = findWords(definition, 'REFERENCES');
@@ -106,8 +111,8 @@ export function rewritten(ddl: Ddl): string {
   const { statement } = ddl;
   const sql = edited(statement.sql, editsOf(ddl));
   if (/^(?:CREATE|ALTER) EVENT$/.test(ddl.action)) return disabledEvent(sql, statement.quoting);
-  // Do not quote words in stored programs: their text is their definition, and must match on both
-  // sides.
+  // Newly reserved words are quoted below, but not in stored programs, whose text must stay
+  // identical on both servers.
   if (!/(?:DATABASE|TABLE|INDEX|VIEW)$/.test(ddl.action)) return sql;
   const names = [...tokenize(sql, statement.quoting)].filter(({ word }) => NEW_KEYWORDS.has(word));
   return edited(

@@ -8,7 +8,8 @@ import type { Quoting } from '../../common/sql/spans.ts';
  */
 export function disabledEvent(sql: string, quoting: Quoting): string {
   const all = [...tokenize(sql, quoting)];
-  // None of the keywords below is reserved, so each could also be a name.
+  // Filter out names first, because ENABLE, DISABLE, COMMENT and DO are not reserved words, and
+  // could be the name of an event or account.
   let isName = false;
   const tokens = all.filter(({ word, depth }) => {
     const isKeyword = depth === 0 && !isName;
@@ -17,7 +18,8 @@ export function disabledEvent(sql: string, quoting: Quoting): string {
   });
   const at = tokens.findIndex(({ word }) => /^(?:ENABLE|DISABLE|COMMENT|DO)$/.test(word));
   const next = tokens[at];
-  // An ALTER EVENT without a status clause leaves the event disabled.
+  // An ALTER EVENT without a status clause needs no rewrite, since the event is already disabled on
+  // the destination.
   if (next === undefined) return sql;
   const hasStatus = next.word.endsWith('ABLE');
   const length = findWords(tokens.slice(at), 'DISABLE ON') === 0 ? 3 : Number(hasStatus);

@@ -48,8 +48,9 @@ function settleComments(sql: string, quoting: Quoting, version: number): string 
 }
 
 /**
- * For CREATE TABLE with a SELECT, with a generated key, or LIKE a temporary table, MySQL logs the
- * result of SHOW CREATE TABLE. That is in UTF-8, but is labeled with the client's character set.
+ * Corrects the character set of a server-generated CREATE TABLE. For a table created with SELECT,
+ * with a generated key, or LIKE a temporary table, MySQL logs the output of SHOW CREATE TABLE in
+ * UTF-8, but labels it with the client's character set.
  */
 function withTrueCharacterSet(query: QueryEvent): QueryEvent {
   const { sql, variables, isThreadSpecific } = query;
@@ -120,8 +121,8 @@ export class Statement extends TokenCursor {
   }
 
   /**
-   * Throws Broken. The quoted SQL ends before its first string literal, which may be a password or
-   * personal data.
+   * Stops the migration with an error that quotes this statement. The quote ends before the first
+   * string literal, which may be a password or personal data.
    */
   refuse(reason: string): never {
     const sql = this.query.sql.replace(LOGGED_MODIFIERS, '');

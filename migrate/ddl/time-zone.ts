@@ -36,7 +36,8 @@ function needsRules(ddl: Ddl, stored: readonly StoredColumn[]): boolean {
   return columnsOf(ddl).some(({ name, isNew, definition }) => {
     const type = timestampType(wordsOf(definition));
     const before = stored.find((column) => column.name === statement.nameOf(name).toLowerCase());
-    // Even a change of the precision converts each value to local time and back.
+    // Any change to or from a TIMESTAMP type needs the time zone rules. Even a change of precision
+    // converts each value to local time and back.
     if (!isNew && type !== timestampType(before?.type ?? '')) return true;
     return type !== undefined && definition.some(isDate);
   });

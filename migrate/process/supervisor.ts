@@ -10,7 +10,10 @@ const POLL_MS = 500;
  */
 const STALE_MS = 10_000;
 
-/** Undefined without a migration; null while its follower has no recent report. */
+/**
+ * A migration's latest status. Undefined if there is no migration; null if its replication process
+ * (the follower) has not reported recently.
+ */
 export type Report = MigrationStatus | null | undefined;
 
 interface Platform {
@@ -21,8 +24,8 @@ interface Platform {
 }
 
 /**
- * Runs a follower while a migration is assigned, and caches its status so that callers never wait
- * for the follower.
+ * Runs the follower, the process that copies and replicates a migration's data, while a migration
+ * exists. Caches its status, so that callers never wait for it.
  */
 export class FollowerSupervisor {
   readonly #store: Store<Logins>;
@@ -68,7 +71,10 @@ export class FollowerSupervisor {
     return isDeepStrictEqual(last.assignment, assignment) ? last.report : null;
   }
 
-  /** Reads the assignment, falling back to the last known one if the store is unreadable. */
+  /**
+   * Reads the current migration's ID, shard and source login, falling back to the last known values
+   * if the store is unreadable.
+   */
   async #read(onError: (error: Error) => void): Promise<Assignment | undefined> {
     await this.#store.read().then(({ value }) => (this.#assignment = value.assignment), onError);
     return this.#assignment;

@@ -41,7 +41,8 @@ export async function beginBetweenCommits(
 ): Promise<MigrationPosition | undefined> {
   for (let attempt = 0; attempt < 40; attempt += 1) {
     const position = await currentPosition(reader);
-    // A file offset advances before a commit is visible, and a GTID set afterward.
+    // A file offset advances before a commit becomes visible, so check for running commits before
+    // starting the snapshot. A GTID set advances afterward, so check after starting it.
     if (position.kind === 'file' && (await isCommitting(reader, position))) continue;
     await reader.query(BEGIN);
     if (position.kind === 'gtid' && (await isCommitting(reader, position))) continue;
@@ -74,7 +75,7 @@ export async function beginUnderLock(
   using locker = await MigrationSession.open(reader.server, signal);
   await locker.query(SHOW_ALL_COLUMNS);
   const locked = new Set((await tablesOf(locker, databases)).map(({ path }) => path));
-  // The server releases the locks even if this process freezes.
+  // The short wait_timeout makes the server release the table locks even if this process freezes.
   await locker.query('SET lock_wait_timeout = 1, wait_timeout = 2');
   if (locked.size > 0) {
     const locking = locker
@@ -102,7 +103,7 @@ export async function beginUnderLock(
   if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
   const position = await currentPosition(reader);
   if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
-  // This also unlocks the tables.
+  // Start the second snapshot. START TRANSACTION also releases this session's table locks.
   await locker.query(BEGIN);
   const later = await definitionsOf(locker, databases);
   const isExact =

@@ -9,8 +9,8 @@ import { BEGIN, beginBetweenCommits, beginUnderLock, SHOW_ALL_COLUMNS } from './
 import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
 
 /**
- * The lock mode of each attempt. Lock-free attempts come first, because locks delay the application
- * and can make it a deadlock victim.
+ * The LOCK TABLES mode for each attempt to start a snapshot; undefined means no locks. Lock-free
+ * attempts come first, because locks delay the application and can make it a deadlock victim.
  */
 const ATTEMPTS = [
   ...Array.from({ length: 10 }, () => undefined),
@@ -19,12 +19,15 @@ const ATTEMPTS = [
   'WRITE',
 ] as const;
 
-/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
+/**
+ * MySQL errors that mean DDL has dropped or changed a table since the snapshot: ER_BAD_DB_ERROR,
+ * ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED.
+ */
 const CHANGED = new Set([1049, 1146, 1412]);
 
 /**
- * Finds queries stalled on a metadata lock. The snapshot may delay DDL, but not the application
- * queries that queue behind that DDL.
+ * Finds non-DDL queries stalled on a metadata lock. It is acceptable for the snapshot to block DDL,
+ * but it is aborted if application queries queue behind that DDL.
  */
 const STALLED = `SELECT LEFT(INFO, 2000) AS statement FROM information_schema.PROCESSLIST
   WHERE STATE = 'Waiting for table metadata lock' AND TIME >= 3

@@ -50,8 +50,8 @@ export const columnsOf = (session: MigrationSession, table: Table): Promise<read
 export type TableIds = (table: Table) => string | undefined;
 
 /**
- * Names that differ only in special characters share a key. At worst, this causes an unnecessary
- * retry.
+ * Builds a table's lookup key, masking the special characters that InnoDB encodes in its names. Two
+ * tables can then share a key, which at worst causes an unnecessary retry.
  */
 const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase();
 
@@ -75,7 +75,10 @@ export async function tableIds(session: MigrationSession): Promise<TableIds> {
 
 const GROUP = { tables: 50, bytes: 8 * 2 ** 20 };
 
-/** Groups small tables, because {@link tableIds} scans the whole data dictionary. */
+/**
+ * Splits the tables into groups that share one {@link tableIds} call, which is slow because it
+ * scans the whole data dictionary.
+ */
 export function* groupsOf(tables: readonly Table[]): Generator<readonly Table[]> {
   let group: Table[] = [];
   for (const table of tables) {

@@ -21,7 +21,7 @@ const jsonTypes = (name: string): string => `(SELECT GROUP_CONCAT(CASE JSON_TYPE
 export function exactValue({ name, type }: Column): readonly string[] {
   const column = `t.${quoted(name)}`;
   switch (type) {
-    // MySQL prints only six digits of a FLOAT.
+    // Multiply to get a DOUBLE, because MySQL prints only six digits of a FLOAT.
     case 'float':
     case 'double':
       return [`${column} * 1e0`];

@@ -63,7 +63,10 @@ export class Assembler {
     this.#filter = new RowFilter(scope.databases);
   }
 
-  /** @returns the part that this event completes */
+  /**
+   * Adds the next binary log event.
+   * @returns the transaction, or piece of a large one, that this event completes, if any
+   */
   add(event: Buffer): Part | undefined {
     this.#bytes += event.length;
     this.#take(event);

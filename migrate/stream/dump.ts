@@ -32,8 +32,9 @@ const ER_SOURCE_FATAL_ERROR_READING_BINLOG = 1236;
 const CRC32 = 1;
 
 /**
- * MySQL before 8.0.26 supports only the `slave` and `master` names. The write timeout is long
- * because the stream is not read during long DDL.
+ * Prepares a session for streaming the binary log. Variables are also set under their `slave` and
+ * `master` names for MySQL before 8.0.26. The write timeout is long because the stream is not read
+ * while long DDL is replayed.
  */
 const SETUP = `SET @replica_uuid = UUID(), @slave_uuid = UUID(),
   @source_binlog_checksum = 'CRC32', @master_binlog_checksum = 'CRC32',

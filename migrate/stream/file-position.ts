@@ -22,7 +22,8 @@ export function positionAfter(position: FilePosition, event: Buffer): FilePositi
       throw new Broken(`The binary log of the source was reset: ${file} is now another file.`);
     return { ...position, existedAt: createdAt };
   }
-  // An event has only the lower 32 bits of its offset.
+  // An event header has only the lower 32 bits of its end offset, so add the difference modulo 2^32
+  // to support files over 4 GiB.
   return isHeartbeat(event)
     ? position
     : { ...position, offset: offset + ((endOf(event) - offset) >>> 0) };

@@ -35,8 +35,8 @@ export async function* stream(
 ): AsyncGenerator<StreamedPart> {
   using reader = await MigrationSession.open(origin, signal);
   using witness = await MigrationSession.open(origin, signal);
-  // Heartbeats do not mean idle yet: the server also sends them while searching for the first
-  // transaction.
+  // Until the first pending transaction arrives, do not treat heartbeats as "caught up": the server
+  // also sends them while it searches its log for that transaction.
   let isSearching =
     !hasReached(from, await checkHistory(reader, from, signal)) && from.kind === 'gtid';
   const lowerCaseNames = (await reader.value('SELECT @@lower_case_table_names')) !== '0';
@@ -49,7 +49,8 @@ export async function* stream(
     end &&= positionAfter(end, event);
     const part = assembler.add(event);
     if (part === undefined || format === undefined) continue;
-    // No wait is needed without GTIDs: only this one server can be followed, and it commits
+    // With GTIDs, wait until the transaction is committed, since a failover could still undo it.
+    // Without GTIDs, a migration cannot continue after a failover anyway, and the server commits
     // everything in its log.
     if (from.kind === 'gtid' && part.transaction && !holds(committed, part.transaction))
       committed = await untilCommitted(witness, part.transaction);
@@ -68,7 +69,8 @@ async function untilCommitted(origin: MigrationSession, transaction: GtidEvent):
   const gtid = gtidOf(transaction);
   await origin.query(`DO WAIT_FOR_EXECUTED_GTID_SET(${literal(gtid)}, ${COMMIT_TIMEOUT_SECONDS})`);
   const executed = parseGtidSet((await origin.value('SELECT @@global.gtid_executed')) ?? '');
-  // Skip this check for a source, which may be a read-only replica.
+  // Check that the cluster's primary has not been demoted meanwhile. An external source is not
+  // checked, because it may be a read-only replica.
   if (kind === 'cluster') await origin.confirm();
   if (holds(executed, transaction)) return executed;
   throw new Unavailable(`The commit of ${gtid} on the ${kind} is waiting for an acknowledgment`);

@@ -15,9 +15,10 @@ async function cursorOf(session: MigrationSession): Promise<Sequenced<Cursor>> {
 }
 
 /**
- * Starts both snapshots at the same position, with the follower paused there.
- * @returns the definitions that differ. They are compared during the pause, because comparing views
- * needs the tables as of that position
+ * Starts snapshots of the source and the cluster at the same replication position, by pausing
+ * replication there.
+ * @returns the objects whose definitions differ. They are compared during the pause, because
+ * comparing views needs the tables as of that position
  */
 export async function align(
   origin: Snapshot,
@@ -29,14 +30,14 @@ export async function align(
   // Let the follower catch up first. A long-lived snapshot delays the origin's InnoDB purge, and is
   // more exposed to DDL.
   await untilApplied(session, await currentPosition(origin.reader), signal);
-  // `stopAt` applies only while the verify lock is held. The timeout releases the lock if this
-  // process freezes.
+  // Replication stays paused only while this session holds VERIFY_LOCK. The short wait_timeout
+  // releases that lock if this process freezes.
   await session.query('SET wait_timeout = 30');
   if ((await session.value(`SELECT GET_LOCK(${VERIFY_LOCK}, 10)`)) !== '1')
     throw new Unavailable('Another verification is starting');
 
-  // Hold the apply lock, so that the follower cannot pass the snapshot's position before it is
-  // stored.
+  // Block replication until the snapshot's position is stored in `stopAt`, so that it cannot run
+  // past that position.
   const stopAt = await withApplyLock(session, async () => {
     const cursor = await cursorOf(session);
     const position = await origin.beginAtPosition(databases);

@@ -24,8 +24,8 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
   using destination = await MigrationSession.open(direction.destination, signal);
   const lastDdl = await lastDdlOn(destination);
   const isForward = origin.server.kind === 'source';
-  // Skip these checks on the way back, which copies no schema, and where the source still has its
-  // other databases.
+  // These checks apply only from the source to the cluster. Replicating back copies no schema, and
+  // the source still has the databases that were not migrated.
   const forward = isForward ? [lossyDefaults, lossyLabels, references, idleEvents] : [];
   for (const inspect of [generatedValues, ...forward])
     refuse(await inspect({ source: origin, databases }));
@@ -35,9 +35,9 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
 }
 
 /**
- * Fails if DDL has run since the verification. Call this while the origin is fenced, once the
- * destination has caught up. It reads one row, whereas the write pause for another {@link recheck}
- * would grow with the number of tables.
+ * Fails if DDL was replicated since the verification. Call this during a cutover, once writes are
+ * stopped and the destination has caught up. It reads one row, whereas repeating {@link recheck}
+ * would pause writes for longer the more tables there are.
  * @throws Refused
  */
 export async function refuseDdlSince(

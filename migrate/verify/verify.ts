@@ -25,15 +25,22 @@ interface Verification extends Comparison {
 
 const ROUNDS = 10;
 
-/** Compares both sides while the origin is in use and the follower runs. */
+/**
+ * Compares the schema and rows of the source and the cluster while applications write and
+ * replication runs.
+ */
 export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
   await refusePrepared(direction, options.signal);
   const comparison = await compare(direction, options);
-  // Recheck last, because DDL may run during the comparison.
+  // Repeat the schema compatibility checks after the comparison, so that they cover DDL that ran
+  // during it.
   return { ...comparison, lastDdl: await recheck(direction, options.signal) };
 }
 
-/** Tables that DDL changes before they are read are compared in another round, with new snapshots. */
+/**
+ * Compares all definitions and rows. A table that DDL changes before it is read is compared in
+ * another round, with new snapshots.
+ */
 async function compare(direction: Direction, options: VerifyOptions): Promise<Comparison> {
   const { databases } = direction;
   const { signal, report } = options;

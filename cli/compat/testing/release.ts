@@ -83,7 +83,7 @@ export async function openWorkspace(t: TestContext) {
     if (hasExited()) assert.fail(JSON.stringify(await ended));
   }
 
-  /** Sends a POST whose idempotency key is the address. */
+  /** Creates a property through the API, with its street address as the idempotency key. */
   async function post(address: string) {
     const response = await fetch(`${url}/api/property`, {
       method: 'POST',
@@ -147,7 +147,7 @@ interface Archiving {
   readonly env: Readonly<Record<string, string>>;
   /** The CLI of the running release. */
   readonly main: string;
-  /** Commits a transaction before each poll, which triggers another upload. */
+  /** Commits a transaction before each poll, which triggers another binary log upload. */
   readonly write?: () => Promise<unknown>;
 }
 
@@ -169,8 +169,8 @@ export async function archived(
     };
     return Date.parse(backup.restorableUntil) > at;
   };
-  // An upload can contain a write but carry an earlier timestamp. Without another write, the next
-  // upload comes a minute later.
+  // The timeout is long because a binary log upload can contain the write but carry an earlier
+  // timestamp. Without another write, the next upload comes a minute later.
   await waitFor('the last write to be archived', isArchived, 150_000, 500);
   return status;
 }

@@ -34,7 +34,10 @@ const ACCOUNTS = `CREATE USER mover IDENTIFIED BY 'pw', app@localhost IDENTIFIED
 
 const WRITE = 'INSERT INTO my_shop.t VALUES ()';
 const LOCKED = { errno: 3118 };
-/** The error of a killed session depends on when the driver notices that its socket is closed. */
+/**
+ * Matches any error of a killed session. Which one occurs depends on when the driver notices that
+ * its socket is closed.
+ */
 const DISCONNECTED = /closed state|Connection lost|ECONNRESET|EPIPE/;
 
 /** A server's application port, and a function that runs SQL on it as root. */
@@ -216,8 +219,8 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
 };
 
 /**
- * Migrates the accounts of `my_shop` to the cluster and back, using only the grants that the check
- * prints.
+ * Migrates the accounts of `my_shop` to the cluster and back. The migration's login on the source
+ * has only the grants that `migrate check` prints.
  */
 export async function testRoundTrip(
   t: TestContext,

@@ -14,7 +14,10 @@ const ACCOUNT = `CREATE USER IF NOT EXISTS applier;
   GRANT REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO applier;
   GRANT ALL ON app.* TO applier; GRANT ALL ON holdfast_follow.* TO applier`;
 
-/** Gives both servers a new database `app`, and the destination a cursor. */
+/**
+ * Prepares two servers for a replication test: creates the database `app` on both, and stores the
+ * origin's current position on the destination.
+ */
 export async function link(origin: PlainServer, destination: PlainServer, schema = 'DO 0') {
   const end = new AbortController();
   const { signal } = end;

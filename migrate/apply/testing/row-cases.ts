@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import type { PlainServer } from '../../../proof/harness/stock-server.ts';
 import { link } from './link.ts';
 
-/** A table with the numbers from 1 to `count` in the column `i`. */
+/** Returns an SQL table expression with the numbers from 1 to `count` in the column `i`. */
 export const numbers = (count: number): string =>
   `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`;
 
@@ -59,7 +59,10 @@ const CASES: Readonly<Record<string, { readonly schema?: string; readonly sql: s
   },
 };
 
-/** Subtests that every pair of servers must pass. */
+/**
+ * Runs subtests that replicate various row changes from `origin` to `destination`, and compare the
+ * results.
+ */
 export async function rowCases(
   t: TestContext,
   origin: PlainServer,

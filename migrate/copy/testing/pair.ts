@@ -6,7 +6,10 @@ import { MIGRATION } from '../../state.ts';
 import { verify } from '../../verify/verify.ts';
 import { copy } from '../copy.ts';
 
-/** A migration of a new database `shop` between two plain servers. */
+/**
+ * Test fixture: creates the database `shop` on `source`, and returns helpers that copy it to
+ * `cluster` and verify the copy.
+ */
 export async function migration(source: PlainServer, cluster: PlainServer, seed: string) {
   const stop = new AbortController();
   const { signal } = stop;

@@ -5,6 +5,6 @@ export const APPLY = "GET_LOCK('holdfast.follow'";
 export const DECISION = Buffer.from('"opening"').toString('hex');
 export const UNLOCK = 'ACCOUNT UNLOCK';
 
-// The results of `Rig.step`.
+// Patterns for the messages that `Rig.step` returns after a successful and an aborted cutover.
 export const PROMOTED = /^The cluster accepts writes/;
 export const ABORTED = /^failed: The cutover was aborted/;

@@ -25,7 +25,10 @@ import { Link } from './link.ts';
 
 /** Disables TLS, so that a Link proxy can match statement text. */
 export const NO_TLS = '--tls-version=';
-/** MySQL errors on a closed side: access denied (three codes), account locked, read-only schema. */
+/**
+ * MySQL errors that mean the application cannot write to a server: access denied (three codes),
+ * account locked, read-only schema.
+ */
 const CLOSED = new Set([1044, 1045, 1142, 3118, 3989]);
 const log = debuglog('migrate');
 
@@ -53,8 +56,9 @@ const clusterBehind = (link: Link): Server =>
   }));
 
 /**
- * A migration of the databases `NAME_a` and `NAME_b`. The reconciler and the follower run in this
- * process, and reach the servers through links.
+ * Test fixture for a migration of the databases `NAME_a` and `NAME_b`. The reconciler and
+ * replication run in this process, and reach the servers through TCP proxies (Link) that tests can
+ * pause or cut.
  */
 export class Rig implements AsyncDisposable {
   readonly #directory = temporaryDirectory('holdfast-rig-');
@@ -153,8 +157,8 @@ export class Rig implements AsyncDisposable {
   }
 
   /**
-   * Lists the side of each database that the application can write to. `source source` means that
-   * both are writable only on the source.
+   * Returns, for each of the two test databases, the servers on which the application can write to
+   * it. `source source` means that both are writable only on the source.
    */
   async writable(): Promise<string> {
     const open: string[] = [];

@@ -1,6 +1,7 @@
 /*
- * Each case runs in one session, whose default database is the empty `app`. `shop` is selected too,
- * and `other` is not. A statement that only some versions accept is in a version comment.
+ * SQL scripts for the DDL replication tests. Each runs in one session, whose default database is
+ * the empty `app`. `app` and `shop` are migrated, and `other` is not. A statement that only some
+ * versions accept is in a version comment.
  */
 
 const T = 'CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 10), (2, 20)';

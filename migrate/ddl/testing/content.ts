@@ -33,7 +33,10 @@ const CATALOG = {
   ],
 };
 
-/** A database's definitions and rows as sorted lines. It shares no code with the verifier. */
+/**
+ * Returns a database's definitions and rows as sorted lines, so that tests can compare two servers
+ * without relying on the code of `migrate verify`.
+ */
 export async function contentOf(root: Connection, database: string): Promise<readonly string[]> {
   const select = async (sql: string): Promise<string[][]> =>
     (await root.query({ sql, rowsAsArray: true, dateStrings: true }))[0] as string[][];

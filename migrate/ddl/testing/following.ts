@@ -5,7 +5,9 @@ import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';
 import { MigrationSession } from '../../session.ts';
 
-/** Sets the cursor to the end of the origin's log, without a copy. */
+/**
+ * Makes replication start at the current end of the origin's binary log, skipping the initial copy.
+ */
 export async function followFromNow(
   { origin, destination }: Direction,
   signal: AbortSignal,
