@@ -40,7 +40,7 @@ function archiveWithBinlog(...others: readonly string[]): Archive {
   return archive;
 }
 
-test('covers the starting GTID set and the received transactions, also after reopening', () => {
+test("the archive's GTID set covers the transactions from before archiving began and those received since, even after the archive is reopened", () => {
   assert.equal(covered(archiveWithBinlog()), `${UUID}:1-39`);
   const again = Archive.open(directory, '9.7.4');
   assert.equal(covered(again), `${UUID}:1-39`);
@@ -49,13 +49,13 @@ test('covers the starting GTID set and the received transactions, also after reo
   assert.deepEqual(binlogs(), ['000001-mysql-1-binlog.000001', '000002-mysql-2-binlog.000001']);
 });
 
-test('does not count transactions that a power failure truncated from the last binlog', () => {
+test("the archive's GTID set excludes transactions that a power failure truncated from the last binlog", () => {
   archiveWithBinlog();
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1500);
   assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-38`);
 });
 
-test('discards the binlogs that follow one that a power failure truncated', () => {
+test('if a power failure has truncated a binlog, the archive discards all later binlogs', () => {
   archiveWithBinlog('mysql-2');
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1500);
   const again = Archive.open(directory, '9.7.4');
@@ -63,7 +63,7 @@ test('discards the binlogs that follow one that a power failure truncated', () =
   assert.equal(covered(again), `${UUID}:1-38`);
 });
 
-test('when a binlog has lost whole transactions, reopening ends the restorable range there', () => {
+test("if a binlog has lost its last transactions, the archive's restorable period ends at the last transaction left in that binlog", () => {
   const archive = archiveWithBinlog('mysql-2');
   archive.wasComplete(Date.parse('2100-01-01'));
   archive.save();
@@ -74,7 +74,10 @@ test('when a binlog has lost whole transactions, reopening ends the restorable r
   assert.equal(section?.until, section?.files[0]?.to);
 });
 
-/** Makes transaction 39 originate on the member that sent the binlog, as after its promotion. */
+/**
+ * Makes transaction 39 look as if it was streamed directly from the primary that wrote it, by
+ * giving the transaction the server ID of the member that sent the binlog.
+ */
 function promoteSender(): void {
   const bytes = readFileSync(BINLOG);
   bytes.writeUInt32LE(bytes.readUInt32LE(4 + 5), 1161 + 5);
@@ -82,7 +85,7 @@ function promoteSender(): void {
 }
 
 for (const isRestarted of [false, true]) {
-  test(`archives a transaction only from a member other than its origin; restart: ${isRestarted}`, () => {
+  test(`the archive drops a transaction streamed from the primary that wrote it, and accepts the same transaction from a replica (archive reopened: ${isRestarted})`, () => {
     const first = Archive.open(directory, '9.7.4');
     first.begin(parseGtidSet(`${UUID}:1-18:20-37`));
     receive(first, 'mysql-1');
@@ -104,7 +107,7 @@ for (const isRestarted of [false, true]) {
   });
 }
 
-test('keeps a transaction that an earlier release archived directly from its origin', () => {
+test('the archive keeps a transaction that an earlier holdfast release archived from the primary instead of a replica', () => {
   archiveWithBinlog();
   promoteSender();
   assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-39`);
@@ -116,7 +119,7 @@ test('saves the catalog as soon as archiving restarts after a gap in the binlogs
   assert.equal(Archive.open(directory, '9.7.4').catalog.sections.length, 2);
 });
 
-test('a period without writes stays restorable when a gap in the binlogs follows it', () => {
+test('a period without writes stays restorable even if the binlogs have a gap right after that period', () => {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-5`));
   archive.wasComplete(9);
@@ -127,7 +130,7 @@ test('a period without writes stays restorable when a gap in the binlogs follows
   assert.deepEqual(rangesOf(archive.catalog), [{ from: 1, to: 9 }]);
 });
 
-test('does not retain a binlog for transactions that a failover discarded', () => {
+test('a binlog expires if the backups contain all of its transactions except those that a failover discarded', () => {
   const archive = archiveWithBinlog('mysql-2');
   archive.note({ epoch: 2, undone: `${UUID}:39` });
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-38` };
@@ -156,7 +159,7 @@ test('records a gap in the catalog where an archived binlog was deleted external
   assert.equal(covered(archive), `${UUID}:1-39`);
 });
 
-test('hasHole is true for transactions missing between archived ones, but not after them', () => {
+test('hasHole is true if transactions are missing between archived transactions, and false if only newer ones are missing', () => {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18`));
   receive(archive, 'mysql-1');
@@ -166,7 +169,7 @@ test('hasHole is true for transactions missing between archived ones, but not af
   assert.equal(archive.hasHole(parseGtidSet(`${UUID}:1-50`)), true);
 });
 
-test('expires binlogs that every daily backup contains, except the one being written', () => {
+test('an archived binlog is deleted once all its transactions are in every daily backup, unless the binlog is still being written', () => {
   const archive = archiveWithBinlog('mysql-2');
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3 };
   archive.setCopies([{ ...copy, executed: `${UUID}:1-38` }]);
@@ -190,7 +193,7 @@ function receiveBacklog(): string {
   return path;
 }
 
-test('parses a large backlog of binlog data in slices', async () => {
+test('the archive parses a large amount of unread binlog data in chunks', async () => {
   const archive = archiveWithBinlog();
   receiveBacklog();
   archive.look();
@@ -200,7 +203,7 @@ test('parses a large backlog of binlog data in slices', async () => {
   assert.equal(archive.catalog.sections[0]?.files[0]?.bytes, 6_711_832);
 });
 
-test('after a restart, parses the backlog in slices and truncates it where it is corrupt', async () => {
+test('after a restart, the archive parses unread binlog data in chunks, and truncates the binlog where corrupt data begins', async () => {
   const archive = archiveWithBinlog();
   appendFileSync(receiveBacklog(), Buffer.alloc(500));
   receive(archive, 'mysql-2');

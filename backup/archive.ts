@@ -63,9 +63,8 @@ interface Growing {
 
 /**
  * A directory of one cluster's binlogs, in the order in which they were received.
- *
- * The archive accepts a transaction only from a member that has applied it as a replica, never from
- * the member where it originated: MySQL can log a transaction that no applier can execute.
+ * A primary can log a transaction that fails when replayed, which would break a restore. So the
+ * archive accepts a transaction only from a replica, which has already replayed it successfully.
  */
 export class Archive {
   readonly directory: string;
@@ -78,14 +77,15 @@ export class Archive {
   #unsure: readonly string[];
   #isBehind = false;
   /**
-   * The transactions that were already in the catalog when it was opened. They stay archived even
-   * if they were streamed from their originating member, which releases up to 0.3.0 allowed.
+   * The transactions that were already in the catalog when the archive was opened. They are exempt
+   * from the rule that a transaction must come from a replica, because releases up to 0.3.0 had no
+   * such rule.
    */
   readonly #inherited: GtidSet;
   /**
-   * A transaction that was streamed from the member where it originated. The archive accepts only
-   * transactions that a replica has applied, so parsing stops here until {@link cutAtOwn} removes
-   * it.
+   * A transaction that was streamed from its originating member. The archive accepts only
+   * transactions that a replica has applied, so parsing pauses until {@link cutAtOwn} removes this
+   * transaction.
    */
   #own: { readonly name: string; readonly transaction: Transaction } | undefined;
 
@@ -109,8 +109,9 @@ export class Archive {
   }
 
   /**
-   * Returns the files that are old enough for their catalog entries to be trusted after a power
-   * failure. The others are parsed again, and truncated where they are corrupt.
+   * Returns the binlog files that are old enough to be safely on disk, even if the machine has lost
+   * power since. The catalog's entries for these files can be trusted. Newer files are parsed
+   * again, and truncated at any corruption.
    */
   #certain(files: readonly BinlogFile[]): readonly BinlogFile[] {
     const paths = files.map(({ name }) => this.#pathOf(name));
@@ -172,9 +173,9 @@ export class Archive {
   }
 
   /**
-   * Whether transactions are missing from the middle of the archive. If they were streamed now,
-   * they would be stored out of order.
-   * @param executed a member's `gtid_executed`
+   * Whether the archive lacks one of a member's transactions, but has a later one. Streaming the
+   * missing transaction now would store it out of order.
+   * @param executed the member's `gtid_executed`
    */
   hasHole(executed: GtidSet): boolean {
     const { covered } = this;
@@ -197,7 +198,8 @@ export class Archive {
     this.#catalog = { ...this.#catalog, sections: [...sections, section] };
     this.#covered = new GtidTally(before);
     this.#growing = undefined;
-    // Save now: if this process were killed, its successor would add new files to the old section.
+    // Save the new section to the catalog file now. If this process crashed before saving, the next
+    // backup process would add new binlogs to the previous section.
     this.save();
   }
 
@@ -231,7 +233,7 @@ export class Archive {
   }
 
   /**
-   * Parses one slice of the binlog data received since the last call, and updates the catalog.
+   * Parses newly received binlog data, about SLICE_BYTES per call, and updates the catalog.
    * @returns whether there was new data
    * @throws Error if a file that this process received is corrupt
    */
@@ -258,8 +260,9 @@ export class Archive {
         budget = this.#growing?.reader.hasMore ? 0 : budget - (file.bytes - known);
         [isNew, this.#isBehind] = [true, budget <= 0];
       }
-      // All files are checked for corruption now. Clear the list of unchecked files explicitly,
-      // because empty and deleted files are never parsed and would stay in it.
+      // Once parsing has caught up, every file has been checked for corruption. Clear the list of
+      // unchecked files explicitly, because empty and deleted files are never parsed and would stay
+      // on the list.
       if (!this.#isBehind) this.#unsure = [];
     } finally {
       this.#noteSection({ files: [...files.values()] });
@@ -318,7 +321,7 @@ export class Archive {
   #recover({ name, reader: { whole } }: Growing, size: number): number {
     this.#unsure = this.#unsure.slice(this.#unsure.indexOf(name) + 1);
     if (whole >= size) return size;
-    // Later files would follow a gap, so discard them too.
+    // Also discard the later binlog files, because the truncation leaves a gap before them.
     for (const later of this.#unsure) this.#expire(later);
     this.#unsure = [];
     truncateSync(this.#pathOf(name), whole);
@@ -327,8 +330,8 @@ export class Archive {
   }
 
   /**
-   * Resets the end of the restorable range after cataloged transactions were lost. The next {@link
-   * look} recomputes it from the remaining transactions.
+   * Resets the latest restorable time, after transactions listed in the catalog were lost. The next
+   * call of {@link look} recomputes that time from the remaining transactions.
    */
   #noteLoss(): void {
     this.#noteSection({ until: 0 });
@@ -340,9 +343,10 @@ export class Archive {
   }
 
   /**
-   * Truncates the archive before the first transaction that originated on the sending member. The
-   * stream must have ended.
-   * @returns that transaction, which must be streamed from another member
+   * Truncates the archive before the first transaction that the sending member wrote as a primary.
+   * The archive accepts a transaction only from a member that applied it as a replica. Call this
+   * method only after the binlog stream has ended.
+   * @returns that transaction, which must be streamed again from another member
    */
   cutAtOwn(): Transaction | undefined {
     if (this.#own === undefined) return undefined;
@@ -393,14 +397,15 @@ export class Archive {
   /** Replaces the list of full backups, and expires the binlogs that no daily backup needs. */
   setCopies(copies: readonly Copy[]): void {
     const [first] = dailyOf(copies);
-    // Count the transactions that a failover discarded as backed up, so that their binlogs can
-    // expire.
+    // A binlog expires once the oldest daily backup contains all of the binlog's transactions.
+    // Transactions that a failover discarded will never be in a new backup, so count them as
+    // contained.
     const undone = parseGtidSet(this.#catalog.undone);
     const oldest: GtidSet =
       first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
     const isLast = (section: Section): boolean => section === this.#catalog.sections.at(-1);
-    // Keep the section (gapless run of binlogs) of each daily backup even if it has no files,
-    // because it records the latest time to which that backup can be restored.
+    // Keep each daily backup's section (a gapless run of binlogs), even if the section has no
+    // files. The section records the latest time to which the backup can be restored.
     const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalog, copy)));
     const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
       // Never expire the newest binlog, because the stream may still append to it.

@@ -298,8 +298,9 @@ export class Archiver {
   }
 
   /**
-   * Waits until the binlogs are archived up to the time of the backup. The clone of a lagging
-   * replica cannot be restored to that time without them.
+   * Waits until the binlogs are archived up to the time at which a full backup was taken. A backup
+   * cloned from a lagging replica lacks the latest transactions, so a restore to that time must
+   * read them from the binlogs.
    */
   async #awaitBinlogs(copy: Copy): Promise<void> {
     for (;;) {

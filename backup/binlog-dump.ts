@@ -20,8 +20,8 @@ import { driverOptions } from '../mysql-client/encryption.ts';
 import type { Access } from './members.ts';
 
 /*
- * Writes the same files as `mysqlbinlog --raw`. Used when the GTID set to exclude is too long for a
- * command-line argument.
+ * Writes the same files as `mysqlbinlog --raw`. This module replaces mysqlbinlog when the GTID set
+ * to exclude is too long for a command-line argument.
  */
 
 /** Options for {@link dumpBinlogs}. */
@@ -53,7 +53,8 @@ export async function dumpBinlogs(dump: Dump, signal: AbortSignal): Promise<neve
     flags: ['-LOCAL_FILES'],
     ...driverOptions(access.encryption),
   });
-  // A connection error also fails the query or the loop below, which reports it.
+  // Ignore the error event, because the query or the loop below also fails and reports the
+  // connection error.
   connection.on('error', () => undefined);
   try {
     await connection.promise().query("SET @source_binlog_checksum = 'CRC32'");
@@ -113,7 +114,8 @@ class BinlogFiles {
 
   async #flush(): Promise<void> {
     const bytes = Buffer.concat(this.#pending.splice(0));
-    // No O_CREAT: a file that was deleted externally must not be recreated without its beginning.
+    // Omit O_CREAT. If another program has deleted the file, the append must fail instead of
+    // creating a binlog that lacks its beginning.
     const flag = constants.O_WRONLY | constants.O_APPEND;
     if (bytes.length > 0) await appendFile(this.#path, bytes, { flag });
   }

@@ -26,7 +26,7 @@ beforeEach(() => {
 
 const gtidsIn = (reader: BinlogReader): readonly string[] => [...reader.read()].map(gtidOf);
 
-test("reads each transaction's GTID and commit time, and the statement text of DDL", () => {
+test("the binlog reader returns each transaction's GTID and commit time, and the SQL text of DDL statements", () => {
   const [first, second, third] = [...new BinlogReader(path).read()];
   assert.equal(first === undefined ? '' : gtidOf(first), `${UUID}:19`);
   assert.equal(first?.committedAt, Date.parse('2026-12-17T16:34:46.567Z') + 0.843);
@@ -35,7 +35,7 @@ test("reads each transaction's GTID and commit time, and the statement text of D
   assert.deepEqual([third?.from, third?.to], [THIRD, END]);
 });
 
-test('resumes reading a growing binlog and never returns a partial transaction', () => {
+test('the binlog reader continues where it stopped when the file grows, and never returns an incomplete transaction', () => {
   writeFileSync(path, BINLOG.subarray(0, THIRD + 100));
   const reader = new BinlogReader(path);
   assert.deepEqual(gtidsIn(reader), [`${UUID}:19`, `${UUID}:38`]);
@@ -46,12 +46,12 @@ test('resumes reading a growing binlog and never returns a partial transaction',
   assert.equal(reader.whole, END);
 });
 
-test('throws on a corrupt binlog instead of treating it as the end of the file', () => {
+test('the binlog reader throws at corrupt bytes instead of treating them as the end of the file', () => {
   writeFileSync(path, Buffer.concat([BINLOG.subarray(0, SECOND), Buffer.alloc(500)]));
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 490/);
 });
 
-test('truncates binlogs before the first excluded or partial transaction', async () => {
+test('cutBinlogs truncates a binlog just before an incomplete transaction, or before the first transaction that matches the stop condition', async () => {
   const torn = join(directory, 'torn');
   writeFileSync(torn, BINLOG.subarray(0, END - 1));
   const { paths, gtids, last, next } = await cutBinlogs([torn, path], ({ from }) => from === END);
@@ -64,7 +64,7 @@ test('truncates binlogs before the first excluded or partial transaction', async
   assert.equal(statSync(path).size, SECOND);
 });
 
-test('GtidTally adds transactions to an existing set in any order', () => {
+test('GtidTally adds GTIDs to an existing GTID set, even if they arrive out of order', () => {
   const tally = new GtidTally(parseGtidSet(`${UUID}:1-3`));
   for (const number of [4, 5, 8, 7]) tally.add({ uuid: UUID, number });
   assert.equal(formatGtidSet(tally.set), `${UUID}:1-5:7-8`);
@@ -78,7 +78,7 @@ test('GtidTally adds transactions to an existing set in any order', () => {
 const TAGGED = readFileSync(join(import.meta.dirname, 'testing/tagged-transactions.binlog'));
 const SOURCE = 'e1440a2a-7b76-4fd7-a1a3-b851d64c833e';
 
-test("reads tagged GTIDs among untagged ones, with the primary's commit times", () => {
+test("the binlog reader returns tagged and untagged GTIDs from a replica's binlog, each with the time at which the primary committed it", () => {
   writeFileSync(path, TAGGED);
   assert.deepEqual(
     [...new BinlogReader(path).read()].map((one) => [gtidOf(one), one.committedAt]),
@@ -92,7 +92,7 @@ test("reads tagged GTIDs among untagged ones, with the primary's commit times", 
   );
 });
 
-test('tracks GTID numbers per tag when truncating a binlog at a point in time', async () => {
+test('truncating a binlog at a point in time returns the GTID set of the kept transactions, with separate ranges for each GTID tag', async () => {
   writeFileSync(path, TAGGED);
   const { gtids } = await cutBinlogs([path], ({ committedAt }) => committedAt > 1798297631866);
   assert.equal(formatGtidSet(gtids), `${SOURCE}:6:g1a2b3c_0_17:1-2`);
@@ -101,12 +101,12 @@ test('tracks GTID numbers per tag when truncating a binlog at a point in time', 
   assert.equal(holds(gtids, { uuid: SOURCE, tag: 'g1a2b3c_0_17', number: 6 }), false);
 });
 
-test('reports a corrupt tagged GTID event', () => {
+test('the binlog reader throws an error if a tagged GTID event is corrupt', () => {
   writeFileSync(path, Buffer.from(TAGGED).fill(0, 450, 460));
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 418/);
 });
 
-test('does not block the event loop while truncating a large binlog', async () => {
+test('truncating a large binlog does not block the event loop', async () => {
   const many = Buffer.concat(Array.from({ length: 10_000 }, () => BINLOG.subarray(SECOND)));
   appendFileSync(path, many);
   let turns = 0;

@@ -17,7 +17,10 @@ const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
 const HOUR = 3600 * 1000;
 const at = (hour: number): number => Date.parse('2026-12-17T00:00:00Z') + hour * HOUR;
 
-/** @param hours the commit times of the file's first and last transactions */
+/**
+ * Builds the catalog entry of a binlog file.
+ * @param hours the commit times of the file's first and last transactions
+ */
 const file = (name: string, numbers: string, hours: readonly [number, number]): BinlogFile => ({
   name,
   bytes: 1000,
@@ -71,7 +74,7 @@ test('a gap in the binlogs has no end time until the next full backup is taken',
   assert.deepEqual([gapsOf(open), needsCopy(open)], [[{ from: at(4), to: null }], true]);
 });
 
-test('applies no binlogs to a full backup with unlogged changes or transactions lost in a failover', () => {
+test('a full backup is not used for point-in-time recovery if it contains changes that are in no binlog, or transactions that were later lost in a failover', () => {
   const undone = { ...CATALOG, undone: `${UUID}:450` };
   const other = { ...CATALOG, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
   for (const catalog of [undone, other]) {
@@ -94,7 +97,7 @@ test('finds no restore plan for a point in a binlog gap, before the first backup
   for (const target of [...hours, ...numbers]) assert.deepEqual(ways(target), []);
 });
 
-test('stateBefore normalizes a single GTID and rejects any other text', () => {
+test('stateBefore accepts a single GTID and converts it to lowercase, and rejects any other text', () => {
   assert.deepEqual(stateBefore(`${UUID.toUpperCase()}:7`), { before: `${UUID}:7` });
   assert.deepEqual(stateBefore(`${UUID}:G1_0:7`), { before: `${UUID}:g1_0:7` });
   for (const text of ['2026-12-17T10:17:10Z', `${UUID}:7-9`, UUID, ''])
@@ -110,7 +113,7 @@ test('a restore can fall back to earlier full backups, but not to one before a g
   assert.deepEqual(ways({ at: at(7.2) }, catalog), [['second', 'c']]);
 });
 
-test('a full backup whose binlogs have expired can be restored to its own time', () => {
+test('a full backup can still be restored to the time when it was taken after the binlogs have expired', () => {
   const [, second] = CATALOG.sections;
   const late = { ...CATALOG, sections: second === undefined ? [] : [second] };
   assert.deepEqual(rangesOf(late), [
@@ -134,7 +137,7 @@ test('retains the last full backup of each of seven days and each of four weeks'
   );
 });
 
-test('retains the first full backup of each gapless run of binlogs, so its early hours stay restorable', () => {
+test('retention keeps the first full backup of each gapless binlog range, so that the start of the range stays restorable', () => {
   const later = [copy('third', 460, 7.5), copy('fourth', 470, 8)];
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, ...later] };
   assert.deepEqual(kept(catalog), ['first', 'second', 'fourth']);

@@ -24,8 +24,9 @@ export interface Section {
   /** Every transaction committed up to this time is in `files` or in `before`. */
   readonly until: number;
   /**
-   * Identifies the changes made outside the binlog on the members that sent these files (see
-   * variant.ts). Empty or absent if there are none.
+   * Identifies the data changes that bypassed the binlog on the members that sent these files. The
+   * files are only guaranteed to apply to a backup with the same value (see variant.ts). Empty or
+   * absent if there are no such changes.
    */
   readonly variant?: string;
 }
@@ -39,8 +40,8 @@ export interface Copy {
   readonly provenAt: number;
   readonly executed: string;
   /**
-   * Identifies the changes made outside the binlog on the cloned member (see variant.ts). Empty or
-   * absent if there are none.
+   * Identifies the data changes in this backup that were never written to a binlog (see
+   * variant.ts). Empty or absent if there are none.
    */
   readonly variant?: string;
   readonly bytes: number;
@@ -115,8 +116,9 @@ export const lastCommitOf = (files: readonly BinlogFile[]): number =>
  */
 export function sectionOf({ sections, undone }: Catalog, copy: Copy): Section | undefined {
   const executed = parseGtidSet(copy.executed);
-  // Apply no binlogs to a backup that contains transactions that a failover discarded. A restore
-  // cannot remove those, and later transactions may conflict with them.
+  // If a full backup contains transactions that a failover later discarded, apply no binlogs on top
+  // of that backup. A restore cannot remove the discarded transactions, and the transactions in the
+  // binlogs may conflict with them.
   if (intersection(parseGtidSet(undone), executed).size > 0) return undefined;
   return sections.findLast(
     ({ before, variant = '' }) =>
@@ -148,7 +150,7 @@ export function rangesOf(catalog: Catalog): readonly Range[] {
 /** A period that cannot be restored. Its bounds are exclusive. */
 export interface Gap {
   readonly from: number;
-  /** Null if the gap is still open, which lasts until the next full backup. */
+  /** The end of the gap. Null while the gap is ongoing; the next full backup ends it. */
   readonly to: number | null;
 }
 
@@ -172,7 +174,8 @@ export const gapText = ({ from, to }: Gap): string =>
   `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
 /**
- * Plans a restore from one full backup. Returns undefined if it cannot reach the recovery target.
+ * Plans a restore from one full backup. Returns undefined if the recovery target cannot be reached
+ * from that backup.
  */
 function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefined {
   const executed = parseGtidSet(copy.executed);
@@ -215,8 +218,8 @@ const dayOf = ({ takenAt }: Copy): number => Math.floor(takenAt / DAY_MS);
 const weekOf = (copy: Copy): number => Math.floor(dayOf(copy) / 7);
 
 /**
- * Returns the full backups of the last `RETENTION.days` days that have a backup. Binlogs are
- * retained from the first of these backups onward.
+ * Returns the full backups of the last `RETENTION.days` days, not counting days without a backup.
+ * Binlogs are retained from the oldest returned backup onward.
  */
 export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
   const first = [...new Set(copies.map(dayOf))].slice(-RETENTION.days)[0] ?? 0;
@@ -224,9 +227,9 @@ export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
 }
 
 /**
- * Returns the full backups to retain: the last of each day and each week, and the first of each
- * gapless run of binlogs. Without the latter, a new backup would make the preceding hours
- * unrestorable.
+ * Returns the full backups to retain. These include the last backup of each retained day and week.
+ * For each gapless sequence of binlogs, the earliest backup in the retained days is kept too,
+ * because point-in-time recovery can only roll forward from a backup.
  */
 export function copiesToKeep(catalog: Catalog): readonly Copy[] {
   const { copies } = catalog;

@@ -84,12 +84,12 @@ test('the binlog reader finds the end of every compressed, uncompressed and XA t
   assert.equal(transactions.at(-1)?.to, statSync(path).size);
 });
 
-test('does not archive transactions streamed from their originating member instead of a replica', () => {
+test('the backup does not archive a transaction that was streamed from the primary that committed it, instead of from a replica', () => {
   archive.look();
   assert.deepEqual([archive.hasOwn, archive.covered.size], [true, 0]);
 });
 
-test('lists bulk changes in both compressed and uncompressed transactions', async () => {
+test('finds large DELETEs and UPDATEs in a binlog, in both compressed and uncompressed transactions', async () => {
   const found = await Promise.all(transactions.map((one) => suspicionOf(path, one)));
   assert.deepEqual(
     found.filter((text) => text?.startsWith('CREATE') === false),
@@ -119,7 +119,7 @@ test('reads a 200 MB transaction in less than 100 MB of additional memory', asyn
   assert.ok(Number.parseInt(kiB, 10) < 100_000, `${kiB} KiB`);
 });
 
-test('detects a zeroed block inside a compressed transaction', () => {
+test('the binlog reader reports corruption if part of a compressed transaction is overwritten with zeros', () => {
   const damaged = join(directory, 'damaged');
   const { from = 0, to = 0 } = transactions.at(-1) ?? {};
   writeFileSync(damaged, readFileSync(path).fill(0, to - 1000, to - 1000 + 512));
@@ -138,7 +138,8 @@ test(
     const { signal } = t;
     const server = await startPrivateMysqld({ mysqld, directory: own, signal });
     t.after(server.kill);
-    // Two files that overlap, as after the stream has moved to another member.
+    // Replay two binlog files with overlapping transactions, such as a backup has after it switches
+    // to streaming from another member.
     const { paths: earlier } = await cutBinlogs(
       [copyOfBinlog('earlier')],
       ({ number }) => number === 12,

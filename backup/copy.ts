@@ -49,7 +49,8 @@ export interface CopyOptions {
 }
 
 /**
- * Takes a full backup, uploads it, restores it and compares it with the live data.
+ * Takes and uploads a full backup. Then verifies the backup by restoring it and comparing the
+ * result with the live data.
  * @throws Problem if any step fails, in which case there is no new backup
  */
 export async function makeCopy(options: CopyOptions): Promise<Copy> {
@@ -107,7 +108,10 @@ function guardDiskSpace(disk: string, full: AbortController): void {
 
 const mega = (bytes: unknown): string => (Number(bytes ?? 0) / 1e6).toFixed(0);
 
-/** Checks that the backup fits on the disk. The members may share it, so it must never fill up. */
+/**
+ * Checks that the backup fits on the disk. The disk must never fill up, because the MySQL members
+ * may also use it.
+ */
 async function checkDiskSpace({ follower, access, directory, signal }: CopyOptions): Promise<void> {
   const needed =
     (await sizeOf({ member: follower.replica.member, access, signal })) + HEADROOM_BYTES;
@@ -167,8 +171,9 @@ const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate
   FROM performance_schema.clone_progress`;
 
 /**
- * Reports the clone's progress, and cancels the clone if a member may need a re-seed: a MySQL donor
- * serves only one CLONE at a time.
+ * Reports the progress of the backup's CLONE. Cancels the CLONE if a member stays unhealthy, since
+ * that member may need a re-seed. The backup could block the re-seed, because a MySQL donor serves
+ * only one CLONE at a time.
  */
 async function watch(
   { query }: PrivateMysqld,
@@ -196,7 +201,10 @@ async function watch(
   }
 }
 
-/** @returns the backup's `gtid_executed` */
+/**
+ * Restores a full backup into a temporary mysqld, and verifies the data.
+ * @returns the backup's `gtid_executed`
+ */
 async function restoreAndVerify(options: CopyOptions, snapshot: string): Promise<string> {
   const { mysqld, repository, report, signal } = options;
   const directory = memberDirectory(options.directory);

@@ -112,7 +112,7 @@ async function restore(config: Config): Promise<void> {
   const { name, volume, repository: location, password, cluster } = config;
   // Restore into a staging directory on the same volume, and rename the data once it is complete.
   const directory = memberDirectory(join(volume, 'restoring'));
-  // Files left by an earlier attempt would use the disk space that this attempt needs.
+  // Delete the files of an earlier attempt, to free the disk space that this attempt needs.
   rmSync(directory.root, { recursive: true, force: true });
   const { mysqld, restic } = await backupPrograms();
   const repository = new Repository({
@@ -149,7 +149,8 @@ async function restore(config: Config): Promise<void> {
 async function main(): Promise<void> {
   const config = readConfig(SETTINGS, environment());
   const { name, members, volume, state } = config;
-  // Never restore again once the cluster has had data, even if it was lost: the backup is older.
+  // Never restore again once the cluster has had data, even if that data was lost. A second restore
+  // would silently return the cluster to an older state.
   const hasBegun =
     existsSync(join(state, 'initialised')) || existsSync(memberDirectory(volume).data);
   if (hasBegun) return;

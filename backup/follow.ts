@@ -22,14 +22,16 @@ import { type ArchivePosition, replicaOf, sourcesFor, whyNoSource } from './sour
 import { Stream } from './stream.ts';
 
 /**
- * A stream that is behind and delivers nothing for this long is restarted. The timeout then
- * doubles, because a compressed transaction is written only after all of it has arrived.
+ * A lagging binlog stream that delivers nothing for this long is restarted. The timeout doubles
+ * with each restart, because a large compressed transaction looks like a stall: nothing is written
+ * until all of it has arrived.
  */
 const BEHIND_MS = 20_000;
 const BEHIND_MOST_MS = 640_000;
 /**
- * An archived transaction that the primary still lacks after this long counts as discarded by a
- * failover, rather than as waiting to commit.
+ * How long the primary may lack an archived transaction. Within this time, the transaction may
+ * still be committing on the primary. After that, a failover is assumed to have discarded the
+ * transaction.
  */
 const UNDONE_MS = 10_000;
 /** How long the archive may lag behind the primary before a problem is reported. */
@@ -49,9 +51,9 @@ export interface FollowerOptions {
 }
 
 /**
- * Keeps a binlog stream running into the archive from any current replica. Replicas are preferred
- * because their transactions exist on at least two members, whereas a primary also sends commits
- * that a failover may discard.
+ * Continuously streams a member's binlogs into the backup archive. An up-to-date replica is
+ * preferred as the source, because a replica's transactions exist on at least two members. The
+ * primary also sends commits that a failover may discard.
  */
 export class Follower {
   readonly #options: FollowerOptions;
@@ -77,7 +79,8 @@ export class Follower {
   }
 
   /**
-   * The replica to clone or to compare with. This keeps the load of backups off the primary.
+   * The replica from which to take a full backup, or with which to compare one. Using a replica
+   * keeps that load off the primary.
    * @throws Problem if no replica is available
    */
   get replica(): OpenMember {
@@ -160,7 +163,8 @@ export class Follower {
       );
     }
     const primary = this.#open.find(({ role }) => role === 'primary');
-    // Compare with the previous poll, because the newest transactions may still be in flight.
+    // Compare the archive with the primary's GTID set from the previous poll, because newer
+    // transactions may still be in flight.
     const { executed, at } = this.#polled ?? {};
     const isComplete = executed !== undefined && contains(archive.covered, executed);
     if (isComplete && at !== undefined) archive.wasComplete(at);
@@ -206,8 +210,8 @@ export class Follower {
   }
 
   /**
-   * Records the primary's epoch, and the transactions that a failover discarded: those that are
-   * archived but missing from the primary.
+   * Records the primary's epoch in the archive. Also records which archived transactions the
+   * primary lacks because a failover discarded them.
    */
   #compare({ epoch, executed, uuid }: OpenMember, archived: GtidSet): void {
     const { archive, say } = this.#options;
@@ -224,8 +228,9 @@ export class Follower {
         `a failover discarded the archived transactions ${shown}; restores will skip them`,
       );
     }
-    // An archived transaction that the primary lacks may have been discarded by a failover. Exclude
-    // the primary's own transactions, which may just be awaiting their semi-sync ACK.
+    // `surplus` holds the archived transactions that the primary lacks, which a failover may have
+    // discarded. Two kinds are not in doubt: those already recorded as discarded, and those written
+    // by the current primary, which may just be waiting for a replica's acknowledgment.
     this.#isInDoubt = !contains(union(parseGtidSet(undone), ofServer(surplus, uuid)), surplus);
     archive.note({ epoch: Math.max(epoch, catalog.epoch), undone });
   }
@@ -254,8 +259,9 @@ export class Follower {
     const isSource = (one: OpenMember): boolean => one.member.name === name;
     const source = this.#open.find(isSource);
     if (source !== undefined && source.variant !== this.#position.variant) return true;
-    // Stop streaming from a primary that is no longer a valid binlog source: it was promoted during
-    // the stream, or it has now supplied the binlogs that the replicas lacked.
+    // Stop streaming from the primary unless the archive needs binlogs that no replica can supply.
+    // The stream's member is the primary if it was chosen to supply such binlogs, or was promoted
+    // during the stream.
     return source?.role === 'primary' && !this.#sources.some(isSource);
   }
 

@@ -79,7 +79,10 @@ const breakAppliers = (stack: TestStack): Promise<void> =>
     );
   });
 
-/** @returns the IDs in the restored `parent` table, or the error message */
+/**
+ * Restores the backup to the time `at`, in a temporary directory.
+ * @returns the IDs in the restored `parent` table, or the error message
+ */
 async function restored(stack: TestStack, at: string, signal: AbortSignal): Promise<string> {
   const data = join(temporaryDirectory('holdfast-gap-'), 'data');
   const { code, stderr } = await runCli(
@@ -95,7 +98,10 @@ async function restored(stack: TestStack, at: string, signal: AbortSignal): Prom
   return rows.map(({ id }) => String(id)).join();
 }
 
-/** Asserts that the status shows one gap, and that times before and after it can be restored. */
+/**
+ * Asserts that the backup status shows one gap in the restorable time range, and that restores to
+ * times before and after the gap succeed.
+ */
 async function assertGap(stack: TestStack, after: string, signal: AbortSignal): Promise<void> {
   const { restorableUntil, gaps = [], problem } = await restorableNow(stack);
   assert.equal(await restored(stack, restorableUntil ?? '', signal), after);
@@ -107,7 +113,7 @@ async function assertGap(stack: TestStack, after: string, signal: AbortSignal): 
 }
 
 test(
-  'a transaction that replicas cannot apply leaves a gap in the restorable range',
+  'a transaction that replicas cannot apply leaves a gap in the time range that backups can restore',
   OPTIONS,
   async (t) => {
     const stack = await startStack(t);
@@ -117,7 +123,7 @@ test(
 );
 
 slowTest(
-  'reports a backup gap if replication broke and the primary changed while backups were down',
+  'the restorable time range has a gap if replication broke and the primary changed while the backup process was frozen',
   OPTIONS,
   async (t) => {
     const stack = await startStack(t);
@@ -138,7 +144,7 @@ slowTest(
 );
 
 slowTest(
-  'adopting unlogged changes with `data keep` leaves a gap in the restorable range',
+  'the restorable time range has a gap after `holdfast data keep` accepts a write that bypassed the binary log',
   OPTIONS,
   async (t) => {
     const stack = await startStack(t);

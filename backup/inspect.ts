@@ -27,8 +27,8 @@ export interface Inspection {
 const KILL_MS = 2000;
 
 /**
- * Runs `work` in a session of the replication account. Using this account to read tables exposes
- * nothing new, because it can already copy all data with CLONE.
+ * Runs `work` in a session of the replication account. Letting that account read tables exposes
+ * nothing new, because the account can already copy all data with CLONE.
  */
 async function inspect<T>(
   { member, access: { replication: password, encryption }, signal }: Inspection,
@@ -72,8 +72,9 @@ export const readLowerCaseNames = (inspection: Inspection): Promise<boolean> =>
   });
 
 /**
- * Checks that only InnoDB tables have rows, because CLONE copies no other rows. A re-seeded replica
- * has lost those rows too, so comparing the backup with it would not reveal the loss.
+ * Checks that only InnoDB tables have rows, because CLONE does not copy the rows of other engines.
+ * Comparing the backup with a replica may not reveal that loss, because a replica that was cloned
+ * lacks the same rows.
  * @throws Problem if the member has rows in a table with another engine
  */
 export const checkEngines = (inspection: Inspection): Promise<void> =>
@@ -128,9 +129,9 @@ const waitingFor = (id: number): string => `SELECT 1 FROM performance_schema.met
     AND wanted.LOCK_STATUS = 'PENDING' LIMIT 1`;
 
 /**
- * Fingerprints a member in one consistent snapshot. The snapshot ends early when replicated DDL
- * waits for the table being read, because that would block replication and all readers of the
- * table.
+ * Computes fingerprints of a member's data in one consistent snapshot. The snapshot ends early if
+ * replicated DDL is waiting for the table being read, because the waiting DDL blocks replication
+ * and all readers of the table.
  */
 export async function snapshotOf(
   inspection: Inspection,
@@ -148,8 +149,8 @@ export async function snapshotOf(
     const all = await tablesOf(query);
     const tables = all.filter((table) => !skipped.has(describe(table)));
     begun = { executed, tables: tables.map(describe) };
-    // End the snapshot when it blocks replication. Also end it if that check fails, because
-    // blocking would then go unnoticed.
+    // End the snapshot as soon as it blocks replication. If the query that detects blocking fails,
+    // end the snapshot too, because blocking would then go unnoticed.
     void untilInTheWay(watched, id, mustGiveWay)
       .catch(() => undefined)
       .then(() => over.abort());

@@ -28,7 +28,10 @@ async function install(t: TestContext, role: 'backup' | 'restore', ...settings: 
     [ACCOUNT, backupSecret(AUTHORITY)],
   );
   await installation.prepare(t);
-  if (fixedIds) await t.test(`${role} with arbitrary user IDs`, { skip: fixedIds });
+  if (fixedIds)
+    await t.test(`the pods of the ${role} installation run with arbitrary user IDs`, {
+      skip: fixedIds,
+    });
   else await assignUserIds(t, installation.namespace);
   await installation.apply();
   await installation.healthy();
@@ -43,7 +46,7 @@ function write(installation: Installation, ...ids: readonly number[]): Promise<v
   return installation.until(sql, () => installation.query(sql).then(() => true), 3000);
 }
 
-test('restores a dropped table into a new installation that runs independently', async (t) => {
+test('a backup restores a dropped table into a new installation, which runs independently of the original installation', async (t) => {
   t.after(() => removeNamespace(STORE));
   const repository = startS3Pod(STORE, IMAGE, AUTHORITY);
   const old = await install(t, 'backup', `backup.repository=${repository}`);

@@ -44,8 +44,8 @@ const STATE_QUERY = `SELECT @@global.gtid_executed AS executed, @@global.gtid_pu
   FROM ${EPOCH_TABLE}`;
 
 /**
- * Creates a pool for polling a member. It uses the service account, so it is disconnected together
- * with other clients when the member stops serving.
+ * Creates a connection pool for polling a member. The pool logs in with the API's unprivileged
+ * account, so a member that goes offline disconnects the pool along with the other clients.
  */
 export const poolOf = (member: MemberAddress, { service, encryption }: Access): Pool =>
   new Pool(
@@ -57,7 +57,8 @@ export const poolOf = (member: MemberAddress, { service, encryption }: Access): 
 export async function openMembers(pools: readonly Pool[]): Promise<readonly OpenMember[]> {
   const polls = pools.map((pool) => poll(pool).catch(() => undefined));
   const open = (await Promise.all(polls)).filter((one) => one !== undefined);
-  // Ignore a primary with an old epoch: a partition can hide from it that it was replaced.
+  // Ignore a primary with an old epoch. During a network partition, such a primary may not know
+  // that it has been replaced.
   const latest = Math.max(...open.map(({ epoch }) => epoch));
   return open.filter(({ role, epoch }) => role === 'replica' || epoch === latest);
 }

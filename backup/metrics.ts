@@ -5,8 +5,9 @@ const ageSeconds = (iso: string | null): number | undefined =>
   iso === null ? undefined : (Date.now() - Date.parse(iso)) / 1000;
 
 /**
- * The Prometheus metrics of the backup process. A gauge without a value has no sample.
- * @param status called on every scrape
+ * Creates the Prometheus metrics of the backup process. A gauge whose value is unknown exports no
+ * sample.
+ * @param status returns the current backup status; called on every scrape
  */
 export function backupMetrics(
   status: () => Pick<BackupView, 'provenAt' | 'restorableUntil' | 'uploadedAt' | 'problem'>,

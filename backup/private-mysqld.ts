@@ -39,8 +39,8 @@ export interface PrivateMysqldOptions {
 }
 
 /**
- * Overrides of a member's configuration. They trade durability for speed, because after a power
- * failure the work simply starts over.
+ * The options in which this temporary mysqld differs from a cluster member. They trade durability
+ * for speed, because after a power failure the backup or restore simply starts over.
  */
 const OPTIONS = [
   '--skip-networking',
@@ -55,8 +55,8 @@ const OPTIONS = [
   // Allow all storage engines, because binlogs of earlier holdfast releases may create non-InnoDB
   // tables.
   '--disabled-storage-engines=',
-  // Replay DDL leniently: the user's `mysql.config`, which this server does not load, may have let
-  // the members accept DDL that strict mode rejects.
+  // Turn off strict mode, so that all DDL in the binary logs can be replayed. The members may have
+  // accepted some DDL only because of the user's `mysql.config`, which this server does not load.
   '--innodb-strict-mode=OFF',
   // Needed to clone from a member that uses TLS.
   '--tls-version=TLSv1.2,TLSv1.3',

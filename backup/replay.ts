@@ -28,9 +28,9 @@ export interface CutBinlogs {
 }
 
 /**
- * Truncates binlogs before the first transaction for which `isOver` is true, and removes a partial
- * transaction from the end of each file. Log order takes precedence over timestamps, because the
- * clocks of two primaries may differ.
+ * Truncates the binlogs just before the first transaction for which `isOver` is true. Everything
+ * after that point is dropped, even a transaction with an earlier timestamp, which can occur if two
+ * primaries' clocks differ. Also removes any incomplete transaction from the end of each file.
  * @param paths the files, which are modified in place
  */
 export async function cutBinlogs(
@@ -75,7 +75,10 @@ export async function cutBinlogs(
 export interface Replay {
   readonly server: PrivateMysqld;
   readonly directory: MemberDirectory;
-  /** The replay consumes these files: each one that contains a transaction is moved and deleted. */
+  /**
+   * The binlogs to apply. Each file that contains a transaction is moved into the data directory,
+   * and deleted after it is applied.
+   */
   readonly binlogs: CutBinlogs;
   /** Transactions to skip. */
   readonly undone: GtidSet;
@@ -121,14 +124,15 @@ export async function replay(task: Replay): Promise<GtidSet> {
  */
 async function replayFile(task: Replay, path: string, gtids: GtidSet): Promise<void> {
   const { server, directory } = task;
-  // Create the channel before moving the file in: mysqld scans the relay logs of a new channel, and
-  // silently truncates them where an XA transaction ID is reused.
+  // Create the replication channel before moving the binlog in as a relay log. On creating a
+  // channel, mysqld scans the existing relay logs, and silently truncates them at any reused XA
+  // transaction ID.
   await server.query(CREATE_CHANNEL);
   renameSync(path, join(directory.data, RELAY_LOG));
-  // Prepend the file to the index, so that mysqld's active relay log stays last.
+  // Put the file first in the relay log index, so that mysqld's active relay log stays last.
   const index = join(directory.data, 'relay.index');
   writeFileSync(index, `./${RELAY_LOG}\n${readFileSync(index, 'utf8')}`);
-  // Makes mysqld read the index again.
+  // Make mysqld reread the relay log index.
   await server.query('FLUSH RELAY LOGS');
   await server.query(FROM);
   await server.query('START REPLICA SQL_THREAD');
@@ -164,7 +168,10 @@ async function applied(
   }
 }
 
-/** Commits an empty transaction under each of these GTIDs, so that the real one is skipped. */
+/**
+ * Commits an empty transaction under each of these GTIDs, so that the applier skips the original
+ * transactions.
+ */
 async function skip({ query }: PrivateMysqld, gtids: GtidSet): Promise<void> {
   for (const [uuid, intervals] of gtids) {
     for (const { first, last } of intervals) {

@@ -27,7 +27,7 @@ const upload = (cluster: string, kind: Upload['kind'] = 'copy'): Upload => ({
   report: () => undefined,
 });
 
-test('restores uploaded snapshots until they are pruned', LIMIT, async (context) => {
+test('an uploaded snapshot can be restored until it is pruned', LIMIT, async (context) => {
   const { port, server } = await startS3();
   context.after(() => server.close().closeAllConnections());
   process.env['AWS_ACCESS_KEY_ID'] = 'a';
@@ -52,30 +52,34 @@ test('restores uploaded snapshots until they are pruned', LIMIT, async (context)
   assert.equal(readFileSync(join(directory, 'back', 'file'), 'utf8'), 'x'.repeat(10_000));
 });
 
-test('rebuilds a lost index, and the next upload replaces lost data', LIMIT, async () => {
-  const location = join(directory, 'mended');
-  await at(location).create();
-  const { id } = await at(location).upload(upload('one'), SIGNAL);
-  const lose = (what: string): void => {
-    for (const name of readdirSync(join(location, what))) {
-      rmSync(join(location, what, name), { recursive: true });
-    }
-    rmSync(join(directory, 'cache'), { recursive: true, force: true });
-  };
-  const back = { directory: join(directory, 'whole') };
-  lose('index');
-  await at(location).restore(id, back, SIGNAL);
-  lose('data');
-  // Delete the index too. Otherwise restic retries reading the lost data for a minute.
-  lose('index');
-  const repository = at(location);
-  await assert.rejects(repository.restore(id, back, SIGNAL), /is corrupt/);
-  await repository.upload(upload('one'), SIGNAL);
-  await repository.restore(id, back, SIGNAL);
-  assert.equal(readFileSync(join(back.directory, 'file'), 'utf8'), 'x'.repeat(10_000));
-});
+test(
+  'a restore rebuilds a deleted restic index, and the next upload replaces deleted data files',
+  LIMIT,
+  async () => {
+    const location = join(directory, 'mended');
+    await at(location).create();
+    const { id } = await at(location).upload(upload('one'), SIGNAL);
+    const lose = (what: string): void => {
+      for (const name of readdirSync(join(location, what))) {
+        rmSync(join(location, what, name), { recursive: true });
+      }
+      rmSync(join(directory, 'cache'), { recursive: true, force: true });
+    };
+    const back = { directory: join(directory, 'whole') };
+    lose('index');
+    await at(location).restore(id, back, SIGNAL);
+    lose('data');
+    // Delete the index too. Otherwise restic retries reading the lost data for a minute.
+    lose('index');
+    const repository = at(location);
+    await assert.rejects(repository.restore(id, back, SIGNAL), /is corrupt/);
+    await repository.upload(upload('one'), SIGNAL);
+    await repository.restore(id, back, SIGNAL);
+    assert.equal(readFileSync(join(back.directory, 'file'), 'utf8'), 'x'.repeat(10_000));
+  },
+);
 
-test('reports each repository failure with its cause and remedy', LIMIT, async () => {
+test('each error from the backup repository states its cause and remedy', LIMIT, async () => {
   const location = join(directory, 'repository');
   const repository = at(location);
   const fails = (work: Promise<unknown>, message: RegExp): Promise<void> =>

@@ -26,7 +26,7 @@ interface Snapshot {
   readonly id: string;
   /** The cluster ID, which is stored in restic's hostname field. */
   readonly hostname: string;
-  /** ISO 8601. */
+  /** The time of the snapshot, in ISO 8601 format. */
   readonly time: string;
 }
 
@@ -62,8 +62,8 @@ export interface Download {
 }
 
 /**
- * The maximum amount of data that one prune repacks. A prune blocks uploads, so its duration must
- * not depend on how much has expired.
+ * The maximum amount of data that one `restic prune` repacks. A prune blocks backup uploads, so it
+ * must stay short even when many backups have expired.
  */
 const REPACK_MOST = '64M';
 /**
@@ -74,8 +74,9 @@ const FORGET_MOST = 250;
 /** The number of binlog snapshots to keep. Each one contains all retained binlogs. */
 const UPLOADS_KEPT = 2;
 /**
- * restic prunes until 5 % of the data is unused. More than this percentage means that the prune
- * stopped at `REPACK_MOST` and must run again.
+ * If more than this percentage of the repository is unused after a prune, the prune must run again.
+ * A complete prune leaves at most 5%, so a higher value means that restic stopped at the size limit
+ * `REPACK_MOST`.
  */
 const UNUSED_MOST_PERCENT = 6;
 /** A lock that is held for longer than this is assumed to be left by a machine that is gone. */
@@ -83,7 +84,10 @@ const LOCK_WAIT_MS = 120_000;
 
 /** The minimum interval between index rebuilds of a corrupt repository. */
 const REBUILD_INTERVAL_MS = 3600 * 1000;
-/** The number of attempts to lock the repository for an index rebuild. An upload may hold it. */
+/**
+ * The number of attempts to lock the repository for an index rebuild. Retries are needed because an
+ * upload may hold the lock.
+ */
 const LOCK_TRIES = 30;
 const LOCK_AGAIN_MS = 500;
 
@@ -133,8 +137,9 @@ export class Repository {
       await this.find();
       return true;
     } catch (error) {
-      // An existing path does not count as absent: it may be an unmounted mount point, a dangling
-      // link, or a repository that has lost a file.
+      // If the path exists but restic finds no repository there, throw instead of returning false.
+      // The path may be an unmounted mount point, a dangling link, or a repository that has lost a
+      // file.
       const isAbsent =
         error instanceof MissingError &&
         !(isAbsolute(this.location) && lstatSync(this.location, { throwIfNoEntry: false }));
@@ -153,7 +158,10 @@ export class Repository {
     }
   }
 
-  /** @returns the ID of the new snapshot and its size in bytes */
+  /**
+   * Uploads files as a new restic snapshot.
+   * @returns the ID of the snapshot and its size in bytes
+   */
   async upload(
     { cluster, kind, directory, names, report }: Upload,
     signal: AbortSignal,
@@ -193,8 +201,8 @@ export class Repository {
         return { snapshot: id, catalog: JSON.parse(text) as Catalog };
       }),
     );
-    // restic only warns about snapshots that it cannot list or read. Do not mistake that for a
-    // repository without backups.
+    // restic skips unreadable snapshots with only a warning. If there is such a warning and no full
+    // backup was found, throw, so that a damaged repository is not mistaken for an empty one.
     const [warning] = /^.*(?:could not load|failed to load|Ignoring).*$/m.exec(stderr) ?? [];
     if (warning === undefined || all.some(({ catalog }) => catalog.copies.length > 0)) return all;
     throw unreadable(this.location, warning);
@@ -256,8 +264,9 @@ export class Repository {
   }
 
   /**
-   * Reads without the lock. restic verifies all data that it reads, so a success can be trusted. A
-   * corruption error may be spurious, so the lock error is thrown instead.
+   * Runs a restic read command without the repository lock, after locking has failed with the error
+   * `lock`. restic verifies all data that it reads, so a success can be trusted. A corruption error
+   * cannot be trusted, because a concurrent prune may have caused it, so `lock` is thrown instead.
    */
   #despite(lock: LockedError, args: readonly string[], options: RunOptions): Promise<string> {
     return this.#run([...args, '--no-lock'], options).catch((error: unknown) => {
@@ -266,7 +275,8 @@ export class Repository {
   }
 
   /**
-   * Removes expired snapshots and prunes their data. Each step blocks uploads, so steps are short.
+   * Removes expired snapshots and prunes their data. The work blocks backup uploads, so it is split
+   * into short steps.
    * @param copies the snapshot IDs of the full backups to keep
    * @param inTurn runs one step between two uploads
    * @returns false if there is more to remove
@@ -318,8 +328,8 @@ export class Repository {
   }
 
   /**
-   * Rebuilds the repository's index. This repairs lost index files, and lets the next full backup
-   * upload lost data again.
+   * Rebuilds the repository's index, which replaces lost index files. The new index omits any data
+   * that the repository has lost, so the next full backup uploads that data again.
    */
   async #mend(signal?: AbortSignal): Promise<boolean> {
     if (performance.now() < this.#mendAgainAt) return false;
@@ -372,8 +382,9 @@ export async function findRepository(
   // Never recreate a known repository. If it has disappeared, its disk is probably not mounted.
   if (known === repository.location) return;
   await repository.create();
-  // The location has changed, so the cataloged full backups are in the old repository. Replace them
-  // with any that the new repository has from earlier use.
+  // If the repository's location has changed, the backup catalog still lists the full backups of
+  // the old repository. Replace that list with this cluster's full backups in the new repository,
+  // if any.
   if (known !== undefined) {
     const { cluster } = archive.catalog;
     const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);

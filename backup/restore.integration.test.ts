@@ -85,67 +85,71 @@ const insert = (address: string): string => `INSERT INTO property (address) VALU
 const taggedIn = (addresses: ReadonlySet<string>): readonly string[] =>
   [...addresses].filter((address) => address.startsWith('tagged')).toSorted();
 
-test('restores writes after a user error and a total loss', { timeout: 170_000 }, async (t) => {
-  const { port, server } = await startS3();
-  t.after(() => server.close().closeAllConnections());
-  const place = {
-    BACKUP_REPOSITORY: `s3:http://127.0.0.1:${port}/bucket/backups`,
-    AWS_ACCESS_KEY_ID: 'a',
-    AWS_SECRET_ACCESS_KEY: 'b',
-  };
-  const env = { ...asEnvironment(config), ...place };
-  const holdfast = (args: readonly string[], more: Environment = {}): Promise<string> =>
-    stdoutOf(startCli(args, { ...env, ...more }));
+test(
+  'a backup restores the written rows after a user error, and after the loss of the whole installation',
+  { timeout: 170_000 },
+  async (t) => {
+    const { port, server } = await startS3();
+    t.after(() => server.close().closeAllConnections());
+    const place = {
+      BACKUP_REPOSITORY: `s3:http://127.0.0.1:${port}/bucket/backups`,
+      AWS_ACCESS_KEY_ID: 'a',
+      AWS_SECRET_ACCESS_KEY: 'b',
+    };
+    const env = { ...asEnvironment(config), ...place };
+    const holdfast = (args: readonly string[], more: Environment = {}): Promise<string> =>
+      stdoutOf(startCli(args, { ...env, ...more }));
 
-  const from = new Date().toISOString();
-  await startUntilReady(['--data', old], env, /STORE THE BACKUP PASSWORD/);
-  const secrets = readFileSync(join(old, 'secrets.json'), 'utf8');
-  const { backup: BACKUP_PASSWORD } = JSON.parse(secrets) as { readonly backup: string };
-  t.after(() => killStack(old));
-  const early = await writtenWhile(async () => {
-    await tagged('g_0', insert('tagged 1'));
-    await waitForVerifiedBackup();
-    await tagged('g_1', insert('tagged 2'));
-    await holdfast(['switchover', '--data', old]);
-    await killPrimary();
-  });
-  await tagged('g_0', `${insert('tagged 3')}; TRUNCATE TABLE property; ${insert('tagged 4')}`);
-  const late = await writtenWhile(() => sleep(1000));
-  await writtenWhile(async () => {
-    const now = new Date().toISOString();
-    const isArchived = async () => ((await status()).backup?.restorableUntil ?? '') > now;
-    await waitFor('the upload of the late writes', isArchived, 40_000, 200);
-    await killStack(old);
-  });
-  rmSync(old, { recursive: true, force: true });
-  assert.ok(early.length > 100 && late.length > 10);
+    const from = new Date().toISOString();
+    await startUntilReady(['--data', old], env, /STORE THE BACKUP PASSWORD/);
+    const secrets = readFileSync(join(old, 'secrets.json'), 'utf8');
+    const { backup: BACKUP_PASSWORD } = JSON.parse(secrets) as { readonly backup: string };
+    t.after(() => killStack(old));
+    const early = await writtenWhile(async () => {
+      await tagged('g_0', insert('tagged 1'));
+      await waitForVerifiedBackup();
+      await tagged('g_1', insert('tagged 2'));
+      await holdfast(['switchover', '--data', old]);
+      await killPrimary();
+    });
+    await tagged('g_0', `${insert('tagged 3')}; TRUNCATE TABLE property; ${insert('tagged 4')}`);
+    const late = await writtenWhile(() => sleep(1000));
+    await writtenWhile(async () => {
+      const now = new Date().toISOString();
+      const isArchived = async () => ((await status()).backup?.restorableUntil ?? '') > now;
+      await waitFor('the upload of the late writes', isArchived, 40_000, 200);
+      await killStack(old);
+    });
+    rmSync(old, { recursive: true, force: true });
+    assert.ok(early.length > 100 && late.length > 10);
 
-  const found = await holdfast(['backup', 'changes', '--from', from], { BACKUP_PASSWORD });
-  const [, mistake = ''] = /(\S+:g_0:\d+) {2}TRUNCATE TABLE property/.exec(found) ?? [];
-  const restore = (data: string, ...target: readonly string[]): Promise<string> =>
-    holdfast(['restore', '--data', data, '--of', old, ...target], { BACKUP_PASSWORD });
-  const sql = `SELECT address FROM ${DATABASE}.property`;
+    const found = await holdfast(['backup', 'changes', '--from', from], { BACKUP_PASSWORD });
+    const [, mistake = ''] = /(\S+:g_0:\d+) {2}TRUNCATE TABLE property/.exec(found) ?? [];
+    const restore = (data: string, ...target: readonly string[]): Promise<string> =>
+      holdfast(['restore', '--data', data, '--of', old, ...target], { BACKUP_PASSWORD });
+    const sql = `SELECT address FROM ${DATABASE}.property`;
 
-  assert.match(
-    await restore(before, '--before', mistake),
-    /first excluded statement: TRUNCATE TABLE/,
-  );
-  await startUntilReady(['--data', before], asEnvironment(config));
-  t.after(() => killStack(before));
-  const rows = await holdfast(['mysql', '--data', before, '-N', '-e', sql]);
-  await killStack(before);
-  const there = new Set(rows.trim().split('\n'));
-  assert.deepEqual(taggedIn(there), ['tagged 1', 'tagged 2', 'tagged 3']);
-  for (const address of early) assert.ok(there.has(address), `${address} is lost`);
-  for (const address of late) assert.ok(!there.has(address), `${address} follows the target`);
+    assert.match(
+      await restore(before, '--before', mistake),
+      /first excluded statement: TRUNCATE TABLE/,
+    );
+    await startUntilReady(['--data', before], asEnvironment(config));
+    t.after(() => killStack(before));
+    const rows = await holdfast(['mysql', '--data', before, '-N', '-e', sql]);
+    await killStack(before);
+    const there = new Set(rows.trim().split('\n'));
+    assert.deepEqual(taggedIn(there), ['tagged 1', 'tagged 2', 'tagged 3']);
+    for (const address of early) assert.ok(there.has(address), `${address} is lost`);
+    for (const address of late) assert.ok(!there.has(address), `${address} follows the target`);
 
-  await restore(newest);
-  const { mysqld } = await testPrograms();
-  const member = memberDirectory(pathsIn(newest).process('mysql-0'));
-  const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
-  const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
-  await alone.kill();
-  assert.deepEqual(taggedIn(last), ['tagged 4']);
-  for (const address of late) assert.ok(last.has(address), `${address} is lost`);
-  for (const address of early) assert.ok(!last.has(address), `${address} survived the TRUNCATE`);
-});
+    await restore(newest);
+    const { mysqld } = await testPrograms();
+    const member = memberDirectory(pathsIn(newest).process('mysql-0'));
+    const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
+    const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
+    await alone.kill();
+    assert.deepEqual(taggedIn(last), ['tagged 4']);
+    for (const address of late) assert.ok(last.has(address), `${address} is lost`);
+    for (const address of early) assert.ok(!last.has(address), `${address} survived the TRUNCATE`);
+  },
+);

@@ -42,13 +42,13 @@ export interface PlannedRestore {
   readonly archived: Archived;
   readonly target: Target;
   readonly plan: Plan;
-  /** Fallback plans for the same target, used if a full backup is corrupt. */
+  /** Fallback plans for the same recovery target, used if a full backup is corrupt. */
   readonly others: readonly Plan[];
 }
 
 /**
- * Finds the backups from which a target can be restored.
- * @param cluster if undefined, the only cluster whose backups cover the target is used
+ * Finds the backups that are needed to reach a recovery target.
+ * @param cluster if undefined, the only cluster whose backups cover the recovery target is used
  * @throws Problem or UsageError that lists the restorable ranges
  */
 export async function findRestore(
@@ -80,9 +80,10 @@ function gapNote({ catalog }: Archived, target: Target): string {
 }
 
 /**
- * Whether a shard has a full backup from before the recovery target. If not, it is restored as
- * empty.
- * @param cluster if given, the result is always true: a named cluster must be restored
+ * Whether a shard has a full backup from before the recovery target. A shard without such a backup
+ * is restored empty.
+ * @param cluster the cluster ID that the user chose for this shard, if any. The result is then
+ * always true, so that the chosen cluster is never replaced by an empty shard.
  * @throws Problem when the repository cannot be read
  */
 export async function hasBackupBefore(
@@ -97,7 +98,7 @@ export async function hasBackupBefore(
 }
 
 /**
- * Selects the named cluster, or else the only cluster whose backups cover the target.
+ * Selects the named cluster, or else the only cluster whose backups cover the recovery target.
  * @throws Problem if there is no backup, or UsageError that lists the available clusters
  */
 function choose(found: readonly Archived[], cluster: string | undefined, target: Target): Archived {
@@ -110,8 +111,9 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
     );
   }
   const named = all.filter(({ catalog }) => [undefined, catalog.cluster].includes(cluster));
-  // If only one cluster matches, select it even if its backups do not cover the recovery target, so
-  // that the caller can report its restorable ranges.
+  // If the user named a cluster, or the repository has only one, select that cluster even if its
+  // backups do not cover the recovery target. The caller can then report which time ranges are
+  // restorable.
   const able =
     named.length === 1
       ? named
@@ -162,10 +164,10 @@ export interface Place {
 }
 
 /**
- * Restores a backup into one member's data directory. The member is marked as holding the last copy
- * of the data, so the other members are cloned from it when the cluster starts.
+ * Restores a backup into one member's data directory. That member is marked as having the only copy
+ * of the data, so that the other members are cloned from it when the cluster starts.
  * @returns a summary of the restore for the user
- * @throws Problem
+ * @throws Problem if the restore fails
  */
 export async function carryOut(planned: PlannedRestore, place: Place): Promise<string> {
   const { plan } = planned;
@@ -235,8 +237,10 @@ const isBehind =
   };
 
 /**
- * Downloads the plan's binlogs and truncates them at the target.
- * @throws Problem if a binlog is missing or incomplete, because replay must not skip a gap
+ * Downloads the binlogs that the restore needs, and truncates them at the time or transaction to
+ * recover to.
+ * @throws Problem if a binlog is missing or incomplete, because the restore must not skip
+ * transactions
  */
 async function fetchBinlogs(
   { repository, archived, plan, target }: PlannedRestore,
@@ -252,7 +256,8 @@ async function fetchBinlogs(
     await repository
       .restore({ binlogsOf: archived.catalog.cluster }, { directory, names, report }, signal)
       .catch((error: unknown) => {
-        // The check below finds the corrupt file and reports how much can still be restored.
+        // Ignore corruption here. The check below finds the corrupt file, and reports how much can
+        // still be restored.
         if (!(error instanceof DamagedError)) throw error;
       });
   }
@@ -261,9 +266,10 @@ async function fetchBinlogs(
     report(`checking binary logs: ${index + 1} of ${paths.length}`);
     if (!(await has(paths[index] ?? '', gtids))) throw gapAt(plan, index);
   }
-  // An uploaded binlog may end with transactions that were streamed from their originating member,
-  // and so are not known to apply on a replica. Stop at the first of these that the catalog does
-  // not list.
+  // An uploaded binlog may end with transactions that were streamed from the primary that wrote
+  // them (`isOwn`). No replica has shown that those transactions apply cleanly, so they could make
+  // the restore fail. Stop before the first of them, ignoring any that the backup catalog lists as
+  // restorable.
   const listed = union(...plan.files.map(({ gtids }) => parseGtidSet(gtids)));
   const isLate = isBehind(target);
   return cutBinlogs(paths, (one) => isLate(one) || (one.isOwn && !holds(listed, one)));
@@ -288,16 +294,17 @@ function gapAt({ files, copy }: Plan, index: number): Problem {
 }
 
 /**
- * A restored cluster's epoch (the counter of primary changes) starts this far above the backup's,
- * because the old cluster may have failed over after its last upload.
+ * A restored cluster's epoch (the counter of primary changes) starts this far above the backup's
+ * epoch. The margin covers any failovers of the old cluster after the last backup upload.
  */
 const EPOCHS_LEFT_OUT = 1000;
 const EPOCH_ROW = `REPLACE INTO ${EPOCH_TABLE}
   (id, epoch, member, server_uuid, promoted_at) VALUES (1, ?, ?, @@global.server_uuid, NOW(6))`;
 /**
- * Records the new epoch in the unused replication channel where a member stores its failover state.
- * It also clears the guarantor field (`SOURCE_SSL_CRLPATH`), which was cloned from a replica of the
- * old cluster.
+ * Stores the new epoch on the restored member. Members keep their failover state in the options of
+ * an unused replication channel. There, `SOURCE_SSL_CRLPATH` names the peer that has any
+ * transactions that this member has not synced to disk (see docs/internals/durability.md). The
+ * statement clears that option, because the peer belongs to the old cluster.
  */
 const PROMISE = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_USER = ?,
   SOURCE_SSL_CRLPATH = '' FOR CHANNEL '${EPOCH_CHANNEL}'`;

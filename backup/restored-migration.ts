@@ -1,8 +1,9 @@
 import { FOLLOW_DATABASE } from '../common/names.ts';
 
 /**
- * Pauses any migration found in restored data by marking it as restored. Its source server may
- * since have been retired, or still be in use by the installation that took the backup.
+ * Pauses an online migration found in restored data, by marking the migration as restored. Resuming
+ * is unsafe: the source server may have been retired, or may still be in use by the installation
+ * that took the backup.
  */
 export async function pauseRestoredMigration(
   query: (sql: string) => Promise<readonly unknown[]>,

@@ -23,20 +23,20 @@ function sources(covered: string, ...members: readonly OpenMember[]): readonly s
   return sourcesFor(position, members).map(({ member }) => member.name);
 }
 
-test('streams from no member if the next transaction is only in the binlog of its originating member', () => {
+test('the backup has no binlog source if the next transaction to archive is only in the binlog of the member that wrote it as primary', () => {
   const members = [open('origin'), open('clone', { purged: gtids('0:1-11') })];
   assert.deepEqual(sources('0:1-10', ...members), []);
   assert.deepEqual(sources('0:1-10', ...members, open('next', { role: 'primary' })), ['next']);
   assert.deepEqual(sources('0:1-11', ...members), ['origin', 'clone']);
 });
 
-test('a member excluded for streaming its own transaction is used again once it no longer has it', () => {
+test('the backup reads binlogs from a former primary again once that member no longer has the transaction at which reading had to stop', () => {
   assert.deepEqual(sources('0:1-10', open('origin', { executed: gtids('0:1-10,1:1') })), [
     'origin',
   ]);
 });
 
-test('does not stream binlogs from a member whose data was changed with binary logging off', () => {
+test('the backup does not read binlogs from a member whose data was changed with binary logging off', () => {
   const marks = { plain: '', held: 'held|a|||root set sql_log_bin', kept: 'none|a||new|' };
   const members = Object.entries(marks).map(([name, mark]) =>
     open(name, { variant: variantOf(mark, 'a') }),

@@ -6,7 +6,11 @@ import type { OpenMember } from './members.ts';
 export interface ArchivePosition {
   readonly covered: GtidSet;
   readonly variant: string;
-  /** Maps a member's name to the transaction that originated on it and ended its last stream. */
+  /**
+   * For each member name, the transaction at which the backup stopped reading that member's binlog.
+   * Reading stops at the first transaction that the member itself wrote as primary, because only
+   * transactions that a replica has applied are archived.
+   */
   readonly cuts: ReadonlyMap<string, Transaction>;
 }
 
@@ -21,8 +25,9 @@ export function sourcesFor(
     return !isCut && one.variant === variant && contains(covered, one.purged);
   });
   const replicas = able.filter(({ role }) => role === 'replica');
-  // Fall back to the primary if it has unarchived transactions. The archive will accept only those
-  // that it applied as a replica, before its promotion.
+  // If no replica can supply the binlogs, use the primary, provided that it has unarchived
+  // transactions. Only the transactions that it applied as a replica, before its promotion, will be
+  // archived from it.
   return replicas.length > 0 ? replicas : able.filter((one) => !contains(covered, one.executed));
 }
 
@@ -39,7 +44,10 @@ export function whyNoSource(
     : 'all members have purged binary logs that were not archived yet';
 }
 
-/** Returns a replica, preferably one whose unlogged changes match `variant` (see variant.ts). */
+/**
+ * Returns a replica, preferably one with the given `variant`. Members can differ in data that was
+ * written without binary logging, and a variant is an ID for that data (see variant.ts).
+ */
 export function replicaOf(open: readonly OpenMember[], variant = ''): OpenMember | undefined {
   const replicas = open.filter(({ role }) => role === 'replica');
   return replicas.find((one) => one.variant === variant) ?? replicas[0];

@@ -12,7 +12,10 @@ import { waitFor } from '../proof/harness/wait.ts';
 import { largeGtidSet } from '../testing/gtids.ts';
 import { Stream } from './stream.ts';
 
-/* Streams from a real member, with a GTID set that is too long for an argument of mysqlbinlog. */
+/*
+ * Tests binlog streaming from a real member, with a GTID set that is too long to pass to
+ * mysqlbinlog on the command line.
+ */
 
 const LIMIT = { timeout: 120_000 };
 const WAIT_MS = 60_000;
@@ -80,11 +83,15 @@ test(
   },
 );
 
-test('a stream can be stopped while it is connecting', LIMIT, async () => {
-  const stream = start(LARGE);
-  await stream.stop();
-  assert.equal(stream.ending, '');
-});
+test(
+  'a binlog stream stops without an error if it is stopped while still connecting',
+  LIMIT,
+  async () => {
+    const stream = start(LARGE);
+    await stream.stop();
+    assert.equal(stream.ending, '');
+  },
+);
 
 test(
   'a binlog stream fails when the member has purged a transaction that is not archived yet',
@@ -95,7 +102,7 @@ test(
   },
 );
 
-test('a stream ends with an error when the member stops', LIMIT, async () => {
+test('a binlog stream ends with an error when the member that sends it stops', LIMIT, async () => {
   const target = mkdtempSync(join(directory, 'files-'));
   const stream = start(`${LARGE},${TAGGED}:4`, target);
   await waitFor('the last transaction', async () => gtidsIn(target).length === 2, WAIT_MS);

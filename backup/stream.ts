@@ -21,7 +21,7 @@ const STDERR_TAIL = 2000;
 const GUARD_EVERY_MS = 200;
 /**
  * The longest GTID set that is passed to mysqlbinlog, in characters. Linux limits an argument to
- * 128 KiB, and a line of an option file is limited to 4 KiB.
+ * 128 KiB. An option file would not help, because its lines are limited to 4 KiB.
  */
 const LONGEST_ARGUMENT = 100_000;
 
@@ -55,7 +55,8 @@ export class Stream {
       try {
         if (options.isDiskFull?.()) this.#stopped.abort();
       } catch {
-        // The directory no longer exists. The archive reports that error.
+        // The directory no longer exists. Ignore the error here, because the binlog archive reports
+        // it.
       }
     }, GUARD_EVERY_MS);
     try {
@@ -93,7 +94,8 @@ async function runMysqlbinlog(
     `--connection-server-id=${SERVER_ID}`,
     `--exclude-gtids=${formatGtidSet(without)}`,
     `--result-file=${prefix}`,
-    // Otherwise the host `localhost` would mean the default socket.
+    // Force TCP, because mysqlbinlog would otherwise use the default Unix socket for the host
+    // `localhost`.
     '--protocol=TCP',
     `--host=${member.host}`,
     `--port=${member.port}`,
@@ -102,11 +104,12 @@ async function runMysqlbinlog(
       ? ['--ssl-mode=DISABLED', '--get-server-public-key']
       : ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]),
   ]);
-  // Pass an empty binlog name. Given a name, the source does not check that it still has all
-  // missing transactions, and silently leaves a gap.
+  // Pass an empty binlog name. With a name, the server would not check that it still has all the
+  // transactions that the archive lacks, and could silently leave a gap.
   const child = spawn(program, [...args, ''], {
     stdio: ['ignore', 'ignore', 'pipe'],
-    // On the command line, the password would be visible to every user of the machine.
+    // Pass the password in the environment, because the command line is visible to every user of
+    // the machine.
     env: { ...process.env, ...mysqlbinlog.env, MYSQL_PWD: access.replication },
   });
   signal.addEventListener('abort', () => child.kill('SIGKILL'));

@@ -54,7 +54,7 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
 }
 
 test(
-  'the reported age of the last upload grows when a lock blocks uploads, not when nothing is new',
+  'the reported age of the last upload grows while a lock blocks uploads, but not while there is nothing to upload',
   LIMIT,
   async (t) => {
     const { directory, location, repository, archive, uploader } = await setUp('age');
@@ -107,50 +107,62 @@ slowTest(
   },
 );
 
-slowTest('a prune repacks a bounded amount and reports remaining work', LIMIT, async () => {
-  const { directory, repository, cluster } = await setUp('bounded');
-  const data = join(directory, 'data');
-  mkdirSync(data);
-  const names = Array.from({ length: 400 }, (_, index) => String(index).padStart(3, '0'));
-  for (const name of names) writeFileSync(join(data, name), randomBytes(500_000));
-  const upload = { cluster, kind: 'copy', directory: data, report: () => undefined } as const;
-  await repository.upload({ ...upload, names }, SIGNAL);
-  // Keep only every second file, so that the prune must repack all of restic's pack files.
-  const half = names.filter((_, index) => index % 2 === 0);
-  const { id } = await repository.upload({ ...upload, names: half }, SIGNAL);
-  let prunes = 1;
-  while (!(await repository.tidy(cluster, [id])) && prunes < 10) prunes += 1;
-  assert.ok(prunes > 1 && prunes < 10, `${prunes} prunes`);
-  await repository.check(1, 1, SIGNAL);
-});
+slowTest(
+  'each prune of the backup repository repacks a limited amount of data, and reports whether another prune is needed',
+  LIMIT,
+  async () => {
+    const { directory, repository, cluster } = await setUp('bounded');
+    const data = join(directory, 'data');
+    mkdirSync(data);
+    const names = Array.from({ length: 400 }, (_, index) => String(index).padStart(3, '0'));
+    for (const name of names) writeFileSync(join(data, name), randomBytes(500_000));
+    const upload = { cluster, kind: 'copy', directory: data, report: () => undefined } as const;
+    await repository.upload({ ...upload, names }, SIGNAL);
+    // Keep only every second file, so that the prune must repack all of restic's pack files.
+    const half = names.filter((_, index) => index % 2 === 0);
+    const { id } = await repository.upload({ ...upload, names: half }, SIGNAL);
+    let prunes = 1;
+    while (!(await repository.tidy(cluster, [id])) && prunes < 10) prunes += 1;
+    assert.ok(prunes > 1 && prunes < 10, `${prunes} prunes`);
+    await repository.check(1, 1, SIGNAL);
+  },
+);
 
-slowTest('a restore waits for a prune, and then reads the latest binlogs', LIMIT, async () => {
-  const { directory, location, repository, archive, uploader, cluster } = await setUp('restore');
-  archive.note({ epoch: 7, undone: '' });
-  await uploader.upload(SIGNAL);
-  const unlock = await lock(location);
-  const reported = new Set<string>();
-  const back = join(directory, 'back');
-  const report = (text: string): void => {
-    if (reported.size === 0) void unlock();
-    reported.add(text);
-  };
-  await repository.restore({ binlogsOf: cluster }, { directory: back, report }, SIGNAL);
-  assert.deepEqual([...reported], ['waiting for a prune of the backup repository to end']);
-  assert.equal(Archive.read(back).epoch, 7);
-});
+slowTest(
+  'a restore waits while a prune locks the backup repository, and then downloads the latest binlogs',
+  LIMIT,
+  async () => {
+    const { directory, location, repository, archive, uploader, cluster } = await setUp('restore');
+    archive.note({ epoch: 7, undone: '' });
+    await uploader.upload(SIGNAL);
+    const unlock = await lock(location);
+    const reported = new Set<string>();
+    const back = join(directory, 'back');
+    const report = (text: string): void => {
+      if (reported.size === 0) void unlock();
+      reported.add(text);
+    };
+    await repository.restore({ binlogsOf: cluster }, { directory: back, report }, SIGNAL);
+    assert.deepEqual([...reported], ['waiting for a prune of the backup repository to end']);
+    assert.equal(Archive.read(back).epoch, 7);
+  },
+);
 
-slowTest('a stale lock neither blocks a restore nor counts as corruption', LIMIT, async () => {
-  const { directory, location, repository, cluster } = await setUp('left', 0);
-  const unlock = await lock(location);
-  const back = { directory: join(directory, 'back') };
-  await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
-  assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
-  // Remove the index, to simulate a prune in progress.
-  for (const name of ['index', '../cache']) rmSync(join(location, name), { recursive: true });
-  mkdirSync(join(location, 'index'));
-  await assert.rejects(repository.restore({ binlogsOf: cluster }, back, SIGNAL), {
-    code: 'BACKUP_REPOSITORY_LOCKED',
-  });
-  await unlock();
-});
+slowTest(
+  'a stale repository lock neither blocks a restore nor counts as corruption',
+  LIMIT,
+  async () => {
+    const { directory, location, repository, cluster } = await setUp('left', 0);
+    const unlock = await lock(location);
+    const back = { directory: join(directory, 'back') };
+    await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
+    assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
+    // Remove the index, to simulate a prune in progress.
+    for (const name of ['index', '../cache']) rmSync(join(location, name), { recursive: true });
+    mkdirSync(join(location, 'index'));
+    await assert.rejects(repository.restore({ binlogsOf: cluster }, back, SIGNAL), {
+      code: 'BACKUP_REPOSITORY_LOCKED',
+    });
+    await unlock();
+  },
+);

@@ -5,11 +5,17 @@ import type { Catalog } from './catalog.ts';
 import { type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 
-/** The upload interval without new transactions. These uploads extend the restorable range. */
+/**
+ * The interval between uploads while there are no new transactions. Such uploads still advance the
+ * latest time to which a restore is possible.
+ */
 const IDLE_UPLOAD_MS = 60_000;
 /** A problem is reported when an overdue upload makes no progress for this long. */
 const STUCK_MS = 60_000;
-/** The number of uploads between prunes. Each leaves a few small files that slow later uploads. */
+/**
+ * The number of uploads between prunes of the repository. Each upload leaves a few small files,
+ * which slow later uploads.
+ */
 const UPLOADS_TO_PRUNE = 500;
 /** The number of uploads after which an unfinished prune is resumed. */
 const UPLOADS_TO_RESUME = 12;
@@ -18,7 +24,10 @@ const RECEIPT = 'uploaded.json';
 
 interface Receipt {
   readonly location: string;
-  /** The British spelling is part of the file format. */
+  /**
+   * The last uploaded catalog. The field name keeps its British spelling, because it is part of the
+   * file format.
+   */
   readonly catalogue: Catalog;
 }
 
@@ -31,7 +40,10 @@ export interface UploaderOptions {
   readonly uploadMs: number;
 }
 
-/** Uploads an archive, and prunes its repository so that uploads wait as little as possible. */
+/**
+ * Uploads the binlog archive to the backup repository. Also prunes the repository, in a way that
+ * delays uploads as little as possible.
+ */
 export class Uploader {
   readonly #options: UploaderOptions;
   /** The tail of the queue that serializes uploads and prune steps. */
@@ -101,7 +113,8 @@ export class Uploader {
 
   /**
    * Uploads the archive now.
-   * @param change modifies the archive first, while no other upload is reading its files
+   * @param change a callback that modifies the archive before the upload, while no other upload is
+   * reading the archive's files
    */
   upload(signal: AbortSignal, change = (): void => {}): Promise<void> {
     const { archive, repository, directory } = this.#options;
@@ -123,8 +136,9 @@ export class Uploader {
   }
 
   /**
-   * Runs a full backup or an integrity check with pruning blocked. A prune would delete an
-   * unverified backup, and move the data that a check is about to read.
+   * Runs `task`, a full backup or an integrity check, and keeps the backup repository from being
+   * pruned meanwhile. A prune would delete a new backup that is not verified yet, or move data that
+   * the integrity check is about to read.
    */
   async withoutPrune<T>(task: () => Promise<T>): Promise<T> {
     const { archive, repository, directory } = this.#options;
@@ -143,8 +157,8 @@ export class Uploader {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
     const { cluster, copies } = archive.catalog;
-    // Also keep the backups in the last uploaded catalog: after a failed upload, it still lists
-    // some that expired locally.
+    // Also keep the backups that the last uploaded catalog lists. After a failed upload, that
+    // catalog can still refer to backups that have expired locally.
     const ids = [...copies, ...this.catalog.copies].map(({ snapshot }) => snapshot);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
     // Abort only between steps, because an interrupted restic would leave its lock behind.
@@ -182,7 +196,8 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
     ) as Receipt;
     if (location === repository.location) return catalog;
   } catch {
-    // Without a readable receipt, report nothing as restorable until the next upload.
+    // The local record of the last upload is missing or unreadable. Report nothing as restorable
+    // until the next upload.
   }
   return { ...archive.catalog, sections: [], copies: [] };
 }

@@ -124,11 +124,14 @@ test(
   },
 );
 
-test('verifies a backup of all databases, with changes since the clone', LIMIT, async (t) => {
-  let changed: Promise<void> | undefined;
-  await backUp(t.signal, (text) => {
-    if (!text.startsWith('restoring')) return;
-    changed = replicated(`INSERT INTO shop.orders VALUES (2); CREATE USER late IDENTIFIED BY 'x';
+test(
+  'a backup of all databases passes verification even if the live data changes after the backup was taken',
+  LIMIT,
+  async (t) => {
+    let changed: Promise<void> | undefined;
+    await backUp(t.signal, (text) => {
+      if (!text.startsWith('restoring')) return;
+      changed = replicated(`INSERT INTO shop.orders VALUES (2); CREATE USER late IDENTIFIED BY 'x';
       SET gtid_next = 'AUTOMATIC:early'; INSERT INTO shop.orders VALUES (3);
       SET gtid_next = 'AUTOMATIC:late'; INSERT INTO shop.orders VALUES (4);
       GRANT SELECT ON shop.orders TO late; CREATE TABLE shop.late (name VARCHAR(10));
@@ -136,15 +139,16 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
       SET sql_generate_invisible_primary_key = ON; CREATE TABLE shop.keyed (name VARCHAR(10));
       INSERT INTO shop.keyed VALUES ('a'), ('a'); DELETE FROM shop.keyed WHERE my_row_id = 1;
       CREATE EVENT shop.late ON SCHEDULE EVERY 1 HOUR DO DO 1`);
-  });
-  await (changed ?? assert.fail('the backup was not restored'));
-  // The stream must not resend transactions that precede the start of the archive.
-  const archived = archive.catalog.sections.flatMap(({ files }) => files.map((one) => one.gtids));
-  assert.match(archived.join(' '), /:early:13:late:1-9$/);
-});
+    });
+    await (changed ?? assert.fail('the backup was not restored'));
+    // The stream must not resend transactions that precede the start of the archive.
+    const archived = archive.catalog.sections.flatMap(({ files }) => files.map((one) => one.gtids));
+    assert.match(archived.join(' '), /:early:13:late:1-9$/);
+  },
+);
 
 slowTest(
-  'verification aborts a table checksum that blocks replicated DDL, and retries only that table',
+  'if checksumming a table blocks replicated DDL, backup verification aborts that checksum, and repeats it for that table only',
   LIMIT,
   async (t) => {
     // The checksum computes a virtual column for each row, so reading this table takes minutes.
@@ -166,93 +170,119 @@ slowTest(
     await waitFor('the checksum to give way', async () => !(await isChecksumming()));
     await backup;
     const again = reported.slice(before).filter((text) => text.startsWith('computing'));
-    // If the DDL had waited for the checksum, the table would not have needed a second round.
+    // Exactly one checksum must be computed again. This shows that the first attempt was aborted
+    // instead of making the DDL wait.
     assert.equal(again.length, 1, again.join('; '));
     await replicated('DROP DATABASE slow');
   },
 );
 
-slowTest('a temporary mysqld keeps its tmpdir on the data disk', LIMIT, async ({ signal }) => {
-  const own = memberDirectory(join(directory, 'sorting'));
-  await makeData(own.data, { mysqld, signal });
-  const server = await startPrivateMysqld({ mysqld, directory: own, signal });
-  const [row] = await server.query('SELECT COALESCE(@@innodb_tmpdir, @@tmpdir) AS path');
-  await server.kill();
-  assert.equal(row?.['path'], join(own.root, 'private-mysqld.tmp'));
-});
+slowTest(
+  'the temporary mysqld for backups has its tmpdir next to its data directory',
+  LIMIT,
+  async ({ signal }) => {
+    const own = memberDirectory(join(directory, 'sorting'));
+    await makeData(own.data, { mysqld, signal });
+    const server = await startPrivateMysqld({ mysqld, directory: own, signal });
+    const [row] = await server.query('SELECT COALESCE(@@innodb_tmpdir, @@tmpdir) AS path');
+    await server.kill();
+    assert.equal(row?.['path'], join(own.root, 'private-mysqld.tmp'));
+  },
+);
 
-slowTest('a full disk stops a stream even if its files are not parsed', LIMIT, async (t) => {
-  let isFull = false;
-  const stream = new Stream({
-    mysqlbinlog,
-    member: primary,
-    access,
-    without: new Map(),
-    prefix: join(directory, 'unparsed-'),
-    isDiskFull: () => isFull,
-  });
-  t.after(() => stream.stop());
-  const hasWritten = async (): Promise<boolean> =>
-    readdirSync(directory).some((name) => name.startsWith('unparsed-'));
-  await waitFor('a binlog', hasWritten);
-  assert.equal(stream.ending, undefined);
-  isFull = true;
-  await waitFor('the end of the stream', async () => stream.ending !== undefined);
-});
+slowTest(
+  'the binlog download detects a full disk and stops by itself, even while no downloaded file is being parsed',
+  LIMIT,
+  async (t) => {
+    let isFull = false;
+    const stream = new Stream({
+      mysqlbinlog,
+      member: primary,
+      access,
+      without: new Map(),
+      prefix: join(directory, 'unparsed-'),
+      isDiskFull: () => isFull,
+    });
+    t.after(() => stream.stop());
+    const hasWritten = async (): Promise<boolean> =>
+      readdirSync(directory).some((name) => name.startsWith('unparsed-'));
+    await waitFor('a binlog', hasWritten);
+    assert.equal(stream.ending, undefined);
+    isFull = true;
+    await waitFor('the end of the stream', async () => stream.ending !== undefined);
+  },
+);
 
-slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, async () => {
-  const dumps = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog%'";
-  using watcher = await replica.connect('operator');
-  assert.equal(await value(watcher, dumps), 1);
-  const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
-  clearInterval(polling);
-  writeFileSync(damaged, Buffer.alloc(500));
-  await assert.rejects(follower.look(), /is corrupt at offset 4/);
-  // Keep logging statements, because the replica detects a disconnected binlog client only when it
-  // sends an event.
-  await waitFor('the end of the stream', async () => {
-    await replicated('DROP TABLE IF EXISTS shop.nothing');
-    return (await value(watcher, dumps)) === 0;
-  });
-  rmSync(damaged);
-  polling = setInterval(() => archive.look(), 200);
-  await follower.look();
-});
+slowTest(
+  'the backup process stops streaming binlogs when a downloaded binlog file is corrupt',
+  LIMIT,
+  async () => {
+    const dumps =
+      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog%'";
+    using watcher = await replica.connect('operator');
+    assert.equal(await value(watcher, dumps), 1);
+    const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
+    clearInterval(polling);
+    writeFileSync(damaged, Buffer.alloc(500));
+    await assert.rejects(follower.look(), /is corrupt at offset 4/);
+    // Keep logging statements, because the replica detects a disconnected binlog client only when it
+    // sends an event.
+    await waitFor('the end of the stream', async () => {
+      await replicated('DROP TABLE IF EXISTS shop.nothing');
+      return (await value(watcher, dumps)) === 0;
+    });
+    rmSync(damaged);
+    polling = setInterval(() => archive.look(), 200);
+    await follower.look();
+  },
+);
 
-test('verification fails and names the objects that differ', LIMIT, async (t) => {
-  const backup = backUp(t.signal, (text) => {
-    if (!text.startsWith('restoring')) return;
-    void diverge(`UPDATE ${ODD}.${ODD} SET secret = 2; ALTER TABLE orders ADD INDEX (total);
+test(
+  'backup verification fails if the restored backup differs from the live data, and names the objects that differ',
+  LIMIT,
+  async (t) => {
+    const backup = backUp(t.signal, (text) => {
+      if (!text.startsWith('restoring')) return;
+      void diverge(`UPDATE ${ODD}.${ODD} SET secret = 2; ALTER TABLE orders ADD INDEX (total);
       ALTER VIEW totals AS SELECT 0 AS total; ALTER PROCEDURE clear SQL SECURITY INVOKER;
       DROP TRIGGER doubled; ALTER EVENT nightly DO DO 1; CREATE DATABASE extra;
       ALTER USER 'o''neil' IDENTIFIED BY 'other'; REVOKE reader FROM app;
       REVOKE SELECT (total) ON orders FROM reader`);
-  });
-  await assert.rejects(backup, {
-    message:
-      'Backup verification failed: the restored backup differs from the live data in account `app`@`%`, ' +
-      "account `o'neil`@`%`, account `reader`@`%`, database `extra`, event `shop`.`nightly`, " +
-      'routine `shop`.`clear`, table `a.b ``?``; é`.`a.b ``?``; é`, table `shop`.`orders`, ' +
-      'trigger `shop`.`doubled`, view `shop`.`totals`. The backup is discarded and ' +
-      'retried.',
-  });
-});
+    });
+    await assert.rejects(backup, {
+      message:
+        'Backup verification failed: the restored backup differs from the live data in account `app`@`%`, ' +
+        "account `o'neil`@`%`, account `reader`@`%`, database `extra`, event `shop`.`nightly`, " +
+        'routine `shop`.`clear`, table `a.b ``?``; é`.`a.b ``?``; é`, table `shop`.`orders`, ' +
+        'trigger `shop`.`doubled`, view `shop`.`totals`. The backup is discarded and ' +
+        'retried.',
+    });
+  },
+);
 
-test('refuses a backup while only the primary has the rows of a MyISAM table', LIMIT, async (t) => {
-  // Simulate a MyISAM table from an earlier release, whose rows the replica lost in a re-seed.
-  await primary.stop();
-  const old = await startPrivateMysqld({ mysqld, directory: primary.directory, signal: t.signal });
-  await old.query('CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM');
-  await old.query('INSERT INTO shop.legacy VALUES (1)');
-  await old.query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
-  await old.stop();
-  await primary.start();
-  await asRoot(primary, 'SET GLOBAL offline_mode = OFF, GLOBAL read_only = OFF');
-  await waitFor('both members', () => follower.look().then(() => follower.isWhole), 60_000, 200);
-  await assert.rejects(backUp(t.signal), {
-    message:
-      'Cannot back up `shop`.`legacy` (MyISAM) on mysql-0: full backups include only ' +
-      'InnoDB tables. Convert each table with ALTER TABLE … ENGINE=InnoDB. The backup is ' +
-      'retried automatically.',
-  });
-});
+test(
+  'a backup is refused if a MyISAM table has rows, even if those rows exist only on the primary',
+  LIMIT,
+  async (t) => {
+    // Simulate a MyISAM table from an earlier release, whose rows the replica lost in a re-seed.
+    await primary.stop();
+    const old = await startPrivateMysqld({
+      mysqld,
+      directory: primary.directory,
+      signal: t.signal,
+    });
+    await old.query('CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM');
+    await old.query('INSERT INTO shop.legacy VALUES (1)');
+    await old.query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
+    await old.stop();
+    await primary.start();
+    await asRoot(primary, 'SET GLOBAL offline_mode = OFF, GLOBAL read_only = OFF');
+    await waitFor('both members', () => follower.look().then(() => follower.isWhole), 60_000, 200);
+    await assert.rejects(backUp(t.signal), {
+      message:
+        'Cannot back up `shop`.`legacy` (MyISAM) on mysql-0: full backups include only ' +
+        'InnoDB tables. Convert each table with ALTER TABLE … ENGINE=InnoDB. The backup is ' +
+        'retried automatically.',
+    });
+  },
+);

@@ -42,13 +42,14 @@ export interface VerifyOptions {
 }
 
 /**
- * The maximum number of consecutive comparison rounds without progress. A difference can be
- * transient: a transaction may be visible on the member just before it appears in `gtid_executed`,
- * and is then not applied to the restored backup.
+ * The maximum number of consecutive comparison rounds without progress. Retries are needed because
+ * a difference can be transient: a transaction's rows may be visible on the replica just before its
+ * GTID appears in `gtid_executed`. The restored backup is rolled forward only to that GTID set, and
+ * so lacks those rows.
  */
 const TRIES = 8;
 const AGAIN_MS = 500;
-/** Verification fails if it waits for binlogs and archiving makes no progress for this long. */
+/** While verification waits for binlogs, it fails if archiving makes no progress for this long. */
 const ARCHIVED_MS = 30_000;
 /**
  * How long to wait for a replica, as during a failover or restart, before discarding the backup.
@@ -115,7 +116,10 @@ async function compare(options: VerifyOptions, equal: Set<string>): Promise<Rema
   return { different: differences(fingerprints, restored), unread };
 }
 
-/** Fingerprints a replica. Stops early during a failover, so as not to slow it down. */
+/**
+ * Computes fingerprints of a replica's data. Stops early during a failover, so that the reads do
+ * not delay the failover.
+ */
 async function readReplica(options: VerifyOptions, skipped: Set<string>): Promise<Snapshot> {
   const { follower, access, report, signal } = options;
   const wait = { what: 'Waiting for a replica', timeoutMs: REPLICA_MS, signal };
@@ -169,8 +173,9 @@ async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Pr
 }
 
 /**
- * Applies archived binlogs to the restored backup, up to the GTID set `wanted`.
- * @returns false if the backup is ahead of that set, because the replica lags behind the donor
+ * Applies archived binlogs to the restored backup, up to the replica's GTID set `wanted`.
+ * @returns false if the backup is already ahead of `wanted`, because the replica lags behind the
+ * member from which the backup was cloned
  */
 async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean> {
   const { server, directory, archive, report, signal } = options;

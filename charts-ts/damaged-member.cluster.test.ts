@@ -55,7 +55,7 @@ before(async () => {
 after(() => space.remove(), LIMIT);
 
 test(
-  'while no primary runs, a member with damaged data keeps it, and reports the error and a repair command',
+  'while no primary runs, a member keeps its damaged data, and reports the error and a repair command',
   LIMIT,
   async () => {
     damage('mysql-1', 'echo damage >mysqld-auto.cnf');

@@ -11,7 +11,7 @@ const nameOf = ({ kind, metadata }: Manifest): string => `${kind}/${metadata?.na
 const all = objects();
 const only = objects({ databaseOnly: true });
 
-test('with databaseOnly, no object or NetworkPolicy refers to the API', () => {
+test('with databaseOnly, no Kubernetes manifest refers to nginx, Koa or Redis', () => {
   const virtualIp = { enabled: true, address: '192.0.2.200' };
   const files = manifestsOf(settingsFrom([{ databaseOnly: true, edge: { virtualIp } }]));
   assert.deepEqual(
@@ -24,7 +24,7 @@ test('with databaseOnly, no object or NetworkPolicy refers to the API', () => {
   );
 });
 
-test('the suggested kubectl delete command covers every object that databaseOnly omits', () => {
+test('the kubectl delete command for cleaning up after enabling databaseOnly matches every object that is no longer generated', () => {
   const left = all.filter((one) => !only.map(nameOf).includes(nameOf(one)));
   assert.ok(left.every(isForApi));
   assert.deepEqual([...new Set(left.map(({ kind }) => kind))].toSorted(), [

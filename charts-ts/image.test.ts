@@ -14,7 +14,7 @@ const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const IMPORT =
   /^(?:import|export) (?!type )[^;]*?from '([^']+)'|import\('([^']+)'\)|^import '([^']+)'/gm;
 
-/** Every file that a program loads, and every package. */
+/** Lists the source files and packages that a program loads. */
 function loadedBy(entry: string): {
   readonly files: ReadonlySet<string>;
   readonly packages: ReadonlySet<string>;

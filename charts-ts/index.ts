@@ -23,7 +23,9 @@ export class Holdfast extends Construct {
   readonly settings: Settings;
 
   /**
-   * @param props `namespace` defaults to that of the chart, and then to `holdfast`
+   * Adds the installation's objects to the chart.
+   * @param props the settings. `namespace` defaults to the chart's namespace, or else to
+   * `holdfast`.
    * @throws Error that names every invalid setting
    */
   constructor(scope: Construct, id: string, props: HoldfastProps = {}) {

@@ -14,7 +14,9 @@ import { removeNamespace, kubectl } from './testing/namespace.ts';
  */
 
 const NAMESPACE = 'holdfast-balanced';
-/** How long this load balancer goes on using a node after its health check has failed. */
+/**
+ * How long the simulated load balancer keeps using a node after the node's health check has failed.
+ */
 const REMOVAL_MS = 20_000;
 
 /** Sends a request on a new connection, and returns the HTTP status code. */
@@ -25,7 +27,7 @@ async function statusOf(host: string, port: number, request: string): Promise<st
 }
 
 slowTest(
-  'a terminating nginx serves until a slow load balancer has removed it',
+  'a terminating nginx pod keeps serving until a slow load balancer stops sending it traffic',
   { timeout: 300_000 },
   async (t) => {
     const run = (...args: string[]): string => kubectl(['-n', NAMESPACE, ...args]).out;

@@ -54,7 +54,7 @@ test("relative paths and holdfast.yaml are resolved against the user's working d
   assert.match(await print('-n', 'given'), /the namespace given,/);
 });
 
-test('warns about pruning when the previous manifests contained the passwords Secret', async () => {
+test('if the previous manifests included the passwords Secret, synth warns that pruning would delete the Secret', async () => {
   const print = async (): Promise<string> =>
     (await runCli(['synth', '--out', join(directory, 'upgraded')])).stdout;
   assert.doesNotMatch(await print(), /prun/);
@@ -81,7 +81,7 @@ test('refuses to overwrite a directory with files that synth did not write', asy
   assert.ok(existsSync(join(directory, 'foreign/compose.yaml')));
 });
 
-test('the error names the output path if it is a file instead of a directory', async () => {
+test('if the output path is a file instead of a directory, the error message names the path', async () => {
   writeFileSync(join(directory, 'file'), '');
   await assert.rejects(
     run({ out: 'file' }),

@@ -142,8 +142,8 @@ export function manifestsIn(directory: string): readonly unknown[] {
 }
 
 /**
- * Reads the volume size and storage class of a StatefulSet, which Kubernetes does not allow to
- * change. The keys are the names of the corresponding settings.
+ * Reads a StatefulSet's volume size and storage class, which are immutable in Kubernetes. The keys
+ * of the result are the names of the corresponding settings.
  */
 const fixedIn = ({ spec }: V1StatefulSet): Readonly<Record<string, string>> => {
   const claim = spec?.volumeClaimTemplates?.[0]?.spec;

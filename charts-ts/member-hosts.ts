@@ -7,9 +7,10 @@ import { metaOf, podService, servicePort, type Manifest } from './objects.ts';
 import { domainOf, scratch, script } from './pods.ts';
 
 /*
- * Stable addresses for the MySQL members. Each member has a ClusterIP Service, and the hosts file
- * of every pod that connects to MySQL maps the member's host name to that ClusterIP. Members keep
- * their StatefulSet host names, because certificates and replication metadata contain them.
+ * Stable addresses for the MySQL members. Each member has a ClusterIP Service. In every pod that
+ * connects to MySQL, the hosts file maps the member's host name to that ClusterIP. The host names
+ * are still those of the StatefulSet, because certificates and replication metadata contain those
+ * names.
  */
 
 const NAME = 'member-hosts';
@@ -20,7 +21,10 @@ const SCRIPT_MOUNT: V1VolumeMount = {
 };
 const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 
-/** Replaces the /etc/hosts that the kubelet would mount, which only root may write. */
+/**
+ * Mounts a writable hosts file at /etc/hosts, because only root may write the file that the kubelet
+ * provides.
+ */
 const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
 
 /**
@@ -83,9 +87,9 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
 }
 
 /**
- * Adds the background process that keeps the hosts file up to date to a container. An init
- * container that waits for MySQL needs it too: just after a reinstallation, DNS caches still have
- * the addresses of the deleted Services.
+ * Makes a container run a background process that keeps the hosts file up to date. An init
+ * container that waits for MySQL also needs this process: just after a reinstallation, DNS caches
+ * still return the addresses of the deleted Services.
  * @param secret an environment variable that the background process must not inherit
  */
 export function watchingHosts(container: Plain<V1Container>, secret?: string): V1Container {

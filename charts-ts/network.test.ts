@@ -10,7 +10,7 @@ const pods = (component: string): object => ({
 });
 const tcp = (port: number): object => ({ port, protocol: 'TCP' });
 
-test('the policies allow each connection as egress and as ingress, and deny everything else', () => {
+test('the NetworkPolicies allow each required connection as both egress and ingress, and deny everything else', () => {
   const policies = policiesFor([
     { from: 'web', to: 'mysql', port: 3306, why: '' },
     { from: 'mysql-client', to: 'mysql', port: 3306, why: '' },

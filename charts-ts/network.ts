@@ -15,8 +15,8 @@ import { metaOf, selectorOf, type Manifest } from './objects.ts';
 type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'application';
 
 /**
- * Servers that are not holdfast workloads. They may not run in a pod, so policies match only their
- * port.
+ * Servers that are not holdfast workloads. Such a server might run outside any pod, so
+ * NetworkPolicies match only its port.
  */
 type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider';
 

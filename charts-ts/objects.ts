@@ -54,8 +54,8 @@ export const servicePort = (name: string, port: number): V1ServicePort => ({
 });
 
 /**
- * A Service for pods of a workload.
- * @param spec its selector is added to the labels of the workload
+ * Builds a Service for the pods of a workload.
+ * @param spec the Service's spec. Any selector in it is merged with the workload's labels.
  */
 export const service = (
   workload: Workload,
@@ -74,7 +74,10 @@ export const service = (
     spec: { ...spec, selector: { ...selectorOf(workload), ...selector }, ports },
   }) satisfies V1Service;
 
-/** A ClusterIP for one pod of a StatefulSet, ready or not. It outlives the pod and its IP. */
+/**
+ * A ClusterIP Service for one pod of a StatefulSet, whether or not the pod is ready. The Service
+ * keeps its address when the pod is replaced.
+ */
 export const podService = (workload: Workload, pod: string, ports: V1ServicePort[]): Manifest =>
   service(workload, ports, {
     name: pod,
@@ -103,16 +106,19 @@ export const disruptionBudget = (workload: Workload): Manifest =>
   }) satisfies V1PodDisruptionBudget;
 
 /**
- * The metadata of a workload that an administrator may scale. The replica count is an annotation,
- * which the operator applies whenever it changes. If the count were in `spec.replicas`, each
- * `kubectl apply` would undo manual scaling.
+ * The metadata of a workload that an administrator may scale. The replica count is stored in an
+ * annotation, and the operator scales the workload whenever that annotation changes. If the count
+ * were in `spec.replicas`, each `kubectl apply` would undo manual scaling.
  */
 export const scaledMetaOf = (workload: ScaledWorkload, replicas: number): ApiObjectMetadata => ({
   ...metaOf(workload),
   annotations: { [ANNOTATIONS.initialReplicas]: String(replicas) },
 });
 
-/** The metadata of a StatefulSet whose volumes the operator expands. A change restarts no pod. */
+/**
+ * The metadata of a StatefulSet whose volumes the operator expands to the size `growTo`. The size
+ * is an annotation on the StatefulSet, so changing it restarts no pod.
+ */
 export const expandableMetaOf = (workload: Workload, growTo: string): ApiObjectMetadata => ({
   ...metaOf(workload),
   ...(growTo === '' ? {} : { annotations: { [GROW_TO_ANNOTATION]: growTo } }),

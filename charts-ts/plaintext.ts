@@ -15,8 +15,10 @@ export const PLAINTEXT_VARIABLE: V1EnvVar = {
 };
 
 /**
- * A line for a shell here-document that requires TLS, unless plaintext is allowed. Running pods
- * keep the variable after the upgrade, so the line must never lift the TLS requirement that the
- * operator sets when the upgrade ends.
+ * A line for a shell here-document. It expands to SQL that makes accounts require TLS, or to
+ * nothing if PLAINTEXT_VARIABLE allows plaintext.
+ * The line never removes an existing TLS requirement, because the variable can be stale. When the
+ * upgrade from 0.1.0 ends, the operator starts requiring TLS, but running pods keep the variable's
+ * old value.
  */
 export const REQUIRE_TLS_LINE = `$([ "\${${name}:-}" = yes ] || echo "${requirementStatement('SSL')};")`;

@@ -70,7 +70,7 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
   }
 });
 
-test('Redis has only soft topology spread constraints, because its volumes can pin two pods to one node', () => {
+test('topology spread constraints never block a Redis pod from being scheduled, because two Redis volumes may be on the same node', () => {
   const constraints = podsOf({}).get('redis')?.topologySpreadConstraints;
   assert.deepEqual(
     constraints?.map((one) => one.whenUnsatisfiable),
@@ -78,7 +78,7 @@ test('Redis has only soft topology spread constraints, because its volumes can p
   );
 });
 
-test('scheduling.zones: required does not apply to Redis, or to nginx pods that are pinned to labeled nodes', () => {
+test('the setting scheduling.zones=required does not force Redis pods, or nginx pods pinned to labeled nodes, into different zones', () => {
   const requiring = (settings: object): string =>
     [...podsOf(settings)]
       .filter(([, pod]) =>
@@ -103,7 +103,7 @@ test('with the create.* settings off, the manifests have no Namespace, PriorityC
     assert.equal(pod.priorityClassName, 'high', name);
 });
 
-test('when the cluster assigns user IDs, only the keepalived pod specifies a user ID', () => {
+test('with cluster.assignsUserIds, no pod except keepalived specifies a Unix user or group ID', () => {
   const naming = [...podsOf({ cluster: { assignsUserIds: true } })].filter(([, pod]) =>
     /"(?:runAsUser|runAsGroup|fsGroup)"/.test(JSON.stringify(pod)),
   );
@@ -113,7 +113,7 @@ test('when the cluster assigns user IDs, only the keepalived pod specifies a use
   );
 });
 
-test('the policies allow alternative API server and DNS ports, and cloud identity ports only when needed', () => {
+test('the NetworkPolicies allow the common API server and DNS ports, and allow cloud identity ports only when a cloud ServiceAccount is set', () => {
   const portsTo = (server: string, settings: object): readonly number[] => [
     ...new Set(
       connectionsFor(settingsFrom([EVERYTHING, settings]))
@@ -131,7 +131,7 @@ test('the policies allow alternative API server and DNS ports, and cloud identit
   );
 });
 
-test('the members use the restore ServiceAccount only while a restore is configured', () => {
+test('the MySQL pods run as restore.serviceAccount only while restore.repository is set', () => {
   const restore = { serviceAccount: 'reader' };
   assert.equal(podsOf({ restore }).get('mysql')?.serviceAccountName, 'reader');
   assert.match(JSON.stringify(objectsOf({ restore })), /"azure.workload.identity\/use":"true"/);
@@ -168,7 +168,7 @@ const REFUSED: readonly (readonly [string, unknown, RegExp])[] = [
   ['scheduling.tolerations', [{ key: 'x', tolerationSeconds: 5 }], /needs effect: NoExecute/],
 ];
 
-test('values that Kubernetes would refuse are refused before any manifest is written', () => {
+test('settings validation rejects values that would produce invalid Kubernetes manifests', () => {
   for (const [path, value, message] of REFUSED)
     assert.throws(() => settingsFrom([{ [path]: value }]), message, path);
 });

@@ -40,10 +40,11 @@ export const variable = (name: string, value: string | number): V1EnvVar => ({
 });
 
 const LOOKUPS = [
-  // Our host names are fully qualified. With the default of 5, each would first be tried in three
-  // search domains.
+  // Lower `ndots`, because holdfast's host names are fully qualified. With the default of 5, the
+  // resolver would first try each name in three search domains.
   { name: 'ndots', value: '2' },
-  // Seconds until a lost DNS query is retried (default: 5). A Sentinel blocks while it waits.
+  // Retry a lost DNS query after 1 second instead of the default 5, because Redis Sentinel blocks
+  // while it waits for DNS.
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '3' },
 ];
@@ -105,8 +106,8 @@ export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings,
   image: keyof Settings['images'],
   { cpu, memory }: { readonly cpu: string; readonly memory: string },
-  // Memory allowed above the request. mysqld and mysqlbinlog need it, because they hold a whole
-  // compressed transaction in memory.
+  // Memory allowed above the container's memory request. mysqld and mysqlbinlog need this headroom,
+  // because they hold a whole compressed transaction in memory.
   burstMiB = image === 'mysql' ? mysql.burstMemoryMiB : 0,
 ) =>
   ({
@@ -177,8 +178,8 @@ export const CERTIFICATE_MOUNT: V1VolumeMount = {
 };
 
 /**
- * An environment variable from a pod field. The default `apiVersion` is spelled out to avoid apply
- * conflicts; see {@link claim}.
+ * Defines an environment variable whose value comes from a pod field. `apiVersion` is set
+ * explicitly, because omitting a default can cause a server-side apply conflict; see {@link claim}.
  */
 export const podVariable = (
   name: string,
@@ -191,8 +192,8 @@ export const podVariable = (
 ): V1EnvVar => ({ name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } });
 
 /**
- * Makes one of our Node programs listen on all addresses. It binds `::` only if the pod's primary
- * address is IPv6, because that fails on a kernel without IPv6.
+ * Makes a holdfast Node.js program listen on all addresses. The program binds `::` only if the
+ * pod's primary address is IPv6, because binding `::` fails on a kernel without IPv6.
  */
 export const listening = (
   command: readonly string[],
@@ -209,9 +210,9 @@ export const scratch = (name: string, sizeLimit: string, medium?: 'Memory'): V1V
 });
 
 /**
- * Mounts passwords as files. Scripts read them on each use, and so pick up rotations. Environment
- * variables would also expose them to an attacker in any process of the container. The pod waits
- * until the operator has generated the passwords.
+ * Mounts passwords as files. Scripts read the files on each use, and so pick up rotated passwords.
+ * Files are also safer than environment variables, which an attacker in any process of the
+ * container could read. The pod waits until the operator has generated the passwords.
  */
 export const passwordsVolume = (keys: readonly string[]): V1Volume => ({
   name: 'passwords',
@@ -248,16 +249,17 @@ export const httpProbe = (
 ): V1Probe => ({ httpGet: { path, port }, ...timing });
 
 /**
- * A liveness probe that restarts a server that has hung for a minute. Shorter stalls can be caused
- * by a busy node, where a restart would take half a minute.
+ * A liveness probe that restarts a server after it has hung for a minute. Shorter stalls are
+ * tolerated, because a busy node can cause them, and a restart on such a node would itself take
+ * half a minute.
  */
 export const liveness = (port: string): V1Probe =>
   httpProbe('/healthz', port, { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 });
 
 /**
- * A volume claim template for a StatefulSet. It spells out the API server's defaults, because
- * server-side apply compares the template as a whole, and would otherwise report a conflict with a
- * client-side apply.
+ * A volume claim template for a StatefulSet, with the API server's defaults spelled out.
+ * Server-side apply compares the template as a whole, so omitting a default would cause a conflict
+ * with an earlier client-side apply.
  */
 export const claim = (
   name: string,

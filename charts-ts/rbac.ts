@@ -22,7 +22,10 @@ export const rule = (
   verbs,
 });
 
-/** Rules that grant access to the named Secrets. Kubernetes cannot restrict `create` by name. */
+/**
+ * Rules that grant access to the named Secrets. The `create` permission applies to all Secrets,
+ * because Kubernetes cannot restrict it by name.
+ */
 export function onSecrets(access: 'read' | 'write', names: string[]): V1PolicyRule[] {
   // A rule without names would cover all Secrets.
   if (names.length === 0) return [];

@@ -49,8 +49,9 @@ function views(): readonly string[] {
 }
 
 /**
- * Returns the master once all Sentinels agree on it and two replicas have caught up. A Sentinel
- * that still mistakes a replica for a stray master would undo that replica's promotion.
+ * Returns the master once two replicas have caught up, and all Sentinels agree on every server's
+ * role. The roles matter because a Sentinel that still sees a replica as a second master would undo
+ * a later promotion of that replica.
  */
 function masterIn(replies: readonly string[]): string | undefined {
   const master = PODS.find((_, index) => replies[index]?.startsWith('reply master '));
@@ -82,17 +83,21 @@ before(async () => {
 }, LIMIT);
 after(() => space.remove(), LIMIT);
 
-test("deleting the master's pod fails over without losing data", LIMIT, async () => {
-  const old = await settled();
-  redis(old, 'SET kept before');
-  kubectl('delete', 'pod', old);
-  await until('the pod is back', () => roleOf(old) === 'slave');
-  const master = await settled();
-  assert.notEqual(master, old);
-  assert.equal(redis(master, 'GET kept'), 'before');
-});
+test(
+  "deleting the Redis master's pod causes a Redis failover that loses no data",
+  LIMIT,
+  async () => {
+    const old = await settled();
+    redis(old, 'SET kept before');
+    kubectl('delete', 'pod', old);
+    await until('the pod is back', () => roleOf(old) === 'slave');
+    const master = await settled();
+    assert.notEqual(master, old);
+    assert.equal(redis(master, 'GET kept'), 'before');
+  },
+);
 
-test("a killed master restarts without wiping the replicas' data", LIMIT, async () => {
+test("a killed Redis master restarts without wiping the Redis replicas' data", LIMIT, async () => {
   const old = await settled();
   redis(old, 'SET kept still');
   sh(
@@ -121,12 +126,12 @@ slowTest(
 );
 
 test(
-  'a Redis master that was made a replica of a missing server becomes master again, and keeps its data',
+  'after REPLICAOF points the Redis master at a nonexistent host, the same server becomes master again and keeps its data',
   LIMIT,
   async (t) => {
     const master = await settled();
     redis(master, 'SET kept again');
-    // Leaves the Sentinels no replica to promote.
+    // Make every replica ineligible for promotion, so that the Sentinels cannot fail over.
     for (const pod of PODS) redis(pod, 'CONFIG SET replica-priority 0');
     t.after(() => PODS.forEach((pod, n) => redis(pod, `CONFIG SET replica-priority ${100 + n}`)));
     assert.equal(redis(master, `REPLICAOF ${host('redis-8')} 6379`), 'OK');
@@ -135,11 +140,15 @@ test(
   },
 );
 
-test('exactly one master is elected after all pods are deleted', LIMIT, async () => {
-  kubectl('delete', 'pod', ...PODS, ...SENTINELS, '--force', '--grace-period=0');
-  const master = await settled();
-  assert.equal(redis(master, 'SET again works'), 'OK');
-});
+test(
+  'exactly one Redis master is elected after all Redis and Sentinel pods are deleted',
+  LIMIT,
+  async () => {
+    kubectl('delete', 'pod', ...PODS, ...SENTINELS, '--force', '--grace-period=0');
+    const master = await settled();
+    assert.equal(redis(master, 'SET again works'), 'OK');
+  },
+);
 
 test('Redis and Sentinel reject connections without TLS', LIMIT, () => {
   for (const server of ['redis', 'sentinel'] as const) {
@@ -151,31 +160,35 @@ test('Redis and Sentinel reject connections without TLS', LIMIT, () => {
   }
 });
 
-test('all servers and Sentinels load a renewed certificate without a restart', LIMIT, async (t) => {
-  const kube = new Kube(space.name);
-  const forwards = new Forwards(kube);
-  t.after(() => forwards.close());
-  const served = (): Promise<readonly string[]> =>
-    Promise.all([
-      ...PODS.map((pod) => servedCertificate(forwards, { pod, port: PORTS.redis })),
-      ...SENTINELS.map((pod) => servedCertificate(forwards, { pod, port: PORTS.sentinel })),
-    ]);
-  const master = await settled();
-  redis(master, 'SET kept through');
-  const old = new Set(await served());
-  assert.equal(old.size, 2, 'one for the servers, and one for the Sentinels');
-  const { data } = await kube.get('secrets', CERTIFICATE_SECRET.name);
-  const { 'redis.crt': _, 'sentinel.crt': __, ...rest } = secretValues(data);
-  const stringData = planCertificates(rest, certifiedNames(space.name), Date.now());
-  kubectl('patch', 'secret', CERTIFICATE_SECRET.name, '-p', JSON.stringify({ stringData }));
-  // Annotating the pods makes the kubelet refresh their Secrets now, instead of within a minute.
-  kubectl('annotate', 'pods', ...PODS, ...SENTINELS, `holdfast/test=${Date.now()}`);
-  await waitFor(
-    'the new certificate',
-    async () => (await served()).every((one) => !old.has(one)),
-    60_000,
-    1000,
-  );
-  assert.equal(await settled(), master);
-  assert.equal(redis(master, 'GET kept'), 'through');
-});
+test(
+  'all Redis servers and Sentinels load a renewed TLS certificate without a restart',
+  LIMIT,
+  async (t) => {
+    const kube = new Kube(space.name);
+    const forwards = new Forwards(kube);
+    t.after(() => forwards.close());
+    const served = (): Promise<readonly string[]> =>
+      Promise.all([
+        ...PODS.map((pod) => servedCertificate(forwards, { pod, port: PORTS.redis })),
+        ...SENTINELS.map((pod) => servedCertificate(forwards, { pod, port: PORTS.sentinel })),
+      ]);
+    const master = await settled();
+    redis(master, 'SET kept through');
+    const old = new Set(await served());
+    assert.equal(old.size, 2, 'one for the servers, and one for the Sentinels');
+    const { data } = await kube.get('secrets', CERTIFICATE_SECRET.name);
+    const { 'redis.crt': _, 'sentinel.crt': __, ...rest } = secretValues(data);
+    const stringData = planCertificates(rest, certifiedNames(space.name), Date.now());
+    kubectl('patch', 'secret', CERTIFICATE_SECRET.name, '-p', JSON.stringify({ stringData }));
+    // Annotating the pods makes the kubelet refresh their Secrets now, instead of within a minute.
+    kubectl('annotate', 'pods', ...PODS, ...SENTINELS, `holdfast/test=${Date.now()}`);
+    await waitFor(
+      'the new certificate',
+      async () => (await served()).every((one) => !old.has(one)),
+      60_000,
+      1000,
+    );
+    assert.equal(await settled(), master);
+    assert.equal(redis(master, 'GET kept'), 'through');
+  },
+);

@@ -7,14 +7,18 @@ import { manifestsOf } from './synth.ts';
 import { kubectl, until } from './testing/namespace.ts';
 
 /*
- * The real scheduler places the members' pods on Node objects without a kubelet, so any layout of
- * zones can be tried on any cluster. The nodes are tainted, and nothing runs on them.
+ * These tests run the real Kubernetes scheduler against fake Node objects, which have no kubelet.
+ * Any layout of zones can thus be tested on any cluster. The nodes are tainted, and nothing runs on
+ * them.
  */
 
 const NAMESPACE = 'holdfast-scheduling';
 const POOL = { 'holdfast/test-pool': 'scheduling' };
 
-/** The nodes of the first zone are far larger, which makes the scheduler favor them. */
+/**
+ * Builds a Kubernetes Node object. Nodes in zone `a` get far more capacity, so that the scheduler
+ * would favor that zone if the pods had no spread constraints.
+ */
 function nodeOf(zone: string, index: number): object {
   const name = `${zone || 'none'}-${index}.holdfast-test`;
   const size = zone === 'a' ? { cpu: '64', memory: '256Gi' } : { cpu: '1', memory: '1Gi' };
@@ -51,7 +55,10 @@ function membersOf(zones: 'preferred' | 'required'): readonly object[] {
   }));
 }
 
-/** @returns the zone of each member's node, sorted; `pending` for a member without a node */
+/**
+ * Creates a node for each zone name in `layout`, and lets Kubernetes schedule the members' pods.
+ * @returns the zone of each member's node, sorted; `pending` for a member without a node
+ */
 async function place(
   t: TestContext,
   layout: readonly string[],
@@ -100,8 +107,11 @@ slowTest('the scheduler spreads the members over zones', { timeout: 300_000 }, a
   kubectl(['create', 'namespace', NAMESPACE]);
   t.after(() => kubectl(['delete', 'namespace', '--wait=false', NAMESPACE]));
   for (const [name, layout, zones, expected] of CASES) {
-    await t.test(`${name}, ${zones}: ${expected}`, async (sub) => {
-      assert.equal(await place(sub, layout, zones), expected);
-    });
+    await t.test(
+      `with ${name} and scheduling.zones=${zones}, the three MySQL pods are placed as follows: ${expected}`,
+      async (sub) => {
+        assert.equal(await place(sub, layout, zones), expected);
+      },
+    );
   }
 });

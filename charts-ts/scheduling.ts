@@ -30,8 +30,8 @@ const isOnEdgeNodes = ({ edge }: Settings, workload: Workload): boolean =>
   workload === 'edge' && edge.service === 'NodePort';
 
 /**
- * The topology key whose spread is mandatory, if any. Requiring both nodes and zones could be
- * unsatisfiable where zones differ in size.
+ * Returns the topology key (node or zone) across which the pods must be spread, if any. At most one
+ * key is mandatory, because requiring both could be unsatisfiable when zones differ in size.
  */
 function requiredTopology(settings: Settings, workload: Workload): string | undefined {
   // Redis has no mandatory spread: after scaling, leftover volumes can pin two of its pods to one
@@ -48,7 +48,8 @@ function spread(settings: Settings, workload: Workload): V1TopologySpreadConstra
     maxSkew: 1,
     topologyKey,
     whenUnsatisfiable: topologyKey === required ? 'DoNotSchedule' : 'ScheduleAnyway',
-    // While its node is cordoned, an nginx pod waits instead of moving permanently to another node.
+    // For nginx, count tainted nodes when computing the spread. A pod evicted from a cordoned node
+    // then stays Pending until that node returns, instead of moving permanently to another node.
     nodeTaintsPolicy: isOnEdgeNodes(settings, workload) ? 'Ignore' : 'Honor',
     labelSelector: { matchLabels: selectorOf(workload) },
     // In a rollout, old and new pods are spread separately.
@@ -68,8 +69,9 @@ const awayFrom = (
 });
 
 /**
- * Keeps gateways off the members' nodes, because a gateway can only mask the loss of a node that it
- * does not run on. The weights add up, so the primary's node is avoided most.
+ * Anti-affinity terms that keep gateways off the nodes of MySQL members where possible. If such a
+ * node fails, only a gateway on another node can keep client connections open. The primary's node
+ * matches both terms, so the scheduler avoids that node most.
  */
 const AWAY_FROM_MEMBERS = [
   awayFrom(selectorOf('mysql'), NODE),
@@ -92,9 +94,11 @@ export const ON_EDGE_NODES: V1Affinity = {
 };
 
 /**
- * Adds anti-affinity, because a preferred spread alone is too weak: the scheduler scores it 200
- * points, against up to 300 for free resources and cached images. Anti-affinity adds 200.
- * Deployments get none, because it would also count the old pods during a rollout.
+ * Adds pod anti-affinity, because a preferred topology spread alone does not keep pods apart. When
+ * the scheduler scores a node, the spread is worth 200 points, which free resources and cached
+ * images (up to 300) can outweigh. Anti-affinity adds another 200 in favor of spreading.
+ * Deployments get no anti-affinity, because during a rollout their new pods would also avoid the
+ * pods being replaced.
  */
 function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'affinity'> {
   if (isOnEdgeNodes(settings, workload)) return { affinity: ON_EDGE_NODES };
@@ -117,8 +121,8 @@ const LEAVE_SOON: V1Toleration[] = [
 ].map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 10 }));
 
 /**
- * The name of a workload's PriorityClass. PriorityClasses are cluster-scoped, so it includes the
- * namespace.
+ * The name of a workload's PriorityClass. The name includes the namespace, because PriorityClasses
+ * are cluster-scoped.
  */
 export const priorityOf = (settings: Settings, workload: Workload): string =>
   `${settings.namespace}-${workload === 'mysql' || workload === 'operator' ? 'data' : 'service'}`;

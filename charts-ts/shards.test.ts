@@ -61,7 +61,7 @@ test('an additional shard has its own MySQL, operator and backups', () => {
   ]);
 });
 
-test('no Role can read all Secrets, and a shard has no permissions in the main namespace', () => {
+test('no Role can read all Secrets, and additional shards have no RBAC permissions in the namespace of shard 0', () => {
   const objects = objectsOf(three, { imagePullSecrets: ['registry'] });
   const rules = (objects as V1Role[]).flatMap(({ rules: own = [] }) => own);
   for (const { resources, resourceNames = [], verbs } of rules)

@@ -36,8 +36,9 @@ export function shardSettings(settings: Settings, shard: number): Settings {
 }
 
 /**
- * The environment variables that a container needs to connect to the additional shards. The
- * container does not start until those shards are ready, because their Secrets appear only then.
+ * The environment variables that a container needs to connect to shards 1 and higher. The variables
+ * refer to one Secret per shard, which exists only once the shard is ready. The container therefore
+ * cannot start until all those shards are ready.
  */
 export function shardVariables(settings: Settings, account: 'service' | 'operator'): V1EnvVar[] {
   const { shards } = settings.mysql;

@@ -90,7 +90,7 @@ test('every container has a memory limit, no CPU limit, and the pull policy IfNo
   }
 });
 
-test('MySQL refuses transactions that would exceed a lowered memory limit', () => {
+test("lowering MySQL's memory limit sets max_binlog_cache_size, so that oversized transactions are refused", () => {
   const lowered = setting('mysql.burstMemoryMiB', 650);
   const [mysql] = podOf(workloads(lowered).get('mysql')).containers;
   assert.equal(mysql?.resources?.limits?.['memory'], '1418Mi');
@@ -106,7 +106,7 @@ test('only the operator and the reconciler mount a ServiceAccount token', () => 
   );
 });
 
-test('withdrawn-orphan: no workload selects by a label that the operator changes', () => {
+test('withdrawn-orphan: the pod selectors of Deployments and StatefulSets use no label that the operator changes', () => {
   for (const { spec } of workloads().values())
     assert.deepEqual(Object.keys(spec?.selector.matchLabels ?? {}).toSorted(), [
       'app.kubernetes.io/component',
@@ -192,7 +192,7 @@ test('with a LoadBalancer Service, nginx pods have no node affinity', () => {
   assert.equal(podOf(balanced.get('edge')).affinity, undefined);
 });
 
-test('a change to an immutable field is reported with the name of its setting', () => {
+test('if a setting would change an immutable StatefulSet field, the error names that setting', () => {
   const changes = (path: string, value: unknown, more: object = {}): readonly string[] =>
     forbiddenChanges(all(), all(settingsFrom([{ [path]: value }, more])));
   assert.deepEqual(changes('mysql.storage.size', '4Gi'), [
@@ -205,7 +205,7 @@ test('a change to an immutable field is reported with the name of its setting', 
   assert.deepEqual(changes('mysql.storage.size', '4Gi', { namespace: 'elsewhere' }), []);
 });
 
-test('kind-config.yaml publishes the NodePort of two nodes on the host', () => {
+test("kind-config.yaml maps host ports 8000 and 8001 to nginx's NodePort on two nodes", () => {
   interface Node {
     readonly role: string;
     readonly labels?: Readonly<Record<string, string>>;

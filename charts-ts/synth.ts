@@ -61,8 +61,9 @@ const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files =
     ...policiesFor(connectionsInUse(settings), settings.gateway.clients),
     ...memberServices(),
   ],
-  // The operator precedes the other workloads, because it creates the Secrets that they wait for.
-  // Those Secrets are not in any manifest, so no apply can change them.
+  // The operator is applied before the other workloads, because it creates the Secrets that those
+  // workloads need to start. The Secrets are in no manifest, so `kubectl apply` can never overwrite
+  // them.
   '40-operator': [
     ...operator(settings, isSharded ? shard : undefined),
     ...(shard > 0 ? [] : [maintenance(settings)]),
@@ -168,8 +169,8 @@ export const writeManifests = (settings: Settings, directory: string): void =>
   appOf(settings, directory).synth();
 
 /**
- * Annotations that keep Argo CD and Flux from pruning a shard's Namespace, and its volumes with it,
- * if `mysql.shards` is lowered.
+ * Annotations that keep Argo CD and Flux from pruning a shard's Namespace when `mysql.shards` is
+ * lowered. Pruning would also delete the shard's volumes.
  */
 const NEVER_PRUNED = {
   'argocd.argoproj.io/sync-options': 'Prune=false',

@@ -35,8 +35,8 @@ const isTestCode = (file: string) =>
   /\.test\.ts$|(?:^|\/)(?:testing(?:$|[/.])|fixtures\.ts$)/.test(file);
 const directoryOf = (file: string) => file.split('/')[0] ?? '';
 /**
- * Matches the entry points that are kept only because the manifests of 0.3.0 start them. They are
- * exempt from the import rules.
+ * Whether a file is an entry point that exists only for the Kubernetes manifests of 0.3.0. Such
+ * files are exempt from the import rules.
  */
 const isReleasedPath = (file: string) =>
   /^operator\/.*\/(?:databases|shards)-process\.ts$/.test(file);
@@ -122,7 +122,7 @@ test('no directory imports from a higher layer', () => {
   assert.deepEqual(violationsOf(upwardImports), []);
 });
 
-test('no program imports from another program', () => {
+test('the programs (service, gateway, operator, backup, import and migrate) do not import code from each other', () => {
   assert.deepEqual(violationsOf(otherProgramImports), []);
 });
 

@@ -27,7 +27,7 @@ async function cli(args: readonly string[], env: Record<string, string> = {}): P
   Object.assign(process.env, env);
   const mocks = (['stdout', 'stderr'] as const).map((name) => {
     const write = process[name].write.bind(process[name]);
-    // The test runner writes its reports to the same stream as buffers. Pass those through.
+    // Pass Buffer chunks through. They are the test runner's reports, which use the same stream.
     return mock.method(process[name], 'write', (chunk: string | Uint8Array) => {
       if (typeof chunk !== 'string') return write(chunk);
       texts[name] += chunk;
@@ -109,7 +109,7 @@ test('reports all invalid settings, and does not create the data directory', asy
   assert.equal(existsSync(data), false);
 });
 
-test('fails instead of using the default data directory when npm consumes --data', async () => {
+test('if npm consumes the --data option, the command fails instead of using the default data directory', async () => {
   const env = { npm_lifecycle_event: 'stop', npm_config_data: 'true' };
   const error =
     'npm did not pass --data on to holdfast. Run: npx holdfast stop --data DIR\nError code: INVALID_ARGUMENT\n';
@@ -186,7 +186,7 @@ test('prints a short error when the operator does not respond or another server 
   ]);
 });
 
-test('reset requires confirmation, and deletes only data directories', async () => {
+test('holdfast reset requires confirmation, and refuses to delete a directory that is not a holdfast data directory', async () => {
   const data = join(directory, 'data');
   const reset = (...args: readonly string[]): Promise<CliResult> =>
     cli(['reset', '--data', data, ...args]);
@@ -214,7 +214,7 @@ test('reset requires confirmation, and deletes only data directories', async () 
   assert.equal(existsSync(directory), true);
 });
 
-test('restore accepts an informal time in --at, and fails if --data is a file instead of a directory', async () => {
+test('holdfast restore accepts an --at time that is not in ISO 8601 format, and fails if --data names a regular file', async () => {
   const file = join(directory, 'a-file');
   writeFileSync(file, 'kept');
   const [code, , error] = await cli(['restore', '--data', file, '--at', '2026-12-25 8:42 UTC']);
@@ -259,7 +259,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   history: 'drill.jsonl',
 };
 
-test('every command uses --target kubernetes, refuses it, or warns that it has no effect', async (t) => {
+test('every command either supports --target kubernetes, rejects the option, or warns that the option has no effect', async (t) => {
   const env = { KUBECONFIG: join(directory, 'missing') };
   const commands = createProgram().commands.flatMap((command) => [
     { name: command.name(), command },

@@ -12,8 +12,8 @@ import { temporaryDirectory } from '../proof/harness/directory.ts';
 const ROOT = join(import.meta.dirname, '..');
 
 /**
- * The README's shell blocks, in order, up to the Kubernetes section, which
- * .github/workflows/kind.yml runs.
+ * Returns the README's shell blocks before the Kubernetes section, in order.
+ * .github/workflows/kind.yml tests the Kubernetes section.
  */
 function blocks(): readonly string[] {
   const [here = ''] = readFileSync(join(ROOT, 'README.md'), 'utf8').split('## On Kubernetes');
@@ -42,7 +42,8 @@ const LIMIT = { timeout: 175_000 };
 test("the README's commands succeed in a fresh clone", LIMIT, async (context) => {
   const directory = clone();
   const config = await freeConfig();
-  // The stack uses free ports, so curl's configuration redirects the port that the README prints.
+  // The test's stack listens on a random free port, so .curlrc redirects the README's port to that
+  // port.
   writeFileSync(
     join(directory, '.curlrc'),
     `connect-to = "localhost:8000:localhost:${config.httpPort}"\n`,
@@ -51,7 +52,7 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
   const options = { cwd: directory, env, detached: true } as const;
   const [start, client = '', kill = '', drill = '', reset = '', ...untested] = blocks();
   assert.deepEqual(untested, []);
-  // `npm ci` has already installed the node_modules that the clone shares.
+  // The test skips `npm ci`, because the clone shares this checkout's node_modules.
   assert.equal(start, 'npm ci && npm start\n');
   assert.match(drill, /holdfast drill .*--no-time-limits/);
 
@@ -85,19 +86,22 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
     await once(stack.stdout, 'data');
   }
 
-  await context.test('a plain MySQL client continues on another server', async (t) => {
-    const counter = spawn('bash', ['-ec', client], { ...options, stdio: ['ignore', 'pipe', 2] });
-    t.after(() => counter.pid && counter.exitCode === null && process.kill(-counter.pid));
-    assert.ok(counter.stdout);
-    const servers = new Set();
-    for await (const line of createInterface(counter.stdout)) {
-      const server = /^(\d+) writes, counter \1, server (\d+)$/.exec(line)?.[2];
-      assert.ok(server, line);
-      if (servers.size === 0) execFileSync('bash', ['-ec', kill], options);
-      if (servers.add(server).size === 2) break;
-    }
-    assert.equal(servers.size, 2);
-  });
+  await context.test(
+    'a plain MySQL client continues on another server after the primary is killed',
+    async (t) => {
+      const counter = spawn('bash', ['-ec', client], { ...options, stdio: ['ignore', 'pipe', 2] });
+      t.after(() => counter.pid && counter.exitCode === null && process.kill(-counter.pid));
+      assert.ok(counter.stdout);
+      const servers = new Set();
+      for await (const line of createInterface(counter.stdout)) {
+        const server = /^(\d+) writes, counter \1, server (\d+)$/.exec(line)?.[2];
+        assert.ok(server, line);
+        if (servers.size === 0) execFileSync('bash', ['-ec', kill], options);
+        if (servers.add(server).size === 2) break;
+      }
+      assert.equal(servers.size, 2);
+    },
+  );
 
   const report = await run(drill);
   assert.match(report, /^HTTP\/1\.1 201 /m);

@@ -21,7 +21,7 @@ test('each guarantee in the README cites a drill that the release check runs', (
 
 // Only inline commands are checked here, because readme.integration.test.ts and
 // .github/workflows/kind.yml run the README's shell blocks.
-test('outside its shell blocks, the README prints only the commands that run tests and drills', () => {
+test("the README's only inline commands are those that run the tests and a drill", () => {
   assert.deepEqual(README.match(/(?<=`)(?:npx|npm|node|holdfast) [^`]+/g), [
     'npm test',
     'npx holdfast drill NAME --no-time-limits',

@@ -4,8 +4,8 @@ import { type Logger, pino } from 'pino';
 const DEEPEST = 5;
 
 /**
- * Picks the fields of an error and its causes that are safe to log. Drivers attach statements,
- * packets and command arguments to their errors.
+ * Picks the fields that are safe to log from an error and its causes. Other fields are dropped,
+ * because drivers attach statements, packets and command arguments to their errors.
  */
 function loggedError(error: unknown, depth = 0): Readonly<Record<string, unknown>> {
   if (!(error instanceof Error))

@@ -8,7 +8,10 @@ export const TABLES = { property: 'property', change: 'row_change' } as const;
 
 /** The operator's own schema. It is read-only for all other components. */
 export const OPERATOR_DATABASE = 'holdfast_operator';
-/** The schema that stores a migration's state. A migration never copies or replicates it. */
+/**
+ * The schema that stores an online migration's state. The migration never copies or replicates this
+ * schema.
+ */
 export const FOLLOW_DATABASE = 'holdfast_follow';
 
 /** The table with the epoch row, which identifies the current primary. */
@@ -34,8 +37,8 @@ export const USERS = {
 } as const;
 
 /**
- * The account that writes migrated data. Unlike {@link USERS}, it is replicated and exists only
- * during a migration.
+ * The account with which an online migration writes data to the cluster. Unlike the accounts in
+ * {@link USERS}, this account is replicated between members, and exists only during the migration.
  */
 export const FOLLOWER_USER = 'holdfast_follower';
 
@@ -60,10 +63,13 @@ export const MAX_GATEWAYS = 64;
 export const LEASE_TABLE = `${OPERATOR_DATABASE}.gateway_leases`;
 /**
  * The prefix of the named lock that a gateway process holds while it is in contact with the
- * primary. The process's ID follows it.
+ * primary. The rest of the name is the gateway process's ID.
  */
 export const ALIVE_LOCK = 'holdfast.alive.';
-/** The prefix of the user variable that marks a gateway's sessions. The process's ID follows it. */
+/**
+ * The prefix of the user variable that marks a gateway's sessions. The rest of the name is the
+ * gateway process's ID.
+ */
 export const PROCESS_MARK = 'holdfast.process.';
 
 /**
@@ -86,7 +92,8 @@ export const FENCED_HOST = 'fenced.invalid';
 export const promisedEpochHost = (epoch: number): string => `epoch-${epoch}.invalid`;
 
 /**
- * Like {@link promisedEpochHost}, but also records that the member held the only copy of the data.
+ * Encodes an epoch as a host name, like {@link promisedEpochHost}. The `-last-copy` suffix records
+ * that the member storing this name had the cluster's only copy of the data.
  * @param epoch an integer ≥ 1
  */
 export const lastCopyHost = (epoch: number): string => `epoch-${epoch}-last-copy.invalid`;

@@ -47,7 +47,7 @@ test('every npm script that starts Node checks the Node version', () => {
   assert.deepEqual(unguarded, []);
 });
 
-test('package-lock.json restricts the Linux Node binaries to glibc', () => {
+test('package-lock.json marks the Linux Node binaries as requiring glibc', () => {
   // Without the lock file's `libc` entries, npm on Alpine would install Node binaries that cannot
   // run and that shadow the system's Node. `npm update` removes the entries, so restore them
   // manually.

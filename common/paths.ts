@@ -21,8 +21,8 @@ const usesCheckout = (): boolean =>
 
 /**
  * The directory that contains `.data`, `.env` and `holdfast.yaml`: normally the working directory.
- * A checkout uses its root instead if the command runs inside the checkout, or if the root already
- * has data or settings.
+ * When holdfast runs from a git checkout, the checkout's root is used in two cases: the working
+ * directory is inside the checkout, or the root already has data or settings.
  */
 export const WORK_DIR: string = usesCheckout() ? ROOT : process.cwd();
 

@@ -4,7 +4,10 @@ import { COUNTS } from '../common/deployment/kubernetes.ts';
 export interface DeprecatedSetting {
   /** The reason, which completes the warning "it is ignored: …". */
   readonly why: string;
-  /** If set, any other value of the setting is an error, as it was in earlier releases. */
+  /**
+   * If set, the only value that the setting accepts. Any other value is an error, as in earlier
+   * releases.
+   */
   readonly only?: number;
 }
 

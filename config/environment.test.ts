@@ -17,7 +17,7 @@ const SETTINGS = {
   name: { variable: 'NAME', parse: text, meaning: 'a name', fallback: 'web-0' },
 } as const;
 
-test('a default replaces a missing value, but not 0', () => {
+test('a setting gets its default if the value is missing, but not if the value is 0', () => {
   assert.deepEqual(readConfig(SETTINGS, { LOG_LEVEL: 'debug', PASSWORD: '0' }), {
     port: 8000,
     level: 'debug',

@@ -20,9 +20,12 @@ export interface Annotations {
   readonly description: string;
   /** Restricts the setting to one platform. Settings inherit this from their section. */
   readonly platform?: Platform;
-  /** The default of the local stack, if it differs. */
+  /** The setting's default on a local stack, if different from the default on Kubernetes. */
   readonly localDefault?: number;
-  /** An additional, shorter environment variable, for the local stack only. */
+  /**
+   * A second, shorter environment variable name for the setting. Only a local stack accepts this
+   * name.
+   */
   readonly variable?: string;
   /** The value is never printed, and is not accepted from a YAML file. */
   readonly secret?: true;
@@ -78,7 +81,7 @@ function toInteger(value: unknown): unknown {
   return isInteger ? Number(digits.replaceAll('_', '')) : value;
 }
 
-/** True or false, also written as yes, on or 1 and their opposites. */
+/** Builds a boolean setting. Besides true/false, it accepts yes/no, on/off and 1/0. */
 export const flag = (value: boolean, options: Annotations): TUnsafe<boolean> =>
   Type.Unsafe<boolean>({
     type: 'boolean',
@@ -129,8 +132,9 @@ export const objectName = (kind: string, description: string, platform?: Platfor
 
 /**
  * Builds a container's CPU and memory settings. There is no CPU limit, because a throttled operator
- * could fail to renew its leader Lease. A busy node shares CPU in proportion to the requests, so
- * MySQL has the largest, to keep serving writes while other pods start.
+ * could fail to renew its leader Lease. A busy node divides its CPU in proportion to the pods' CPU
+ * requests. MySQL therefore gets the largest request, so that writes continue while other pods
+ * start.
  */
 export const resources = (
   container: string,

@@ -21,7 +21,10 @@ export function fromJson(value: unknown): unknown {
   }
 }
 
-/** A list, a single value, or values that are separated by commas or spaces. */
+/**
+ * Converts a setting to a list. Accepts a list, a single value, or values that are separated by
+ * commas or spaces.
+ */
 export function listOf(given: unknown): readonly unknown[] {
   const value = fromJson(given);
   return typeof value === 'string' ? value.split(/[\s,]+/).filter(Boolean) : [value].flat();

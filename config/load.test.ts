@@ -69,7 +69,7 @@ test('an empty BACKUP_REPOSITORY variable disables backups configured in .env or
   );
 });
 
-test('only variables with the HOLDFAST_ prefix apply to Kubernetes', () => {
+test('the settings for Kubernetes ignore environment variables that lack the HOLDFAST_ prefix', () => {
   const env = {
     HOLDFAST_WEB_REPLICAS: '5',
     HOLDFAST_MYSQL_CONFIG_MAX_CONNECTIONS: '900',
@@ -115,7 +115,7 @@ for (const [name, save] of Object.entries(SAVED_AS)) {
   });
 }
 
-test('warns about everything in .env that has no effect', () => {
+test('loading settings warns about .env lines that are misspelled, malformed, duplicated or unknown', () => {
   const { settings, warnings } = load(
     'local',
     {
@@ -148,7 +148,7 @@ test('warns about everything in .env that has no effect', () => {
   ]);
 });
 
-test('names the cause when a file cannot be read', () => {
+test('the error for an invalid or oversized holdfast.yaml explains what is wrong with the file', () => {
   const refused = (text: string, message: RegExp) =>
     assert.throws(() => load('kubernetes', { 'holdfast.yaml': text }), message);
   refused('web:\n\treplicas: 4', /Tabs are not allowed as indentation at line 2/);
@@ -169,7 +169,7 @@ test('redacts passwords in the printed settings, including those inside URLs', (
   );
 });
 
-test('warns about a repeated option, stray quotes and a misplaced MySQL option', () => {
+test('loading settings warns about a duplicate MySQL option, unclosed or typographic quotes, and a MySQL option outside mysql.config', () => {
   const { warnings } = load('kubernetes', {
     'holdfast.yaml':
       'mysql:\n  config:\n    max-connections: 3\n    max_connections: 4\n    init_connect: “DO 1”',

@@ -59,7 +59,8 @@ const misnamed = (directory: string): readonly string[] =>
 
 function readYaml(file: string): unknown {
   try {
-    // YAML pasted from a web page or chat may be indented with no-break spaces.
+    // Replace no-break spaces, because YAML pasted from a web page or chat may be indented with
+    // them.
     const text = readTextFile(file).replaceAll(/^[ \u00a0]+|:\u00a0/gm, (found) =>
       found.replaceAll('\u00a0', ' '),
     );
@@ -71,8 +72,8 @@ function readYaml(file: string): unknown {
 }
 
 /**
- * Whether a file may have a `platforms` key. A file without one is not parsed for the local stack,
- * so its errors cannot prevent a local start.
+ * Searches a settings file's text for a `platforms` key, without parsing the YAML. The local stack
+ * skips a file without that key, so a syntax error in such a file cannot prevent a local start.
  */
 function mentionsPlatforms(file: string): boolean {
   try {
@@ -83,9 +84,9 @@ function mentionsPlatforms(file: string): boolean {
 }
 
 /**
- * Loads the YAML file if it applies to the platform. The local stack uses it only if its
- * `platforms` key lists `local` or `--settings` names it. Otherwise, a file written for Kubernetes
- * could make a development stack use the production backup repository.
+ * Loads the YAML file if it applies to the platform. The local stack uses the file only if the
+ * `platforms` key lists `local`, or if `--settings` names the file. Without this rule, a file
+ * written for Kubernetes could make a development stack use the production backup repository.
  */
 function fileLayer(
   file: string,

@@ -23,8 +23,8 @@ const REDIS_MIB = 64;
 const LEAST_MIB = 2;
 
 /**
- * System namespaces, which are rejected because holdfast's policies, or uninstalling it, would
- * affect everything in them.
+ * Kubernetes system namespaces. They are rejected because holdfast's policies would affect
+ * everything in such a namespace, and so would uninstalling holdfast.
  */
 const RESERVED_NAMESPACE = /^(?:default|kube-.*)$/;
 const REMOTE_REPOSITORY = /^(?:|(?:s3|rest|azure|gs|b2|swift):\S+)$/;

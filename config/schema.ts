@@ -56,7 +56,8 @@ const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 function restorePoint(value: unknown): unknown {
   if (typeof value !== 'string' || value === '') return value;
   if (GTID.test(value.trim())) return value.trim().toLowerCase();
-  // Require a date and a zone, so that manifests do not depend on when or where they are generated.
+  // Require a date and a time zone, so that manifests do not depend on when or where they are
+  // generated.
   if (!/^\s*\d{4}.*\d:\d.*(?:z|utc|gmt|[+-]\d\d(?::?\d\d)?)\s*$/i.test(value))
     throw new Error(
       'expected a date and time with a zone, such as 2026-12-17T10:00:00Z, or a GTID',

@@ -66,7 +66,7 @@ test('refuses Kubernetes system namespaces', () => {
   assert.deepEqual(problemsOf({ namespace: 'defaults' }), []);
 });
 
-test('properties of Object.prototype are not settings', () => {
+test('names such as __proto__ and constructor are rejected as unknown settings', () => {
   assert.deepEqual(problemsOf({ '__proto__.x': 1, constructor: 1, 'mysql.config.__proto__': 1 }), [
     '__proto__.x: unknown setting; npx holdfast config lists all settings',
     'constructor: unknown setting; npx holdfast config lists all settings',

@@ -52,7 +52,8 @@ function entriesOf(tree: Tree, prefix = ''): readonly (readonly [string, unknown
     const path = prefix + key;
     if (value === undefined || (value === null && isSection(path))) return [];
     if (!isTree(value)) return [[path, value] as const];
-    // Descend into unknown sections too, so that the error can suggest a full path.
+    // Descend into unknown sections too, so that the error for an unknown setting can suggest the
+    // full path of a valid one.
     const isUnknown = fieldAt(path) === undefined && Object.keys(value).length > 0;
     return isSection(path) || isUnknown ? entriesOf(value, `${path}.`) : [[path, value] as const];
   });
@@ -97,8 +98,8 @@ function valueFor({ node, path }: Field, given: unknown): unknown {
 class Merger {
   readonly given = new Map<string, Effective>();
   /**
-   * Errors are keyed by path, so that a later layer that overrides an invalid value clears its
-   * error.
+   * The errors, keyed by the setting's path, so that an error can be cleared when a later source of
+   * settings overrides the invalid value.
    */
   readonly problems = new Map<string, string>();
   readonly warnings: string[] = [];

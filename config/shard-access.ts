@@ -22,7 +22,10 @@ const SHARD = {
   meaning: 'the shard that MYSQL_MEMBERS is prepared as',
 } as const;
 
-/** @returns undefined in an installation with one shard */
+/**
+ * Reads the shard number from the SHARD environment variable.
+ * @returns undefined in an installation with one shard
+ */
 export function readShardNumber(env: Variables): number | undefined {
   const { shard } = readConfig({ shard: SHARD }, env);
   return shard < 0 ? undefined : shard;
@@ -59,7 +62,8 @@ export const readShards = (
       ca: {
         variable: `MYSQL_CA${suffix}`,
         parse: text,
-        // A shard without its own CA uses that of shard 0, so it never falls back to plaintext.
+        // A shard without its own CA certificate uses that of shard 0, so that a missing variable
+        // does not turn off TLS.
         fallback: env['MYSQL_CA'] ?? '',
         meaning: `CA certificate (PEM) that verifies the members of shard ${shard}`,
       },

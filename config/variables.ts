@@ -31,8 +31,9 @@ export const isSettingVariable = (name: string): boolean =>
   pathsFor('local').has(name) || name.startsWith(MYSQL_PREFIX);
 
 /**
- * Returns one layer per variable that names a setting. An empty variable restores the default.
- * @param origin such as `.env`
+ * Returns one configuration layer for each variable that names a setting. An empty variable
+ * restores the default.
+ * @param origin where the variables come from, such as `.env`
  */
 export function layersOf(
   variables: Variables,
@@ -87,7 +88,10 @@ function misspelled(name: string, origin: string): readonly string[] {
     : [`${name} in ${origin} is not a setting and is ignored; did you mean ${meant}?`];
 }
 
-/** Warnings about the names in `.env`, which an application may share with holdfast. */
+/**
+ * Returns warnings about unknown, ignored or deprecated names in `.env`. These are not errors,
+ * because an application may share the file with holdfast.
+ */
 export function dotenvWarnings(variables: Variables): readonly string[] {
   const unknown = Object.keys(variables).filter(isUnknown);
   const others = unknown.filter((name) => misspelled(name, '.env').length === 0);

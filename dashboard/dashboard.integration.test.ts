@@ -61,8 +61,8 @@ async function partIn(kind: string, role: string): Promise<string> {
 }
 
 /**
- * Clicks a component's card and then an action, and waits for the effect. For a fault it waits for
- * the log entry, because some components recover before the next frame.
+ * Clicks a component's card and then an action, and waits for the effect. A fault is detected by
+ * its event log entry, because some components recover before the card shows the fault.
  */
 async function press(part: string, action: Fault | 'back'): Promise<void> {
   const done = action === 'back' ? '' : FAULTS[action].done;
@@ -102,7 +102,7 @@ test(
   },
 );
 
-/** Kills the primary in the dashboard, and waits until the dashboard shows it. */
+/** Kills the primary from the dashboard, and waits until the dashboard shows the failure. */
 const killAndSee = (primary: string): Promise<void> =>
   page.evaluate(`new Promise((resolve) => {
   const card = document.getElementById('${primary}');
@@ -168,8 +168,8 @@ slowTest('components can be frozen from the dashboard, and recover', OPTIONS, as
     await press(name, 'back');
     assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
   }
-  // These need no manual recovery: the supervisor restarts an HTTP server that does not respond for
-  // two seconds.
+  // These four components recover from a freeze by themselves: the supervisor restarts an HTTP
+  // server that does not respond for two seconds.
   for (const name of ['web-1', 'operator', 'nginx-1', 'gateway-1']) await press(name, 'freeze');
   await allUp();
   await allIsRight();
@@ -219,12 +219,13 @@ slowTest(
     const { processes } = await stack.status();
     const changed = processes.filter(({ name, pid }) => before.get(name) !== pid);
     const kinds = new Set<string>(changed.map(({ kind }) => kind));
-    // On a busy machine, the supervisor may have restarted other processes too.
+    // Check that a process of each targeted kind was restarted. Allow additional restarts, which
+    // the supervisor may perform on a busy machine.
     for (const kind of ['mysql', 'nginx', 'redis', 'web']) assert.ok(kinds.has(kind), kind);
 
     await startScenario('surprise');
-    // The random fault may need manual recovery: the supervisor never heals a partition, and
-    // restarts a frozen process only if it serves HTTP.
+    // Click the recovery button if the random fault will not end by itself. The supervisor never
+    // ends a network partition, and does not restart a frozen MySQL, Redis or Sentinel process.
     const stays = page.locator(
       '.part[data-state=cut], ' +
         '.part:is([id^=mysql], [id^=redis], [id^=sentinel])[data-state=frozen]',
@@ -271,22 +272,26 @@ test(
   },
 );
 
-test("commands require the dashboard's token and origin", OPTIONS, async () => {
-  const dashboardResponse = await fetch(stack.dashboardUrl);
-  assert.match(
-    dashboardResponse.headers.get('content-security-policy') ?? '',
-    /frame-ancestors 'none'/,
-  );
-  const [, token = ''] =
-    /name="holdfast-token" content="([^"]+)"/.exec(await dashboardResponse.text()) ?? [];
-  const body = JSON.stringify({ do: 'load', load: 'gentle' });
-  const order = async (headers: Record<string, string>): Promise<number> =>
-    (await fetch(`${stack.dashboardUrl}order`, { method: 'POST', headers, body })).status;
-  assert.equal(await order({ 'x-holdfast-token': token }), 204);
-  assert.equal(await order({}), 403);
-  assert.equal(await order({ 'x-holdfast-token': token, origin: 'https://evil.example' }), 403);
-  assert.equal((await fetch(`${stack.dashboardUrl}stream`)).status, 403);
-});
+test(
+  'the dashboard server returns 403 for a command that has no token or comes from another origin',
+  OPTIONS,
+  async () => {
+    const dashboardResponse = await fetch(stack.dashboardUrl);
+    assert.match(
+      dashboardResponse.headers.get('content-security-policy') ?? '',
+      /frame-ancestors 'none'/,
+    );
+    const [, token = ''] =
+      /name="holdfast-token" content="([^"]+)"/.exec(await dashboardResponse.text()) ?? [];
+    const body = JSON.stringify({ do: 'load', load: 'gentle' });
+    const order = async (headers: Record<string, string>): Promise<number> =>
+      (await fetch(`${stack.dashboardUrl}order`, { method: 'POST', headers, body })).status;
+    assert.equal(await order({ 'x-holdfast-token': token }), 204);
+    assert.equal(await order({}), 403);
+    assert.equal(await order({ 'x-holdfast-token': token, origin: 'https://evil.example' }), 403);
+    assert.equal((await fetch(`${stack.dashboardUrl}stream`)).status, 403);
+  },
+);
 
 test("turning off the dashboard's test load deletes all rows that it wrote", OPTIONS, async () => {
   await page.click('.load label:has-text("off")');

@@ -41,7 +41,9 @@ async function visit(context: TestContext, width: number): Promise<readonly [Sce
   return [scene, page];
 }
 
-/** Scales the stack, and waits until exactly its processes are shown, in order. */
+/**
+ * Scales the stack, and waits until the dashboard shows exactly the expected processes, in order.
+ */
 async function scale(scene: Scene, page: Page, counts: Counts): Promise<void> {
   scene.scale(counts);
   const { gateway, ...others } = counts;
@@ -139,15 +141,19 @@ test(
   },
 );
 
-test('the details popover closes when its process is scaled down', OPTIONS, async (context) => {
-  const [scene, page] = await visit(context, 1440);
-  await scale(scene, page, LARGE);
-  await page.click('#web-7');
-  await page.waitForSelector('#actions-title:has-text("web-7")');
-  await scale(scene, page, DEFAULT);
-  await page.waitForSelector('#actions', { state: 'hidden' });
-  assert.equal(await page.isVisible('#edge-pause'), false);
-});
+test(
+  "a process's details popover closes when scaling down removes the process",
+  OPTIONS,
+  async (context) => {
+    const [scene, page] = await visit(context, 1440);
+    await scale(scene, page, LARGE);
+    await page.click('#web-7');
+    await page.waitForSelector('#actions-title:has-text("web-7")');
+    await scale(scene, page, DEFAULT);
+    await page.waitForSelector('#actions', { state: 'hidden' });
+    assert.equal(await page.isVisible('#edge-pause'), false);
+  },
+);
 
 /** A browser script that lists the nginx cards at which a traffic line ends. */
 const REACHED = `[...document.querySelectorAll('#edges .part')].filter((card) => {

@@ -47,11 +47,18 @@ export interface VirtualIp {
     readonly priority: number;
     readonly state: 'master' | 'backup' | 'fault' | 'unknown';
   }[];
-  /** The dashboard's clients cannot reach the address, and connect to each nginx directly. */
+  /**
+   * True if the dashboard's test clients cannot reach the virtual IP, and so connect to each nginx
+   * directly.
+   */
   readonly isBypassed?: boolean;
 }
 
-/** The number of statements that the gateway has held, and of session recoveries by outcome. */
+/**
+ * The gateway's failover counters. `held` counts the statements that had to wait until a member was
+ * available. The other keys count the sessions that lost their connection to a member, by what the
+ * gateway then did with the session.
+ */
 export type GatewayCounts = Readonly<
   Record<'held' | 'resume' | 'replay' | 'committed' | 'abort' | 'close', number>
 >;
@@ -81,8 +88,8 @@ export interface GatewayView {
 export type Fault = 'kill' | 'freeze' | 'pause' | 'cut' | 'delete';
 
 /**
- * Whether a component can be cut off from the network. A local stack must also run with `--links`,
- * which routes traffic through proxies.
+ * Whether the dashboard can simulate a network partition for this component. On a local stack,
+ * partitions additionally require `--links`, which routes traffic through proxies.
  */
 export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients)/.test(name);
 
@@ -180,8 +187,8 @@ type Content =
   /** The number of shards. Not sent if there is only one. */
   | { readonly kind: 'shards'; readonly at: number; readonly count: number }
   /**
-   * The faults that can be injected into a shard other than shard 0, whose list is in the `hello`
-   * event.
+   * The faults that can be injected into shard 1 or higher. The faults for shard 0 are listed in
+   * the `hello` event.
    */
   | ({ readonly kind: 'faults' } & Pick<Hello, 'at' | 'faults' | 'hint'>)
   /** The components that changed since the last event. `gone` lists the removed ones. */
@@ -211,13 +218,20 @@ type Content =
       readonly members: readonly string[];
       readonly text: string;
     }
-  /** `virtualIp` is null if the virtual IP is disabled, which is the default after a `hello`. */
+  /**
+   * The state of the virtual IP, or null if it is disabled. After a `hello` event, the browser
+   * assumes null.
+   */
   | { readonly kind: 'virtual-ip'; readonly at: number; readonly virtualIp: VirtualIp | null }
-  /** `migration` is null if there is no migration, which is the default after a `hello`. */
+  /**
+   * The state of the online migration, or null if there is none. After a `hello` event, the browser
+   * assumes null.
+   */
   | { readonly kind: 'migration'; readonly at: number; readonly migration: Migration | null }
   /**
-   * `gateway` is null if the gateway is disabled, which is the default after a `hello`. `episode`
-   * has the counts for a failover that has just ended.
+   * The state of the gateway, or null if the gateway is disabled. The browser assumes null from the
+   * start of an event stream (`hello`) until it gets this event. After a failover, `episode` counts
+   * the statements that waited and the session recoveries.
    */
   | {
       readonly kind: 'gateway';

@@ -10,7 +10,7 @@ const OPTIONS = { timeout: 120_000, skip: findChromium() === undefined ? NO_BROW
 
 const AT = Date.UTC(2026, 0, 1);
 
-/** A failover of 120 ms. */
+/** A recording of a failover that takes 120 ms. */
 const RECORDING: readonly DashboardEvent[] = [
   { kind: 'hello', at: AT, where: 'machine', faults: [], hint: 'A drill', log: [] },
   {

@@ -41,7 +41,7 @@ async function verified(visitor: Visitor): Promise<Verdict> {
 }
 
 test(
-  'the dashboard reflects holdfast scale when the API requires tokens',
+  'the dashboard shows the processes that holdfast scale adds and removes, even when the API requires tokens',
   OPTIONS,
   async (context) => {
     const directory = temporaryDirectory('holdfast-tokens-');

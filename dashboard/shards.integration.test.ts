@@ -50,7 +50,7 @@ async function load(): Promise<void> {
   await waitFor('rows on shard 1', async () => (await rowsOn(1)) >= 20, WAIT_MS, POLL_MS);
 }
 
-/** Ends the load, and waits until all its rows are verified and deleted. */
+/** Stops the test traffic, and waits until all rows that it wrote are verified and deleted. */
 async function finalVerdict() {
   await visitor.order({ do: 'load', load: 'off' });
   const isEmpty = async (): Promise<boolean> => (await rowsOn(0)) + (await rowsOn(1)) === 0;
@@ -61,18 +61,22 @@ async function finalVerdict() {
   return (await visitor.heard('verdict', isIdle, WAIT_MS)).verdict;
 }
 
-slowTest('shows a newly added shard, and verifies its rows', OPTIONS, async () => {
-  await page.waitForSelector('.part[data-role=primary]');
-  await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, WAIT_MS);
-  assert.equal(await page.isVisible('#shards'), false);
-  assert.doesNotMatch(JSON.stringify(visitor.news), /"shards?"/);
+slowTest(
+  'the dashboard shows a newly added shard, and verifies the rows written to that shard',
+  OPTIONS,
+  async () => {
+    await page.waitForSelector('.part[data-role=primary]');
+    await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, WAIT_MS);
+    assert.equal(await page.isVisible('#shards'), false);
+    assert.doesNotMatch(JSON.stringify(visitor.news), /"shards?"/);
 
-  await stack.output('scale', 'shards=2');
-  await Promise.all([healthy(0), healthy(1), logged('Shard 1 was added')]);
-  await load();
-  const { lost, twice, wrongReads } = await finalVerdict();
-  assert.deepEqual([lost, twice, wrongReads], [0, 0, 0]);
-});
+    await stack.output('scale', 'shards=2');
+    await Promise.all([healthy(0), healthy(1), logged('Shard 1 was added')]);
+    await load();
+    const { lost, twice, wrongReads } = await finalVerdict();
+    assert.deepEqual([lost, twice, wrongReads], [0, 0, 0]);
+  },
+);
 
 slowTest(
   'killing the primary of shard 1 from the dashboard loses no write',
@@ -113,7 +117,7 @@ slowTest(
 );
 
 slowTest(
-  'a scenario affects only the selected shard and the shared components',
+  'a fault scenario started from the dashboard affects only the selected shard and the components that all shards share',
   OPTIONS,
   async () => {
     await load();

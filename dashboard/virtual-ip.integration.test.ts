@@ -14,34 +14,38 @@ function missing(): string | false {
 }
 
 const options = { timeout: 175_000, skip: missing() };
-test('two buttons pause and resume the master nginx', options, async (context) => {
-  const stack = await TestStack.start('--set', 'edge.virtualIp.enabled=true');
-  context.after(() => stack.stop());
-  const browser = await openBrowser();
-  context.after(() => browser.close());
-  const page = await openPage(browser);
-  const holds = (name: string) => page.waitForSelector(`#${name} b:text("198.51.100.200")`);
-  const states = async (): Promise<string[]> => {
-    const pair = await Promise.all(['nginx-0', 'keepalived-0'].map(stack.processNamed));
-    return pair.map(({ pid }) => stateOf(pid ?? 0));
-  };
-  await page.goto(stack.dashboardUrl);
-  await page.waitForSelector('#twice-of:has-text("all rows verified")');
-  await holds('nginx-0');
+test(
+  "the dashboard's buttons pause and resume the nginx that holds the virtual IP",
+  options,
+  async (context) => {
+    const stack = await TestStack.start('--set', 'edge.virtualIp.enabled=true');
+    context.after(() => stack.stop());
+    const browser = await openBrowser();
+    context.after(() => browser.close());
+    const page = await openPage(browser);
+    const holds = (name: string) => page.waitForSelector(`#${name} b:text("198.51.100.200")`);
+    const states = async (): Promise<string[]> => {
+      const pair = await Promise.all(['nginx-0', 'keepalived-0'].map(stack.processNamed));
+      return pair.map(({ pid }) => stateOf(pid ?? 0));
+    };
+    await page.goto(stack.dashboardUrl);
+    await page.waitForSelector('#twice-of:has-text("all rows verified")');
+    await holds('nginx-0');
 
-  await page.click('#edge-pause');
-  await holds('nginx-1');
-  await page.waitForSelector('#log span:text("The virtual IP moved to nginx-1")');
-  assert.deepEqual(await states(), ['stopped', 'stopped']);
-  if (SHOTS !== undefined)
-    await page.screenshot({ path: join(SHOTS, 'paused.png'), fullPage: true });
+    await page.click('#edge-pause');
+    await holds('nginx-1');
+    await page.waitForSelector('#log span:text("The virtual IP moved to nginx-1")');
+    assert.deepEqual(await states(), ['stopped', 'stopped']);
+    if (SHOTS !== undefined)
+      await page.screenshot({ path: join(SHOTS, 'paused.png'), fullPage: true });
 
-  await page.click('#edge-resume');
-  await page.waitForSelector('#nginx-0[data-state=up]');
-  await holds('nginx-0');
-  assert.deepEqual(await states(), ['runs', 'runs']);
-  const figures = await page.locator('#failed, #lost, #twice').allTextContents();
-  const log = await page.innerText('#log');
-  context.diagnostic(`${await page.textContent('#failed-of')}\n${log}`);
-  assert.deepEqual(figures, ['0', '0', '0'], log);
-});
+    await page.click('#edge-resume');
+    await page.waitForSelector('#nginx-0[data-state=up]');
+    await holds('nginx-0');
+    assert.deepEqual(await states(), ['runs', 'runs']);
+    const figures = await page.locator('#failed, #lost, #twice').allTextContents();
+    const log = await page.innerText('#log');
+    context.diagnostic(`${await page.textContent('#failed-of')}\n${log}`);
+    assert.deepEqual(figures, ['0', '0', '0'], log);
+  },
+);

@@ -27,8 +27,9 @@ const HARMLESS = {
 };
 
 /**
- * Sequences of statements that a client without autocommit sends if it ignores every error after a
- * failover has rolled back its transaction, with the expected outcome of each.
+ * Each test case lists statements with their expected outcomes. A client with autocommit off sends
+ * the statements in order after a failover has rolled back the client's transaction. The client
+ * continues after every error.
  */
 const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
   { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
@@ -105,7 +106,7 @@ test('a transaction that a failover has rolled back is never partially committed
       },
     );
     await t.test(
-      `if a failover aborts a transaction opened by ${begin} that contains ${sql}, a retry without a ROLLBACK commits all rows`,
+      `after a failover aborts a transaction (opened by ${begin}, containing ${sql}), the client can retry it without a ROLLBACK, and all rows commit`,
       async () => {
         const { connection, first, second, sides } = retrying;
         const rest = [sql, second, 'COMMIT'];
@@ -130,7 +131,7 @@ test('a transaction that a failover has rolled back is never partially committed
     },
   );
   await t.test(
-    'COMMIT fails if a transaction read from one snapshot before a failover and from another after it',
+    'COMMIT gets error 1213 if a client continues reading after a failover has invalidated its transaction snapshot',
     async () => {
       const seen = await outcomes(reading, ['TABLE wallet', 'TABLE wallet', 'COMMIT']);
       assert.deepEqual(seen, [1213, 'ok', 1213]);
@@ -166,7 +167,7 @@ test('a transaction that a failover has rolled back is never partially committed
   );
 });
 
-test('a write that gets a table-full error is retried on the next primary', async () => {
+test('if a write gets a table-full error and the primary then fails, the gateway retries the write on the new primary', async () => {
   const [{ uuid }] = (await bed.asRoot('SELECT @@server_uuid AS uuid')) as [{ uuid: string }];
   const alone = await session(
     'CREATE TABLE crate (id INT PRIMARY KEY)',

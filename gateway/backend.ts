@@ -31,7 +31,10 @@ export interface BackendLogin {
 
 const MAX_PACKET_BYTES = 2 ** 30;
 
-/** TLS contexts, cached by a shard's CA certificates because those are slow to parse. */
+/**
+ * TLS contexts, keyed by a shard's CA certificates. The contexts are cached because parsing
+ * certificates is slow.
+ */
 const secureContexts = new Map<string, SecureContext>();
 
 function trusting(ca: string): SecureContext {
@@ -41,8 +44,9 @@ function trusting(ca: string): SecureContext {
 }
 
 /**
- * The error for a member's request to switch the authentication plugin. MySQL also sends that
- * request for an unknown user, with a random plugin.
+ * Builds the "Access denied" error that the client gets if MySQL asks to switch the authentication
+ * plugin. MySQL asks when the account uses another plugin. It can also ask when the user does not
+ * exist, because it picks a random plugin for unknown users.
  */
 function otherPlugin(user: Buffer): ServerError {
   const message = `Access denied for user '${user.toString()}' (no such account with ${AUTH_PLUGIN})`;
@@ -64,7 +68,12 @@ export class Backend extends Wire {
     this.member = member;
   }
 
-  /** @throws ServerError when the member refuses; ConnectionLost; ProtocolError */
+  /**
+   * Logs in to the member with the client's account.
+   * @throws ServerError if the member refuses the login
+   * @throws ConnectionLost if the connection fails
+   * @throws ProtocolError if the member sends an unexpected packet
+   */
   async logIn({ account, choices, schema, ca }: BackendLogin): Promise<void> {
     const { user, password, collation, attributes = Buffer.of() } = account;
     const { nonce, hasTls, connectionId, version } = parseGreeting(await this.#readUnlessRefused());
@@ -137,7 +146,10 @@ export class Backend extends Wire {
     return response;
   }
 
-  /** @throws ServerError, ConnectionLost */
+  /**
+   * Resets the session with COM_RESET_CONNECTION.
+   * @throws ServerError, ConnectionLost
+   */
   async reset(): Promise<void> {
     this.send([Buffer.of(COM.resetConnection)]);
     await this.succeeded();
@@ -151,7 +163,11 @@ export class Backend extends Wire {
     this.destroy();
   }
 
-  /** @param nonce the nonce for RSA encryption, or undefined on a TLS connection */
+  /**
+   * Sends the password for full authentication: as plain text over TLS, and otherwise encrypted
+   * with the member's RSA key.
+   * @param nonce the nonce for RSA encryption, or undefined on a TLS connection
+   */
   async #sendPassword(password: Buffer, nonce: Buffer | undefined): Promise<void> {
     if (nonce === undefined) return this.reply([password]);
     this.reply([Buffer.of(AUTH.requestPublicKey)]);

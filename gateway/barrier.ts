@@ -15,8 +15,9 @@ import { BARRIER_TABLE, OPENED, RECORD_EPOCH, WITHDRAW } from './procedures/barr
  */
 const DEADLINE_MS = 10_000;
 /**
- * New statements are admitted early if no transaction replay makes progress, or another gateway
- * stays absent, for this long.
+ * If transaction replay makes no progress for this long, new statements are admitted without
+ * waiting for DEADLINE_MS. This is also the longest wait for another gateway that has not connected
+ * to the new primary.
  */
 const STALL_MS = 3000;
 const POLL_MS = 5;
@@ -37,8 +38,8 @@ interface Row {
 export interface Replayers {
   readonly exist: () => boolean;
   /**
-   * Whether any session has an open transaction that must still be replayed on this epoch's primary
-   * to regain its locks.
+   * Whether any session still has to rerun (replay) its open transaction on the primary of `epoch`,
+   * in order to regain the transaction's locks.
    */
   readonly mustReplayIn: (epoch: number) => boolean;
 }
@@ -54,9 +55,12 @@ const openedIn = (rows: readonly Row[]): number =>
   rows.find(({ gateway }) => gateway === OPENED)?.epoch ?? 0;
 
 /**
- * After a failover, holds back new statements on all gateways until the replayed transactions have
- * regained their row locks and AUTO_INCREMENT IDs. Opening the barrier writes a replicated row, so
- * a late replay always detects that it is late. The timeouts affect only how many replays are late.
+ * After a failover, the gateways rerun (replay) their open transactions on the new primary. This
+ * barrier holds back new statements on all gateways until those transactions have regained their
+ * row locks and AUTO_INCREMENT IDs.
+ * The barrier can time out and open before every replay has finished. That is safe: the opening is
+ * recorded in a replicated row, so a late replay always detects that new statements might have run
+ * first.
  */
 export class ReplayBarrier {
   readonly #options: Options;
@@ -77,7 +81,10 @@ export class ReplayBarrier {
     return this.#openEpoch === epoch;
   }
 
-  /** Resolves when the barrier is open, or the primary is replaced. @throws SessionEnded */
+  /**
+   * Resolves when the barrier is open, or the primary is replaced.
+   * @throws SessionEnded if neither happens within the hold timeout
+   */
   async wait(primary: Primary): Promise<void> {
     const holdMs = this.#options.holdMs();
     const reason = `the primary accepted no commit within ${holdMs / 1000} s`;
@@ -86,8 +93,10 @@ export class ReplayBarrier {
   }
 
   /**
-   * On a new primary, joins the barrier if this gateway has write sessions, and otherwise deletes
-   * its row. Until then the other gateways wait for it, even if its clients are idle or gone.
+   * Tells the other gateways, after a change of primary, whether to wait for this gateway's
+   * transaction replays. If this gateway has sessions on its write port, it joins the barrier.
+   * Otherwise it deletes its row from the barrier table. The other gateways wait until one of the
+   * two happens, so this must run even if no client sends a statement.
    */
   followPrimary(): void {
     const primary = this.#options.topology.primary();
@@ -97,8 +106,10 @@ export class ReplayBarrier {
   }
 
   /**
-   * Deletes this gateway's row, so that the other gateways do not wait for it. Never rejects.
-   * @param latest the latest epoch to withdraw from; by default the current epoch
+   * Deletes this gateway's row from the barrier table, so that the other gateways do not wait for
+   * this gateway after a failover. Never rejects.
+   * @param latest the row is deleted only if its epoch is at most this number; by default the
+   * current epoch
    */
   async withdraw(latest?: number): Promise<void> {
     const { topology, index } = this.#options;
@@ -161,8 +172,9 @@ export class ReplayBarrier {
     const opened = openedIn(rows);
     const record = (gateway: number): Promise<unknown> =>
       runOn(topology, primary, `CALL ${RECORD_EPOCH}(${gateway}, ${epoch})`);
-    // Do not wait for a gateway whose row predates the last epoch in which the barrier opened: its
-    // transactions can no longer be replayed.
+    // `opened` is the last epoch in which the barrier admitted new statements. Do not wait for a
+    // gateway whose row has an even older epoch. Other statements have run since that gateway's
+    // transactions lost their locks, so those transactions can no longer be replayed.
     const isAwaited = (row: Row): boolean =>
       row.gateway !== OPENED &&
       row.epoch >= opened &&
@@ -170,10 +182,10 @@ export class ReplayBarrier {
       elapsedMs < (row.isPresent === 1 ? DEADLINE_MS : STALL_MS);
     const isEnrolled = rows.some((row) => row.gateway === index && row.epoch === epoch);
     if (opened === epoch) {
-      // Do not wait long for this gateway's barrier row to be written: a dump tool can hold the
-      // global read lock until its other sessions are admitted. Without the row, other gateways
-      // will not wait for this one's replays at the next failover, which at worst rolls those
-      // transactions back.
+      // Wait only briefly for this gateway's row to be written to the barrier table. A dump tool
+      // can block that write with the global read lock, while it waits for the gateway to admit its
+      // other sessions. If the row is missing at the next failover, other gateways do not wait for
+      // this gateway's replays. At worst, those transactions are rolled back.
       if (!isEnrolled) await Promise.race([this.#enroll(primary), sleep(ENROLL_MS)]);
       this.#openEpoch = Math.max(this.#openEpoch, epoch);
     } else if (!isEnrolled) await record(index);
@@ -181,7 +193,10 @@ export class ReplayBarrier {
     else await record(OPENED);
   }
 
-  /** Retries until this gateway's row is written, or the primary is replaced. Never rejects. */
+  /**
+   * Registers this gateway in the barrier table, so that other gateways wait for it at the next
+   * failover. Retries until the write succeeds or the primary is replaced. Never rejects.
+   */
   async #enroll(primary: Primary): Promise<void> {
     const { topology, index } = this.#options;
     while (!isReplaced(topology, primary.epoch)) {

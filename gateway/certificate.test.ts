@@ -21,7 +21,7 @@ async function servedName({ context }: ServedCertificate) {
   return name;
 }
 
-test('serves a renewed certificate only when its key matches, and warns once until then', async () => {
+test('the gateway does not serve a renewed certificate until the key file matches, and warns once about the mismatch', async () => {
   const directory = temporaryDirectory('holdfast-gateway-tls-');
   const files = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
   const issue = (name: string) => makeCertificate(makeAuthority(), { names: [name], days: 1 });

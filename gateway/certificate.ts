@@ -2,7 +2,10 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Log } from '../mysql-client/log.ts';
 import { readCertificate, type PemFiles } from '../servers/certificate.ts';
 
-/** The TLS certificate for clients. After a renewal, new connections use it without a restart. */
+/**
+ * The TLS certificate that the gateway presents to clients. New connections use a renewed
+ * certificate without a gateway restart.
+ */
 export class ServedCertificate {
   #files: PemFiles;
   readonly #log: Log;
@@ -10,7 +13,10 @@ export class ServedCertificate {
   #context: SecureContext;
   #problem = '';
 
-  /** @throws Problem when the files are not usable */
+  /**
+   * Loads the certificate and its key.
+   * @throws Problem when the files are not usable
+   */
   constructor(files: PemFiles, log: Log) {
     this.#files = files;
     this.#log = log;

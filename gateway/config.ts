@@ -9,7 +9,10 @@ import {
   type Variables,
 } from '../config/environment.ts';
 
-/* `config/shard-access.ts` reads the members, password and CA of each shard. */
+/*
+ * The per-shard settings (members, password and CA) are not defined here, but in
+ * `config/shard-access.ts`.
+ */
 
 const SHARED = {
   logLevel: {
@@ -78,7 +81,10 @@ const SETTINGS = {
 
 export type GatewayConfig = Config<typeof SETTINGS>;
 
-/** @throws ConfigError that names every invalid setting */
+/**
+ * Reads the gateway's settings from environment variables.
+ * @throws ConfigError that names every invalid setting
+ */
 export const gatewayConfig = (env: Variables): GatewayConfig => readConfig(SETTINGS, env);
 
 const INSTALLER_SETTINGS = {
@@ -91,6 +97,9 @@ const INSTALLER_SETTINGS = {
   },
 } as const;
 
-/** @throws ConfigError that names every invalid setting */
+/**
+ * Reads the settings of the gateway's installer from environment variables.
+ * @throws ConfigError that names every invalid setting
+ */
 export const installerConfig = (env: Variables): Config<typeof INSTALLER_SETTINGS> =>
   readConfig(INSTALLER_SETTINGS, env);

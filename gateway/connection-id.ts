@@ -1,6 +1,6 @@
 /**
- * The lowest connection ID that a gateway gives to a client. It is far above MySQL's own IDs, so a
- * KILL can tell them apart.
+ * The lowest connection ID that a gateway gives to a client. The value is far above MySQL's own
+ * connection IDs, so the gateway can tell which kind of ID a KILL statement names.
  */
 export const FIRST_CONNECTION_ID = 2 ** 30;
 /** The number of connection IDs that are reserved for each gateway. */

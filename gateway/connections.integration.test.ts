@@ -116,12 +116,16 @@ test('mysql2 gets compressed results, also after COM_CHANGE_USER', OPTIONS, asyn
   ]);
 });
 
-test('LOAD DATA LOCAL gets error 3948 unless the member allows it', OPTIONS, async () => {
-  await bed.asRoot('SET ROLE ALL; SET GLOBAL local_infile = OFF');
-  const connection = await session(table('refused'));
-  const load = connection.query({ sql: loadInto('refused'), infileStreamFactory: fileOf('1\n') });
-  await assert.rejects(load, { errno: 3948 });
-});
+test(
+  'LOAD DATA LOCAL gets error 3948 if local_infile is OFF on the MySQL server',
+  OPTIONS,
+  async () => {
+    await bed.asRoot('SET ROLE ALL; SET GLOBAL local_infile = OFF');
+    const connection = await session(table('refused'));
+    const load = connection.query({ sql: loadInto('refused'), infileStreamFactory: fileOf('1\n') });
+    await assert.rejects(load, { errno: 3948 });
+  },
+);
 
 for (const algorithm of ['zlib', 'zstd'])
   test(
@@ -141,24 +145,28 @@ for (const algorithm of ['zlib', 'zstd'])
     },
   );
 
-test('LOAD DATA LOCAL and LOAD XML LOCAL work in a multi-statement query', OPTIONS, async () => {
-  await allowFiles();
-  await session(table('several'));
-  const files: Record<string, string> = { file: '1\nx\n', xml: '<row n="3"/>' };
-  for (const compress of [false, true]) {
-    const connection = await bed.connect({ multipleStatements: true, compress });
-    const [results] = await connection.query<ResultSetHeader[]>({
-      sql: `DELETE FROM several; ${loadInto('several')};
+test(
+  'LOAD DATA LOCAL and LOAD XML LOCAL load their files when they are part of a multi-statement query',
+  OPTIONS,
+  async () => {
+    await allowFiles();
+    await session(table('several'));
+    const files: Record<string, string> = { file: '1\nx\n', xml: '<row n="3"/>' };
+    for (const compress of [false, true]) {
+      const connection = await bed.connect({ multipleStatements: true, compress });
+      const [results] = await connection.query<ResultSetHeader[]>({
+        sql: `DELETE FROM several; ${loadInto('several')};
         LOAD XML LOCAL INFILE 'xml' INTO TABLE several (n); SELECT n FROM several`,
-      infileStreamFactory: (name) => fileOf(files[name] ?? '')(),
-    });
-    assert.deepEqual([results[1]?.affectedRows, results[1]?.warningStatus], [2, 1]);
-    assert.deepEqual(results[3], [{ n: 1 }, { n: 0 }, { n: 3 }]);
-  }
-});
+        infileStreamFactory: (name) => fileOf(files[name] ?? '')(),
+      });
+      assert.deepEqual([results[1]?.affectedRows, results[1]?.warningStatus], [2, 1]);
+      assert.deepEqual(results[3], [{ n: 1 }, { n: 0 }, { n: 3 }]);
+    }
+  },
+);
 
 test(
-  'no rows are loaded if the client disconnects in the middle of its file',
+  'LOAD DATA LOCAL loads no rows if the client disconnects while sending the file',
   OPTIONS,
   async () => {
     await allowFiles();
@@ -173,7 +181,7 @@ test(
 );
 
 test(
-  'readers are served without a primary, until their replica is too stale',
+  'without a primary, a replica keeps serving reads until its data is too stale',
   OPTIONS,
   async (t) => {
     await session(table('shelf'), 'INSERT INTO shelf (n) VALUES (5)');
@@ -211,7 +219,7 @@ test(
 );
 
 test(
-  'reconnecting sessions in a switchover after a password change does not trigger a FAILED_LOGIN_ATTEMPTS lockout',
+  "after a password change, the gateway's reconnects during a switchover do not lock the account through FAILED_LOGIN_ATTEMPTS",
   OPTIONS,
   async () => {
     const logIn = (user: string, password: string) => bed.connect({ user, password, database: '' });
@@ -238,7 +246,7 @@ test(
 );
 
 test(
-  'without GTID tags, a failover closes a connection only if its commit is in doubt',
+  'if the gateway does not use GTID tags, a failover closes only the connections with a commit whose outcome is unknown',
   OPTIONS,
   async (t) => {
     await bed.primary();
@@ -297,7 +305,7 @@ test(
 );
 
 slowTest(
-  'without GTID tags, clients do not notice switchovers, and no tagged GTID is written',
+  'if the gateway does not use GTID tags, switchovers cause no client errors, and no commit gets a tagged GTID',
   OPTIONS,
   async (t) => {
     await withoutTags(t);
@@ -365,7 +373,7 @@ slowTest(
 );
 
 slowTest(
-  'without a primary, reads are held if the replica receives heartbeats but has not applied its whole relay log',
+  'without a primary, the gateway delays reads from a replica whose applier lags, even though the replica receives heartbeats',
   OPTIONS,
   async () => {
     const primary = await bed.primary();

@@ -2,11 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../mysql-client/connections.ts';
 import type { Topology } from '../mysql-client/topology.ts';
 
-/** Idle sessions stay off a new primary for this long, so that waiting sessions reconnect first. */
+/**
+ * How long idle sessions wait before reconnecting to a new primary, so that sessions with a pending
+ * command reconnect first.
+ */
 const HEAD_START_MS = 250;
 /**
- * The pause after reconnecting an idle session, as a multiple of the time that it took. The pace
- * thus follows the member's load.
+ * The pause after reconnecting an idle session, as a multiple of the reconnect's duration. A busy
+ * member therefore gets reconnects at a slower rate.
  */
 const PAUSE_FACTOR = 2;
 /** Limits both the wait for one idle session to reconnect and the pause before the next. */
@@ -23,15 +26,21 @@ export interface Detached {
 }
 
 /**
- * Reconnects idle sessions slowly, one at a time, unless a session's next command reconnects it
- * first. They cannot stay detached: an administrator must be able to see them, and a password
- * change would close them.
+ * Reconnects idle sessions that have lost their connection to a member, slowly and one at a time. A
+ * session whose client sends a command reconnects by itself.
+ * Idle sessions must not stay disconnected, for two reasons. An administrator would not see them in
+ * the process list. And if their account's password changed meanwhile, the gateway could no longer
+ * log them in.
  */
 export class DetachedSessions {
   readonly #topology: Topology;
   readonly #isPaused: () => boolean;
   readonly #waiting = new Set<Detached>();
-  /** For each member, the sessions that wait for the next probe to show why they were closed. */
+  /**
+   * For each member, the sessions whose connections closed for an unknown reason. The gateway tries
+   * to log in to the member to find out whether the member failed or the sessions were ended with
+   * KILL.
+   */
   readonly #unexplained = new Map<string, Detached[]>();
   #isMoving = false;
   #reconnecting = 0;
@@ -41,24 +50,37 @@ export class DetachedSessions {
     this.#isPaused = isPaused;
   }
 
-  /** Whether any session is detached or reconnecting, so that a `KILL` could not find it. */
+  /**
+   * Whether any session has lost its connection to a member, or is still reconnecting. A `KILL`
+   * cannot find such a session.
+   */
   get exist(): boolean {
     return this.#waiting.size + this.#reconnecting > 0;
   }
 
-  /** Counts a session as reconnecting while it logs in and restores its marker variables. */
+  /**
+   * Counts a session as reconnecting until the returned object is disposed. The gateway finds the
+   * target of a `KILL` by user variables, so it cannot find the session until the session has
+   * logged in and set those variables again.
+   */
   reconnecting(): Disposable {
     this.#reconnecting += 1;
     return { [Symbol.dispose]: () => void (this.#reconnecting -= 1) };
   }
 
-  /** Moves all detached sessions without pauses. They still queue behind all other logins. */
+  /**
+   * Reconnects all disconnected idle sessions concurrently, instead of one at a time. In the
+   * gateway's login queue for each member, idle sessions still wait behind all other logins.
+   */
   moveAtOnce(): void {
     for (const session of this.#waiting) void session.move();
     this.#waiting.clear();
   }
 
-  /** @param closedBy the member that closed the connection, or undefined if the gateway did */
+  /**
+   * Queues an idle session for reconnection.
+   * @param closedBy the member that closed the connection, or undefined if the gateway closed it
+   */
   add(session: Detached, closedBy: Member | undefined): void {
     this.#waiting.add(session);
     if (!this.#isMoving) void this.#moveAll();
@@ -74,8 +96,9 @@ export class DetachedSessions {
   }
 
   /**
-   * Checks whether the member failed or killed the sessions, with one probe for many sessions. A
-   * killed session must end now, or a later failover would revive it.
+   * Finds out why sessions lost their connections: either the member failed, or the sessions were
+   * ended with KILL. One test login answers that for many sessions. A killed session must be closed
+   * now, or a later failover would reconnect it.
    */
   async #probe({ name }: Member, next: Detached[]): Promise<void> {
     this.#unexplained.set(name, next);

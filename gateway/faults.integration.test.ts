@@ -20,7 +20,7 @@ async function start(t: TestContext) {
 }
 
 slowTest(
-  'SIGKILL of a gateway breaks only its own connections, and SIGTERM lets statements finish',
+  "SIGKILL of a gateway breaks only that gateway's connections, and SIGTERM lets statements finish",
   OPTIONS,
   async (t) => {
     const bed = await start(t);
@@ -55,8 +55,9 @@ slowTest(
       const gateway = bed.gateways[0] ?? assert.fail();
       const exit = once(gateway, 'exit');
       gateway.kill(signal);
-      // Wait for the exit: the kernel closes a killed process's sockets in no fixed order, so its
-      // listener could still take the next connection.
+      // After SIGKILL, wait until the gateway has exited. The kernel closes a killed process's
+      // sockets in no fixed order, so the test's next connection could otherwise reach the dying
+      // gateway's listening socket.
       if (signal === 'SIGKILL') await exit;
       await waitFor(
         'the idle connection to close',
@@ -85,7 +86,7 @@ slowTest(
 );
 
 slowTest(
-  'a session survives a failover after it has committed through a failed statement or a stored function',
+  'a session survives a failover after committing implicitly, through a failed DDL statement or a stored function that writes',
   OPTIONS,
   async (t) => {
     const bed = await start(t);
@@ -101,8 +102,9 @@ slowTest(
     await failing.query('INSERT INTO one VALUES ()');
     await assert.rejects(failing.query('CREATE TABLE one (id INT)'), { errno: 1050 });
     await bed.fail('SIGKILL');
-    // Had the gateway missed one of their commits, it would have closed these connections at the
-    // failover.
+    // Both connections must still work, which proves that the gateway tracked their implicit
+    // commits. At a failover, the gateway closes any connection that has a commit that it did not
+    // track.
     for (const one of [selecting, failing])
       assert.deepEqual((await one.query('SELECT COUNT(*) AS n FROM one'))[0], [{ n: 2 }]);
   },
@@ -128,7 +130,7 @@ async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: stri
 }
 
 test(
-  'a commit that only a primary in shutdown has confirmed is repeated on the next primary',
+  'if a primary that is shutting down returns OK for an unreplicated write, the gateway repeats the write on the next primary',
   OPTIONS,
   async (t) => {
     const bed = await start(t);
@@ -144,7 +146,7 @@ for (const { name, tags, outcome, stored } of [
   { name: 'without tags', tags: 'no', outcome: 'closed', stored: [] },
 ] as const)
   slowTest(
-    `${name}, a COMMIT during the primary's shutdown is not falsely acknowledged if the only write was through a view`,
+    `${name} in GTIDs, the gateway never acknowledges a COMMIT lost in the primary's shutdown, even if the transaction wrote only through a view`,
     OPTIONS,
     async (t) => {
       const bed = await start(t);
@@ -162,7 +164,7 @@ for (const { name, tags, outcome, stored } of [
   );
 
 slowTest(
-  'inserts into one table through both gateways get no errors in 20 kills of the primary',
+  'inserts into one table through both gateways get no errors while the primary is killed 20 times',
   OPTIONS,
   async (t) => {
     const bed = await start(t);

@@ -22,7 +22,10 @@ const OK = new Set(['ok']);
 
 before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
 
-/** Workers on both gateways that each hold a job. They connect in the reverse order of their jobs. */
+/**
+ * Starts workers on both gateways, each of which locks one job row. The workers take their jobs in
+ * the reverse of the order in which they connected.
+ */
 async function holdJobs(table: string, count: number) {
   const observer = await session(
     `CREATE TABLE ${table} (id INT PRIMARY KEY AUTO_INCREMENT)`,
@@ -52,7 +55,9 @@ test(
       await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
       await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
     ];
-    // The first transaction skips a row that the second transaction locks only later.
+    // `racers[0]` skips row 1, because `observer` has locked that row. After `observer` rolls back,
+    // `racers[1]` locks row 1. So a replay of `racers[0]` skips row 1 again only if `racers[1]` is
+    // replayed first.
     const take = ['BEGIN', 'SELECT id FROM race ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED'];
     await run(observer, ...take);
     const racers = [await run(await bed.connectTo(0), ...take)];
@@ -71,30 +76,39 @@ test(
 
     await bed.fail('SIGKILL');
 
-    await t.test('a rollback to a savepoint is replayed after a computed ID', async () => {
-      assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
-    });
+    await t.test(
+      'an open transaction survives a failover after inserting a computed ID (40 + 2) and rolling back to a savepoint',
+      async () => {
+        assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
+      },
+    );
     await t.test(
       'each SKIP LOCKED worker still holds the lock on its job row after a failover',
       checkJobs,
     );
-    await t.test('an insert is replayed before a later gap lock that would block it', async () => {
-      assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
-    });
     await t.test(
-      'a SKIP LOCKED replay is retried if it runs before the skipped row is locked again',
+      "after a failover, an INSERT is replayed before another transaction's later statement, whose gap lock would block the INSERT",
+      async () => {
+        assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
+      },
+    );
+    await t.test(
+      'after a failover, the gateway retries the replay of a SKIP LOCKED query until another transaction has locked the originally skipped row again',
       async () => {
         assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
       },
     );
-    await t.test('a transaction that no replay order can reproduce gets error 1213', async () => {
-      assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
-    });
+    await t.test(
+      'a transaction gets error 1213 if its results cannot be reproduced in any replay order',
+      async () => {
+        assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
+      },
+    );
   },
 );
 
 test(
-  'a session that reuses the GTID tag of an ended session counts its commits correctly, even if that session had unreported commits',
+  'a commit interrupted by a failover applies exactly once, even if its GTID tag was last used by a CALL that committed and then failed',
   OPTIONS,
   async () => {
     await bed.primary();
@@ -156,11 +170,14 @@ test(
 
     await primary.kill('SIGKILL');
 
-    await t.test('a statement does not wait for the idle sessions to reconnect', async () => {
-      assert.ok(Number(await value(waiting, sessions)) < idle.length);
-    });
     await t.test(
-      'a KILL through another gateway finds a session that has not reconnected yet',
+      "after a failover, a client's pending statement runs without waiting for all idle sessions to reconnect",
+      async () => {
+        assert.ok(Number(await value(waiting, sessions)) < idle.length);
+      },
+    );
+    await t.test(
+      'after a failover, a KILL sent through another gateway ends a session that has not yet reconnected to the new primary',
       async () => {
         const byOldId = outcomeOf((await bed.connectTo(0)).query('KILL QUERY ?', [oldId]));
         await waiting.query(`KILL ${victim.threadId}`);
@@ -173,13 +190,13 @@ test(
       },
     );
     await t.test(
-      'wait_timeout counts from the last command, not from the reconnection',
+      "wait_timeout counts from the client's last command, not from the gateway's reconnection after a failover",
       async () => {
         assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
       },
     );
     await t.test(
-      'idle sessions leave the primary before a switchover, and reconnect by themselves',
+      'the gateway disconnects idle sessions from the old primary before a switchover, and reconnects them afterward without client activity',
       async () => {
         const thread = await value(released, 'SELECT CONNECTION_ID()');
         await sleep(1000);
@@ -195,7 +212,8 @@ test(
           (await rows(observer, 'SHOW PROCESSLIST')).every(([id]) => id !== thread),
         );
         const kill = outcomeOf(waiting.query(`KILL ${released.threadId}`));
-        // The gateway does not hold pings, so these sessions return to the old primary.
+        // The gateway has disconnected the idle sessions from the old primary. Ping 40 of them to
+        // make the gateway reconnect them there: a switchover delays statements, but not pings.
         await Promise.all(idle.slice(0, 40).map((one) => one.ping()));
         await Promise.all([open.query('COMMIT'), switchover]);
         assert.equal(await kill, 'ok');

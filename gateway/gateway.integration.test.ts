@@ -161,7 +161,7 @@ test('an oversized login is refused before its payload arrives', async () => {
   assert.match(Buffer.concat(received).toString(), /exceeds its size limit/);
 });
 
-test('the read port uses a replica, leaves a lagging replica, and refuses writes', async () => {
+test('the read port connects to a replica, switches to another member when that replica lags, and refuses writes', async () => {
   const reader = await bed.connect({ port: bed.readPort });
   let port: unknown;
   await waitFor('a replica', async () => {
@@ -180,7 +180,10 @@ test('the read port uses a replica, leaves a lagging replica, and refuses writes
   root.destroy();
 });
 
-/** For each schema: stored programs with a hidden effect, and a statement that runs them. */
+/**
+ * Maps each schema to two SQL strings. The first creates a stored program or view that takes a
+ * named lock or creates a temporary table. The second runs that program or view.
+ */
 const HIDDEN = {
   locking: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('hidden', 0)", 'SELECT f()'],
   triggering: [
@@ -196,7 +199,7 @@ const HIDDEN = {
   dropped: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('dropped', 0)", 'SELECT f()'],
 } as const;
 
-test('after kill -9 of the primary, each session either continues unchanged or fails', async (t) => {
+test('after kill -9 of the primary, each session either continues with its state intact or gets an error', async (t) => {
   const settings = await session(
     "SET NAMES latin1 COLLATE latin1_german1_ci, time_zone = '+03:00', sql_mode = 'ANSI_QUOTES'",
     'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
@@ -318,7 +321,7 @@ test('after kill -9 of the primary, each session either continues unchanged or f
     assert.equal(await value(counted, 'SELECT FOUND_ROWS()'), 3);
   });
   await t.test(
-    'if a failover has lost FOUND_ROWS(), reading it closes the connection instead of returning an older value',
+    'if the FOUND_ROWS() value was lost in a failover, calling FOUND_ROWS() closes the connection instead of returning an older value',
     async () => {
       await stale.query('DO 1');
       await assert.rejects(stale.query('SELECT FOUND_ROWS()'), isClosed);
@@ -333,7 +336,7 @@ test('after kill -9 of the primary, each session either continues unchanged or f
     assert.equal(field?.characterSet, 5);
   });
   await t.test(
-    'replaying an insert with an explicit ID leaves no pending insert_id and no warning',
+    'after a failover replays an INSERT with an explicit ID, the session has @@insert_id = 0 and no warnings',
     async () => {
       for (const connection of [explicit, computed]) {
         assert.equal(await value(connection, 'SELECT @@insert_id'), 0);
@@ -343,7 +346,7 @@ test('after kill -9 of the primary, each session either continues unchanged or f
     },
   );
   await t.test(
-    'a failover closes a connection in which a function, trigger or view may have left unrestorable state',
+    'a failover closes a session that may have acquired a named lock or temporary table through a function, trigger or view',
     async () => {
       for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
     },
@@ -356,13 +359,13 @@ test('after kill -9 of the primary, each session either continues unchanged or f
     },
   );
   await t.test(
-    "a session survives a failover if it never used its schema's lock-taking function",
+    'a session survives a failover if its schema has a function that calls GET_LOCK(), but the session never ran that function',
     async () => {
       assert.equal(await value(bystander, 'SELECT DATABASE()'), 'locking');
     },
   );
   await t.test(
-    'a session survives a failover if a state-changing stored program was dropped before it connected',
+    'a session survives a failover if a stored function that calls GET_LOCK() was dropped from the schema before the session began',
     async () => {
       assert.equal(await value(afterDrop, 'SELECT DATABASE()'), 'dropped');
     },
@@ -375,7 +378,7 @@ test('after kill -9 of the primary, each session either continues unchanged or f
   );
 });
 
-test('a switchover holds new transactions, and waits for an open, unreplayable transaction', async () => {
+test('a switchover delays new transactions, and waits for an open transaction that the gateway could not replay', async () => {
   const first = await bed.primary();
   const other = await session();
   const open = await session('BEGIN', 'SELECT UUID()');

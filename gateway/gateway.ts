@@ -16,8 +16,8 @@ import { Shard, type ShardOptions } from './shard.ts';
 const MAX_CONNECTIONS = 10_000;
 const POLL_MS = 50;
 /**
- * During shutdown, for this long after `gateway.graceSeconds` has passed, only connections without
- * a recent command are closed.
+ * The length of the shutdown phase that follows `gateway.graceSeconds`. In this phase, the gateway
+ * closes only connections without a recent command.
  */
 const IDLE_FIRST_MS = 3000;
 const RECENT_MS = 1000;
@@ -68,9 +68,10 @@ export class Gateway {
   }
 
   /**
-   * Stops accepting clients, and resolves when the last one has left. Nothing is closed during the
-   * grace period, because a pool may be about to use even an idle connection.
-   * @param hurry ends the grace period
+   * Stops accepting clients, and resolves when the last client has disconnected. SQL connections
+   * stay open for `gateway.graceSeconds`, because an application's connection pool might be about
+   * to use even an idle one.
+   * @param hurry aborting this signal skips the rest of that grace period
    */
   async stop(hurry: AbortSignal): Promise<void> {
     const { graceSeconds, drainSeconds } = this.#options.config();
@@ -119,14 +120,18 @@ export class Gateway {
   }
 
   /**
-   * The lowest known MySQL version of all shards. Drivers choose their SQL by the version in the
-   * greeting, which is sent before the login determines the shard.
+   * Returns the lowest known MySQL version of all shards, for the handshake greeting. Drivers adapt
+   * their SQL to that version. It must suit every shard, because the client's shard is known only
+   * after the login.
    */
   #version(): string | undefined {
     return this.#shards.flatMap(({ version }) => version ?? []).toSorted(byVersion)[0];
   }
 
-  /** Waits until any shard has reported its version. The others are read in the background. */
+  /**
+   * Waits until any shard has reported its MySQL version. The other shards' versions are read in
+   * the background.
+   */
   async #readVersion(): Promise<string | undefined> {
     const first = Promise.race(this.#shards.map((shard) => shard.readVersion()));
     const hold = AbortSignal.timeout(this.#options.config().holdSeconds * 1000);

@@ -12,8 +12,8 @@ import { Topologies } from './topologies.ts';
 
 /**
  * With several shards, the installer gives up after this long, so that an outage of shard 0 does
- * not keep a gateway's pod from serving the other shards. The operator's pods also install the
- * procedures in that case.
+ * not keep a gateway's pod from serving the other shards. Giving up is safe, because the operator's
+ * pods also install the procedures when there are several shards.
  */
 const SHARDED_TIMEOUT_MS = 10_000;
 

@@ -25,9 +25,10 @@ const mayTag = (pool: MemberPool): Promise<boolean> =>
   );
 
 /**
- * Waits until the procedures' definer has its privileges on all members. Each member grants them at
- * startup, so during an upgrade, sessions could neither begin nor continue on a member that an
- * older release started.
+ * Waits until the operator's account, the DEFINER of the gateway's procedures, has the privileges
+ * for those procedures on all members. Each member grants the privileges at startup, so during a
+ * holdfast upgrade they are missing until the member restarts. Without the privileges, the gateway
+ * could neither open a session on that member nor move one to it.
  */
 async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
   const { signal } = new AbortController();
@@ -46,8 +47,9 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
 }
 
 /**
- * Inserts the secret key that authorizes GTID tags into a routine's definition. A concurrent
- * installer may have created the key, so it is read from the primary.
+ * Replaces the placeholder in a routine's CREATE statement with the secret key for authorizing the
+ * use of GTID tags. The key is read back from the primary, because another installer running
+ * concurrently might have stored a different key first.
  */
 async function withKey(create: string, writes: Primary['writes']): Promise<string> {
   if (!create.includes(KEY_PLACEHOLDER)) return create;
@@ -68,17 +70,20 @@ async function createMissing({ writes }: Primary): Promise<void> {
   for (const grant of GRANTS_TO_GATEWAY) await writes.run(grant, [], LIMITS);
 }
 
-/** Confirms the installation: a member that is being demoted can report an unreplicated commit. */
+/**
+ * Whether the member is still the writable primary. If it is not, the procedures must be installed
+ * again: a primary that is being demoted can report success for a commit that never replicated.
+ */
 async function isStillPrimary({ writes, epoch, epochTable }: Primary): Promise<boolean> {
   const sql = `SELECT 1 FROM ${epochTable} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
   return (await writes.run(sql, [epoch], LIMITS)).sets[0]?.length === 1;
 }
 
 /**
- * Creates the missing procedures on the primary. It is safe to repeat after any failure, and to run
- * concurrently.
- * @param topology logged in with the operator's account
- * @throws the driver's error
+ * Creates the gateway's missing stored procedures on the primary. Safe to repeat after any failure,
+ * and to run concurrently.
+ * @param topology must connect with the operator's account
+ * @throws the MySQL driver's error if a statement fails
  */
 export async function installProcedures(topology: Topology, log: Log): Promise<void> {
   for (;;) {

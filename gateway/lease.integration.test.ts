@@ -7,7 +7,8 @@ import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed } from './testing/shared-bed.ts';
 
 /*
- * SIGSTOP simulates the loss of a gateway's machine: it neither sends data nor closes connections.
+ * SIGSTOP simulates the loss of a gateway's machine: a stopped gateway neither sends data nor
+ * closes connections.
  */
 
 const [port = 0, replacementPort = 0, metricsPort = 0, readPort = 0] = await freePorts(4);
@@ -37,8 +38,8 @@ test('the sessions of a frozen gateway lose their locks, and the gateway serves 
   await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
   await run(reader, 'BEGIN', 'TABLE cell');
   const replica = await bed.connect({ port: Number(await value(reader, 'SELECT @@port')) });
-  // Connect directly, to show that the other gateway frees the locks even if it has never had a
-  // client.
+  // Connect directly to the primary, to show that the other gateway releases the locks even if that
+  // gateway has never had a client.
   const direct = await bed.connect({ port: (await bed.primary()).port });
   const admin = await (await bed.primary()).connect('operator');
   const alive =
@@ -61,7 +62,7 @@ test('the sessions of a frozen gateway lose their locks, and the gateway serves 
 });
 
 slowTest(
-  'a global read lock is released when the gateway of the session that holds it freezes',
+  'when a gateway freezes, a global read lock held by one of its sessions is released',
   {},
   async () => {
     await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
@@ -74,7 +75,7 @@ slowTest(
   },
 );
 
-test('a frozen gateway that resumes does not mistake a commit made through its replacement for its own', async (t) => {
+test("a gateway that resumes after a freeze does not mistake a commit made through its replacement for its own session's commit", async (t) => {
   const lost = gateway();
   t.after(() => lost.kill('SIGKILL'));
   const holder = await throughLost();

@@ -10,24 +10,32 @@ import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
 
 export const HEARTBEAT_MS = 500;
-/** After this long without a heartbeat, the primary closes the connection, which frees its lock. */
+/**
+ * After this long without a heartbeat, the primary closes the gateway's heartbeat connection. That
+ * frees the named lock that shows that the gateway is alive (its liveness lock).
+ */
 const SILENT_SECONDS = 4;
 /**
- * A gateway counts as lost when its lock is free at this many consecutive heartbeats. Until then,
- * it can reconnect.
+ * Another gateway is considered dead when this many consecutive heartbeats find that it does not
+ * hold its ALIVE_LOCK. The delay gives that gateway time to reconnect.
  */
 const GRACE_HEARTBEATS = 6;
 /**
- * Absent gateways are ignored for this many heartbeats after connecting. Whatever interrupted this
- * gateway, such as a failover, may delay the others too.
+ * After connecting to the primary, this gateway waits this many heartbeats before it counts other
+ * gateways as absent. After a shared outage, such as a failover, the other gateways may still be
+ * reconnecting.
  */
 const FIRST_HEARTBEATS = 8;
-/** A long timeout, because a busy primary is slow, and giving up would free this gateway's lock. */
+/**
+ * The timeout for lease and heartbeat queries. It is long, because a busy primary responds slowly.
+ * A timeout closes the heartbeat connection, and so frees the named lock that tells other gateways
+ * that this one is alive.
+ */
 const QUERY_MS = 30_000;
 
 /**
- * The prefix of the named lock that a process holds while all its sessions are connected to a
- * member. The process's ID follows it.
+ * The name prefix of a lock that a gateway holds while all its sessions are connected to a member.
+ * The full name ends with the ID of the gateway process.
  */
 const SETTLED_LOCK = 'holdfast.settled.';
 /** The named lock that a gateway holds while a `KILL` waits for all sessions to reconnect. */
@@ -48,11 +56,11 @@ interface Options {
 
 /**
  * Sends heartbeats to the primary, and kills the sessions of gateways whose heartbeats have
- * stopped. A lost machine does not close its connections, so its sessions would keep their locks
- * for hours.
+ * stopped. When a gateway's machine fails, its connections are not closed, so the sessions would
+ * otherwise keep their locks for hours.
  */
 export class Lease {
-  /** A random ID of this process, with which its sessions are marked. */
+  /** A random ID of this gateway process. The gateway marks its MySQL sessions with this ID. */
   readonly process: string = randomBytes(8).toString('hex');
   readonly #options: Options;
   readonly #detached: DetachedSessions;
@@ -69,7 +77,7 @@ export class Lease {
   /**
    * Registers this gateway process in the lease table on the primary.
    * @returns false while a global read lock blocks the write
-   * @throws as {@link runOn}
+   * @throws the same errors as {@link runOn}
    */
   async acquire(primary: Primary): Promise<boolean> {
     const { topology, index } = this.#options;
@@ -87,8 +95,9 @@ export class Lease {
   }
 
   /**
-   * Reopens the heartbeat connection after the lease was revoked. After a network partition, TCP
-   * can take minutes to report that the old connection is closed.
+   * Reopens the heartbeat connection after this gateway's lease was revoked. Waiting for the old
+   * connection to fail would be too slow: after a network partition, TCP can take minutes to report
+   * the failure.
    */
   wasRevoked(): void {
     this.#options.log.warn(
@@ -99,8 +108,8 @@ export class Lease {
   }
 
   /**
-   * Whether the sessions of all gateways are connected to a member.
-   * @throws as {@link runOn}
+   * Whether every session of every gateway is connected to a member.
+   * @throws the same errors as {@link runOn}
    */
   async areAllSettled(primary: Primary): Promise<boolean> {
     if (this.#detached.exist) return false;
@@ -109,8 +118,8 @@ export class Lease {
   }
 
   /**
-   * Signals all gateways to reconnect their idle sessions now. The signal lasts one heartbeat, so
-   * callers must repeat it.
+   * Asks all gateways to reconnect their idle sessions to MySQL now. The request expires after one
+   * heartbeat, so call this method repeatedly while waiting for those sessions.
    */
   hurry(): void {
     this.#isHurrying = true;
@@ -125,7 +134,10 @@ export class Lease {
     }
   }
 
-  /** Sends heartbeats until an error occurs. Always rejects, so the pool closes the connection. */
+  /**
+   * Sends heartbeats until an error occurs. The error is always rethrown, so that the pool closes
+   * the connection instead of reusing it.
+   */
   async #connect(primary: Primary): Promise<never> {
     using current = whilePrimary(this.#options.topology, primary);
     using timeout = setTimeout(current.abort, QUERY_MS);
@@ -146,8 +158,8 @@ export class Lease {
   }
 
   /**
-   * Renews this gateway's named locks, and returns the leases of the gateways that do not hold
-   * their liveness lock.
+   * Renews this gateway's named locks. Returns the lease table's rows for gateways that may be
+   * dead, because they do not hold their ALIVE_LOCK.
    */
   async #heartbeat(session: Session): Promise<readonly Row[]> {
     const locks = [
@@ -167,8 +179,10 @@ export class Lease {
   }
 
   /**
-   * Revokes a lost gateway's lease. Never rejects: the next heartbeat retries if necessary.
-   * @param session the heartbeat session, since the lost sessions may have filled `max_connections`
+   * Revokes the lease of a gateway whose heartbeats have stopped, and kills that gateway's
+   * sessions. Never throws: the next heartbeat retries if necessary.
+   * @param session this gateway's heartbeat session. A new connection could fail, because the other
+   * gateway's sessions may have used up `max_connections`.
    */
   async #revoke(session: Session, { epoch }: Primary, process: string): Promise<void> {
     const { log } = this.#options;

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { freePorts } from '../proof/harness/ports.ts';
 import { listenTogether } from './listen.ts';
 
-test('without a shared port, a second gateway takes over when the first stops', async (t) => {
+test('without port sharing, a second gateway starts listening on the port once the first gateway stops', async (t) => {
   const [port = 0] = await freePorts(1);
   const address = { host: '127.0.0.1', port };
   const [first, second] = ['first', 'second'].map((name) =>

@@ -3,13 +3,16 @@ import type { Server } from 'node:net';
 import type { Endpoint } from '../common/mysql/members.ts';
 
 const RETRY_MS = 100;
-/** Large enough for many clients that connect at once. The kernel caps it at its own limit. */
+/**
+ * The listen backlog, sized for many clients that connect at once. The kernel may apply a lower
+ * limit.
+ */
 const BACKLOG = 10_000;
 
 /**
- * Listens on a port that the gateways of one machine have in common, until `signal` is aborted.
- * @param canShare whether the system balances a port among processes. Otherwise one gateway serves,
- * and the others stand by until the port is free.
+ * Listens on a port that all gateways on this machine use, until `signal` is aborted.
+ * @param canShare whether the operating system balances a port's connections among processes. If
+ * false, one gateway listens, and the others wait until the port is free.
  */
 export async function listenTogether(
   server: Server,

@@ -10,7 +10,10 @@ export class LogMemory {
     this.#shards = shards;
   }
 
-  /** @returns false when the logs are full */
+  /**
+   * Reserves memory for a transaction's replay log.
+   * @returns false if the shard's memory limit would be exceeded
+   */
   reserve(bytes: number): boolean {
     if (this.#usedBytes + bytes > TOTAL_BYTES / this.#shards()) return false;
     this.#usedBytes += bytes;

@@ -44,9 +44,10 @@ function followCertificate(files: PemFiles, log: Log): ServedCertificate | undef
 async function main(): Promise<void> {
   const settings = new LiveSettings(process.env);
   let config = gatewayConfig(settings.variables);
-  // V8 frees the buffers of a streamed result only when their size reaches a multiple of this
-  // capacity (90 MB by default). The flag is set here because on the command line it would be fatal
-  // for a version of Node that lacks it.
+  // Make V8 free the buffers of streamed query results sooner. V8 collects buffers when their total
+  // size reaches a multiple of this flag's value, which by default comes to 90 MB. The flag is set
+  // here instead of on the command line, where it would keep a Node version without the flag from
+  // starting.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
   const { index, host } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);
@@ -72,7 +73,7 @@ async function main(): Promise<void> {
   await once(status.listen(config.metricsPort, host), 'listening');
   log.info({ port: config.port, readPort: config.readPort }, 'The gateway is listening');
 
-  // SIGINT skips the grace period, also after a SIGTERM.
+  // SIGINT skips the shutdown's grace period, even if a SIGTERM has already started that period.
   const hurry = new AbortController();
   process.on('SIGINT', () => hurry.abort());
   await new Promise((resolve) => void process.on('SIGTERM', resolve).on('SIGINT', resolve));

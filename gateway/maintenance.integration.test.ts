@@ -80,7 +80,7 @@ before(async () => {
 afterEach(() => stack.disconnect());
 after(stack.discard);
 
-test('the mysql client logs in to a newly started gateway, and can verify its certificate', async () => {
+test("the mysql client logs in to a newly started gateway, and can verify the gateway's certificate", async () => {
   const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
   const login = [
     '--no-defaults',
@@ -97,7 +97,7 @@ test('the mysql client logs in to a newly started gateway, and can verify its ce
     assert.equal(await client(`-h${host}`, ...verify), 'shop@%\n');
 });
 
-test('a reload updates the running gateways, unless the new certificate is not usable', async () => {
+test('`holdfast reload` installs a new TLS certificate in the running gateways, but rejects a certificate without a private key', async () => {
   const authority = makeAuthority();
   const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
   const ssl = { ca: authority.certificate, verifyIdentity: false };
@@ -112,7 +112,7 @@ test('a reload updates the running gateways, unless the new certificate is not u
   assert.equal((await status()).gateway?.caFile, undefined);
 });
 
-test('a gateway keeps its settings while the new ones are invalid', async () => {
+test('a gateway logs a warning and keeps its previous settings when a new setting is invalid', async () => {
   const file = join(stack.dataDir, 'gateway-0/GATEWAY_HOLD_SECONDS');
   const connection = await connectTo(0);
   writeFileSync(file, 'long');
@@ -122,14 +122,14 @@ test('a gateway keeps its settings while the new ones are invalid', async () => 
   writeFileSync(file, '45');
 });
 
-test('holdfast passwords change updates the running gateways without affecting clients', () =>
+test('the command `holdfast passwords change` updates the running gateways without affecting clients', () =>
   unnoticed('rotated', async () => {
     await holdfast('passwords', 'change');
     // The switchover makes the gateways log in again, now that the old password is refused.
     await holdfast('switchover');
   }));
 
-test('a stopping gateway serves its clients through a failover, until the last has left', async () => {
+test('a gateway that is shutting down serves its clients through a failover, until the last client disconnects', async () => {
   const idle = await connectTo(0);
   const open = await connectTo(0);
   await open.query('CREATE TABLE graced (id INT PRIMARY KEY)');
@@ -144,11 +144,15 @@ test('a stopping gateway serves its clients through a failover, until the last h
   await untilReplaced();
 });
 
-slowTest('a reload that restarts every member closes no connection', SLOW, async () => {
-  await stack.primary();
-  await unnoticed('rolled', () => holdfast('reload', ...set('mysql.config.max_connections=500')));
-  await stack.assertEverywhere('SELECT @@max_connections', ['500']);
-});
+slowTest(
+  'a settings reload that restarts every member closes no client connection to the gateway',
+  SLOW,
+  async () => {
+    await stack.primary();
+    await unnoticed('rolled', () => holdfast('reload', ...set('mysql.config.max_connections=500')));
+    await stack.assertEverywhere('SELECT @@max_connections', ['500']);
+  },
+);
 
 slowTest(
   'running gateways serve a newly added shard, and keep serving it after a password rotation',
@@ -193,7 +197,7 @@ slowTest(
   },
 );
 
-test("holdfast stop does not wait for a gateway's shutdown grace period, even if it has already begun", async () => {
+test('holdfast stop does not wait for a gateway that is already in its shutdown grace period', async () => {
   await connectToBoth();
   await terminate();
   await holdfast('stop');

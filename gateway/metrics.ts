@@ -9,7 +9,10 @@ const ABORT_REASONS = ['replay_differed', 'not_replayable', 'replay_late'] as co
 /** Why a failover ended a transaction. */
 export type AbortReason = (typeof ABORT_REASONS)[number];
 
-/** Each reason is described in `platform/status/metrics-reference.test.ts`. */
+/**
+ * The reasons for closing a client's connection. Each is described in
+ * `platform/status/metrics-reference.test.ts`.
+ */
 const CLOSE_REASONS = [
   'response_lost',
   'partial_result',
@@ -26,7 +29,10 @@ export interface GatewayMetrics {
   readonly registry: Registry;
   readonly connections: Gauge;
   readonly held: Gauge;
-  /** Complements the `held` gauge, which misses holds that are shorter than a scrape interval. */
+  /**
+   * Counts the statements that the gateway has held back. The `held` gauge alone would miss waits
+   * that are shorter than a scrape interval.
+   */
   readonly heldStatements: Counter;
   readonly recoveries: Counter<'outcome'>;
   readonly abortedTransactions: Counter<'reason'>;

@@ -8,7 +8,7 @@ import { outcomeOf, rows, run, value } from './testing/queries.ts';
 const OPTIONS = { skip: skipWithout('8.4'), timeout: 400_000 };
 
 test(
-  'on MySQL 8.4, a session survives a failover during its commit, and a switchover',
+  'on MySQL 8.4, a session survives both a switchover and a failover that interrupts a COMMIT',
   OPTIONS,
   async (t) => {
     const { MYSQL_84_DIR = '', PATH = '' } = process.env;

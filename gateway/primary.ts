@@ -8,8 +8,9 @@ import { errorPacket } from './protocol/packets.ts';
 /* Queries on the gateway's own connections, which leave the clients' sessions untouched. */
 
 /**
- * The size of the read pool and of the write pool. The switchover drain and the lease each keep one
- * write connection.
+ * The size of each of the gateway's own connection pools, one for reads and one for writes. Two
+ * write connections stay occupied: one for the gateway's heartbeats (lease.ts), and one for
+ * draining sessions before a switchover.
  */
 export const POOL_SIZE = 4;
 const QUERY_MS = 5000;
@@ -21,8 +22,9 @@ export const errnoOf = (error: unknown): number | undefined =>
   (error as { readonly errno?: number }).errno;
 
 /**
- * The error for a login that depended on a failed gateway query: ServerError at `max_connections`,
- * and otherwise ConnectionLost, including while the routines are not installed yet.
+ * Chooses the error for a client's login when one of the gateway's own queries has failed. Returns
+ * ServerError if MySQL has reached `max_connections`. Returns ConnectionLost for every other cause,
+ * including that the gateway's stored routines are not installed yet.
  */
 export const loginError = (cause: unknown): Error =>
   errnoOf(cause) === ERRNO.tooManyConnections
@@ -36,7 +38,10 @@ export async function untilChange(topology: Topology, timeoutMs: number): Promis
   await promise.finally(topology.onChange(resolve));
 }
 
-/** A signal that is aborted as soon as there is a newer primary, since this one may be frozen. */
+/**
+ * Returns a signal that aborts as soon as there is a newer primary. Callers need the signal because
+ * a frozen primary may never respond.
+ */
 export function whilePrimary(
   topology: Topology,
   { epoch }: Primary,
@@ -52,7 +57,7 @@ export function whilePrimary(
 
 /**
  * Runs SQL on the primary, on one of the gateway's own connections.
- * @throws as `MemberPool.run`; ConnectionLost as soon as there is a newer primary
+ * @throws ConnectionLost as soon as there is a newer primary, or any error of `MemberPool.run`
  */
 export async function runOn(
   topology: Topology,
@@ -65,8 +70,9 @@ export async function runOn(
 }
 
 async function readIsClosing(topology: Topology, primary: Primary): Promise<boolean> {
-  // `offline_mode` also closes the pooled connections, so retry until a new connection reports the
-  // cause.
+  // Turning on `offline_mode` closes existing connections without a specific error. Only a new
+  // login gets the offline mode error. So retry until the pool has used up its closed connections
+  // and opens a new one.
   for (let attempt = 0; attempt <= POOL_SIZE; attempt += 1) {
     try {
       const { sets } = await runOn(topology, primary, 'SELECT @@offline_mode AS yes');

@@ -12,8 +12,8 @@ import { LIST_PROGRAMS } from './procedures/lists.ts';
 const LIST_MS = 30_000;
 const POLL_MS = 1000;
 /**
- * The pause after listing the programs, as a multiple of the listing's duration. This bounds the
- * cost of a large catalog.
+ * The pause between two listings of the stored programs, as a multiple of the last listing's
+ * duration. This bounds the load on a server with many stored programs.
  */
 const PAUSE_FACTOR = 50;
 
@@ -24,22 +24,25 @@ interface Options {
 }
 
 /**
- * Lists a shard's stored programs, to find those that can change a session without the gateway
- * noticing. Listing runs after a failover and in the background, so it adds no cost to ordinary
- * statements.
+ * Lists a shard's stored programs, to find those that can change session state without the gateway
+ * noticing. The list is cached, and is refreshed in the background and after a failover, so
+ * ordinary statements do not wait for it.
  */
 export class StoredPrograms {
-  /** The most recent list, and `performance.now()` before it was read. */
+  /**
+   * The most recent list of stored programs. `listedAt` is `performance.now()` just before the list
+   * was read.
+   */
   catalog = new Catalog([]);
   listedAt = -Infinity;
   readonly #options: Options;
   /**
-   * All programs seen that can leave untracked session state. Dropped programs stay here, because
-   * the state outlasts the program.
+   * Every stored program seen so far that can leave untracked session state. Dropped programs stay
+   * in this map, because a session keeps that state after the program is dropped.
    */
   readonly #seen = new Map<string, { readonly hazard: Hazard; goneAt: number }>();
   #latest: { readonly epoch: number; readonly done: Promise<void> } | undefined;
-  /** The epoch in which the last list was requested. */
+  /** The primary's epoch when the stored programs were last requested. */
   #epoch = Infinity;
   #digest = '';
   #isWatching = false;
@@ -51,13 +54,15 @@ export class StoredPrograms {
     options.topology.onChange(() => this.#listAhead());
   }
 
-  /** Lists the programs again, if there is a primary. Never rejects. */
+  /** Lists the stored programs again, if there is a primary. Never rejects. */
   readonly refresh = coalesced(async (): Promise<void> => {
     const primary = this.#options.topology.primary();
     if (primary !== undefined) await this.#list(primary).catch(() => undefined);
   });
 
-  /** Polls the primary for as long as there are sessions. Never rejects. */
+  /**
+   * Polls the primary's stored programs for as long as there are client sessions. Never rejects.
+   */
   async watch(haveSessions: () => boolean): Promise<void> {
     if (this.#isWatching) return;
     this.#isWatching = true;
@@ -72,7 +77,8 @@ export class StoredPrograms {
   }
 
   /**
-   * Returns the programs that may have left untracked state in a session.
+   * Returns the stored programs that have existed since `time`, and that can change a session's
+   * state without the gateway noticing.
    * @param time `performance.now()` before the session's first statement
    */
   hazardsSince(time: number): readonly Hazard[] {
@@ -82,9 +88,10 @@ export class StoredPrograms {
   }
 
   /**
-   * Waits for a list that includes all programs of `sinceEpoch`. All sessions share one list from a
-   * later epoch.
-   * @throws ConnectionLost
+   * Waits for a list of the stored programs that was read from a primary newer than that of
+   * `sinceEpoch`. Only such a list is sure to include the programs created on the older primary.
+   * All sessions share one query for the list.
+   * @throws ConnectionLost if that query fails
    */
   async listAfter(sinceEpoch: number, primary: Primary): Promise<void> {
     if (this.#latest === undefined || this.#latest.epoch <= sinceEpoch)
@@ -103,15 +110,19 @@ export class StoredPrograms {
   }
 
   /**
-   * Waits for a listing that began after `time`, a value of `performance.now()`.
-   * @throws ConnectionLost
+   * Waits for a listing of the stored programs that began after `time`, a value of
+   * `performance.now()`.
+   * @throws ConnectionLost if there is no primary, or the listing fails
    */
   async listSince(time: number): Promise<void> {
     if (this.listedAt <= time) await this.refresh();
     if (this.listedAt <= time) throw new ConnectionLost();
   }
 
-  /** Prefetches the list that every session needs after a failover, while the sessions log in. */
+  /**
+   * Prefetches the list of stored programs after a failover, while the sessions are still logging
+   * in. Every session needs that list.
+   */
   #listAhead(): void {
     const primary = this.#options.topology.primary();
     if (this.#isWatching && primary !== undefined && primary.epoch > this.#epoch)

@@ -21,8 +21,9 @@ const times = <T>(length: number, make: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, index) => make(index)));
 
 /**
- * Calls the gateway's login procedure as a writer, without the signed ticket that authorizes a GTID
- * tag.
+ * Calls the stored procedure with which the gateway sets up a write session. The procedure assigns
+ * a GTID tag only to a caller with a valid ticket (a hash that only a gateway can compute). This
+ * helper passes an invalid ticket.
  */
 async function enter(connection: Connection, { tag = '', addsTls = false, epochsAgo = 0 }) {
   using root = await (await bed.primary()).connectAsRoot();
@@ -36,7 +37,7 @@ async function enter(connection: Connection, { tag = '', addsTls = false, epochs
 
 before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
 
-test('accounts reuse the same GTID tags, and cannot assign themselves a tag', async () => {
+test('sessions of different accounts reuse the same GTID tags, and a client that bypasses the gateway cannot claim a tag', async () => {
   await (await session(table('tagged', 'n INT'))).end();
   const root = await (await bed.primary()).connectAsRoot();
   const tags = [];
@@ -66,9 +67,9 @@ test('accounts reuse the same GTID tags, and cannot assign themselves a tag', as
   assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
 });
 
-test('the gateway runs four setup statements at a login, and leaves no warnings or row counts', async () => {
+test('the gateway runs four setup statements at login, which leave SHOW WARNINGS empty, and ROW_COUNT() and FOUND_ROWS() at 0', async () => {
   for (const port of [bed.port, bed.readPort]) {
-    // The count includes this statement.
+    // The count is the four setup statements plus the SHOW STATUS itself.
     assert.deepEqual(await rows(await bed.connect({ port }), "SHOW STATUS LIKE 'Questions'"), [
       ['Questions', '5'],
     ]);
@@ -79,7 +80,7 @@ test('the gateway runs four setup statements at a login, and leaves no warnings 
   }
 });
 
-test('the login procedure refuses a stale epoch, and a REQUIRE SSL account whose client reaches the gateway without TLS', async () => {
+test("the gateway's login procedure refuses a caller that has missed a failover (stale epoch), and a REQUIRE SSL account whose client has no TLS", async () => {
   const { port } = await bed.primary();
   const connection = await bed.connect({ user: 'first', password: 'p', port });
   await assert.rejects(enter(connection, { epochsAgo: 1 }), { message: 'member' });
@@ -89,8 +90,9 @@ test('the login procedure refuses a stale epoch, and a REQUIRE SSL account whose
   await assert.rejects(enter(connection, { addsTls: true }), { message: 'tls' });
 });
 
-test('a restarted gateway kills its old sessions, and does not reuse a GTID tag that a surviving session still has', async () => {
-  // This imitates a killed session, which keeps its marker variable while its commit waits.
+test('a restarted gateway kills the MySQL sessions from before its restart, and does not reuse the GTID tag of a session that survives the KILL', async () => {
+  // Imitate a session that survives KILL because it is blocked in a commit. Such a session still
+  // has the user variable with which the gateway marked the session's GTID tag as in use.
   const holder = await run(
     await direct(),
     `SET @${TAG_MARK}g0_0 = 1`,
@@ -111,7 +113,7 @@ test('a restarted gateway kills its old sessions, and does not reuse a GTID tag 
   await holder.end();
 });
 
-test('recovery after kill -9 of the primary with a replicated commit in flight', async (t) => {
+test('each session continues or fails safely if the primary is killed between replicating a commit and confirming it to the client', async (t) => {
   const other = await session(
     table('tally', 'n INT'),
     'INSERT INTO tally VALUES (1, 0)',
@@ -182,7 +184,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
   await bed.killDuringCommit(() => void (sent = outcomeOf(batch.query(increment))));
 
   await t.test(
-    'a write in flight during a failover is applied once, even if the previous query committed twice',
+    "a write in flight during a failover is applied once, even if the session's previous query committed two transactions",
     async () => {
       assert.equal(await sent, 'ok');
       assert.equal(await value(other, 'SELECT n FROM tally'), 3);
@@ -196,14 +198,14 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'a replayed insert does not pass its AUTO_INCREMENT ID to a row that its BEFORE trigger inserts',
+    "when an INSERT is replayed after a failover, its original AUTO_INCREMENT ID is not applied to a BEFORE trigger's insert into another table",
     async () => {
       await selling.query('COMMIT');
       assert.deepEqual(await rows(other, 'SELECT n FROM total ORDER BY k'), [[100], [201]]);
     },
   );
   await t.test(
-    'a replayed insert with an AFTER trigger keeps its IDs and its row count',
+    'an INSERT that fires an AFTER trigger has the same AUTO_INCREMENT IDs and ROW_COUNT() when it is replayed after a failover',
     async () => {
       assert.deepEqual(await rows(audited, 'SELECT ROW_COUNT(), LAST_INSERT_ID()'), [[2, 3]]);
       await audited.query('COMMIT');
@@ -211,7 +213,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'after a failover aborts a transaction, a ping reports it as open until the client has received error 1213',
+    'after a failover aborts a transaction, a ping reports the transaction as open until the client has received error 1213',
     async () => {
       pinging.send([Buffer.of(COM.ping)]);
       assert.equal((await pinging.succeeded()).status, STATUS.autocommit | STATUS.inTransaction);
@@ -238,7 +240,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'a client gets an error if a failover has lost its table locks or savepoints',
+    'a client gets an error if its table locks or savepoints were lost in a failover',
     async () => {
       assert.equal(await outcomeOf(locking.query('DO 1')), 'closed');
       assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
@@ -255,7 +257,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
     },
   );
   await t.test(
-    'a failover does not restore the login collation of a connection that was reset',
+    'after a connection reset and then a failover, the session keeps its current collation instead of reverting to the one from its login',
     async () => {
       assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
     },
@@ -278,7 +280,7 @@ test('recovery after kill -9 of the primary with a replicated commit in flight',
   );
 });
 
-test('a replay does not overwrite a row that a direct client has inserted with the same ID', async () => {
+test('a transaction replayed after a failover does not overwrite a row with the same ID that was inserted directly on the new primary', async () => {
   const other = await session(table('label', 'name CHAR(9) UNIQUE'), table('hit', 'n INT'));
   const upserting = await session(
     'BEGIN',
@@ -322,7 +324,7 @@ test('a switchover preserves the row locks and AUTO_INCREMENT IDs of open transa
     await untilRunning(observer, lock(index + 1));
     return { holder, insertId, entered: outcomeOf(entered) };
   });
-  // On the new primary, this statement sleeps until the session is killed.
+  // When replayed on the new primary, the DO SLEEP below runs until the session is killed.
   const slow = `DO SLEEP(IF(@@port = ${(await bed.primary()).port}, 1, 1000))`;
   const reader = await run(await bed.connectTo(0), 'BEGIN', slow);
   const bystander = await bed.connectTo(0);
@@ -354,7 +356,7 @@ test('a switchover preserves the row locks and AUTO_INCREMENT IDs of open transa
   for (const { holder } of pairs) holder.destroy();
 });
 
-test('after a failover, a transaction with row locks gets error 1213 if another gateway admits new statements before it is replayed', async () => {
+test('after a failover, a transaction that held row locks gets error 1213 if another gateway runs new statements before the transaction is replayed', async () => {
   const holder = await run(await bed.connectTo(0), 'BEGIN', lock(1));
   const reader = await run(await bed.connectTo(0), 'BEGIN', 'SELECT * FROM mutex');
   const other = await bed.connectTo(1);
@@ -365,7 +367,7 @@ test('after a failover, a transaction with row locks gets error 1213 if another 
   assert.equal(await outcomeOf(reader.query('COMMIT')), 'ok');
 });
 
-test('readers do not use up max_connections on a new primary', async () => {
+test('when a replica is promoted, its existing read-only sessions do not cause max_connections errors for any client', async () => {
   await bed.primary();
   const writers = await times(30, () => session());
   const readers: Connection[] = await times(100, () => bed.connect({ port: bed.readPort }));

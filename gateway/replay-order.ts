@@ -5,36 +5,43 @@ import { whilePrimary } from './primary.ts';
 import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
 
 /**
- * After this long, the remaining replays run concurrently, so that they finish before the gateways
- * admit new statements (see `barrier.ts`).
+ * How long transactions are replayed in order after a failover. The remaining replays then run
+ * concurrently, so that they finish before the gateways admit new statements (see `barrier.ts`).
  */
 const ORDERED_MS = 5000;
-/** Ordering also ends when one statement or gateway keeps the others waiting for this long. */
+/**
+ * If one statement or gateway keeps the others waiting for this long, the remaining replays run
+ * concurrently instead of in order.
+ */
 const STALL_MS = 1500;
 /**
- * Ordering costs round trips. Above this number of transactions, only the statements whose order is
- * likely to matter wait for their turn.
+ * After a failover, open transactions are replayed on the new primary. With at most this many
+ * transactions, all locking statements run in their original order. Ordering costs round trips, so
+ * with more transactions, only statements whose results probably depend on the order are ordered.
  */
 const FEW_TRANSACTIONS = 16;
 const POLL_MS = 1;
 const END = Number.MAX_SAFE_INTEGER;
 /**
- * Greater than any statement ID, so a retried replay sorts after all replays with fewer attempts.
+ * Transactions are replayed in the order of their statement IDs. Each retry of a transaction adds
+ * this offset to its IDs. The offset exceeds any real ID, so the transaction moves behind all those
+ * with fewer retries.
  */
 const ATTEMPT_OFFSET = 2 ** 46;
 const MAX_ATTEMPTS = 64;
 
 /** A transaction's place in the replay order. */
 export interface Place extends Disposable {
-  /** The position of the transaction's next statement that may take locks. */
+  /** Returns the position, in the replay order, of the transaction's next locking statement. */
   readonly position: () => number;
   /** Resolves when the transaction's next locking statement may run. Never rejects. */
   readonly turn: (primary: Primary, isSensitive: boolean) => Promise<void>;
   readonly advance: () => void;
   /**
-   * Requeues the transaction after all others. The caller must have rolled it back.
-   * @param result the checksum of the result that differed. If it repeats, no other replay has
-   * locked those rows
+   * Moves the transaction to the end of the replay queue, after a replayed statement returned a
+   * different result than originally. The caller must have rolled the transaction back.
+   * @param result the checksum of the differing result. A retry helps only if another transaction's
+   * locks caused the difference, and the same checksum twice in a row rules that out.
    * @returns false if another attempt would not help
    */
   readonly retry: (result: string) => boolean;
@@ -45,7 +52,7 @@ interface Pending {
   wake?: () => void;
 }
 
-/** The replays on one primary. */
+/** The state of the transaction replays on one new primary. */
 interface Round {
   readonly epoch: number;
   readonly isStrict: boolean;
@@ -55,9 +62,10 @@ interface Round {
 }
 
 /**
- * Replays the locking statements of all gateways in the order in which the old primary began them.
- * In another order, `SKIP LOCKED` finds other rows, and an insert waits for a later gap lock. The order
- * decides only how many transactions continue: each replay is still compared with its first execution.
+ * After a failover, replays the locking statements of all gateways in the order in which the old
+ * primary began them. In a different order, `SKIP LOCKED` could find other rows, and an insert
+ * could wait for a gap lock that was originally taken later. The order affects only how many
+ * transactions survive, not correctness: each replayed result is still compared with the original.
  */
 export class ReplayOrder {
   readonly #topology: Topology;
@@ -73,7 +81,11 @@ export class ReplayOrder {
     this.#onProgress = onProgress;
   }
 
-  /** @param statementIds the IDs of the transaction's statements that may take locks */
+  /**
+   * Adds a transaction to the queue of transactions to replay after a failover.
+   * @param statementIds the IDs of the transaction's statements that may take locks. Lower IDs are
+   * replayed first.
+   */
   join(statementIds: readonly number[]): Place {
     const own: Pending = { position: statementIds[0] ?? END };
     let next = 0;
@@ -157,8 +169,9 @@ export class ReplayOrder {
   }
 
   /**
-   * Waits before the next exchange. While it is this gateway's turn, the other gateways need an
-   * update only when its position changes.
+   * Pauses before this gateway next exchanges its replay progress with the other gateways. While
+   * waiting for another gateway, it polls frequently. During its own turn to replay, it pauses
+   * longer, but wakes as soon as it has progress to publish.
    */
   async #pause(published: number, { others }: Round): Promise<void> {
     if (published === END || this.#lowest() !== published) return;

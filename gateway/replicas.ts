@@ -12,21 +12,21 @@ import { StandIns } from './stand-ins.ts';
 
 const POLL_MS = 250;
 const QUERY = { deadlineMs: 1500 };
-/** The maximum replication lag: a replica must have all that the primary had this long ago. */
+/** The maximum replication lag of a replica that serves reads, in milliseconds. */
 const MAX_LAG_MS = 2000;
 /** Polling stops when the read port has been unused for this long. */
 const IDLE_MS = 10_000;
 /**
- * After a failover, readers wait up to this long for a replica, to keep the primary free for
- * writers.
+ * After a failover, read-only sessions wait up to this long for a replica before they fall back to
+ * the primary. The wait keeps the new primary free for writes.
  */
 const GRACE_MS = 3000;
 
 /** The named lock that `servers/mysql/close-clients.sh` takes before a planned restart. */
 const LEAVING_LOCK = 'holdfast.leaving';
 /**
- * The longest time from the release of {@link LEAVING_LOCK} until the restarting replica has closed
- * its connections.
+ * How long a replica that is about to restart may take to close its connections, counted from the
+ * release of {@link LEAVING_LOCK}.
  */
 const LEAVING_MS = 3000;
 
@@ -37,8 +37,8 @@ interface Position {
 }
 
 /**
- * Tracks the replicas that may serve readers: those that are not lagging or, while there is no
- * primary, not too stale.
+ * Tracks the replicas that may serve read-only sessions. Normally, these are the replicas that do
+ * not lag. While there is no primary, they are the replicas whose data is recent enough.
  */
 export class FreshReplicas {
   readonly standIns: StandIns;
@@ -65,14 +65,18 @@ export class FreshReplicas {
     });
   }
 
-  /** Whether a replica is likely to follow the new primary in a moment. */
+  /**
+   * Whether a replica is expected to become available for reads soon. True just after a failover,
+   * while the replicas connect to the new primary.
+   */
   get areExpected(): boolean {
     return performance.now() < this.#graceEndsAt;
   }
 
   /**
    * Starts or continues polling the replicas.
-   * @returns a promise if polling had stopped, which resolves once the lag is known again
+   * @returns a promise that resolves once the replication lag is known, or undefined if the lag is
+   * already known
    */
   use(): Promise<void> | undefined {
     this.#usedAt = performance.now();
@@ -89,7 +93,10 @@ export class FreshReplicas {
     return performance.now() - (this.#leftAt.get(name) ?? -Infinity) < LEAVING_MS;
   }
 
-  /** Keeps polling during a long statement. See {@link StandIns.watch}. */
+  /**
+   * While a read-only session runs a statement on a member, watches whether that member freezes.
+   * Also keeps polling the replicas during that time. See {@link StandIns.watch}.
+   */
   watch(member: () => Member, leave: () => void): Disposable {
     return this.standIns.watch(() => {
       void this.use();
@@ -97,7 +104,7 @@ export class FreshReplicas {
     }, leave);
   }
 
-  /** Returns the next fresh replica, round-robin. */
+  /** Returns the next replica that is not lagging, in round-robin order. */
   next(): Member | undefined {
     const fresh = this.#fresh();
     this.#turn += 1;
@@ -125,7 +132,8 @@ export class FreshReplicas {
   async #pollWhileUsed(): Promise<void> {
     this.#isPolling = true;
     const poll = async (): Promise<void> => {
-      // Errors are ignored: the position of a member that fails becomes stale by itself.
+      // Ignore errors. After a failed poll, a replica's recorded position is not updated, so the
+      // replica soon counts as lagging.
       await this.#poll().catch(() => undefined);
       await this.standIns.poll((member) => this.#currentAt(member));
     };
@@ -149,8 +157,9 @@ export class FreshReplicas {
   }
 
   /**
-   * Checks whether a replica has reached a position. A GTID set can be megabytes long, so a fresh
-   * replica is sent only the new GTIDs.
+   * Checks whether a replica has applied a GTID set that was read on the primary. Such a set can be
+   * megabytes long. So if the replica passed a recent check, only the GTIDs added since that check
+   * are sent.
    */
   async #check(pool: MemberPool, position: Position): Promise<void> {
     const known = this.#isFresh(pool.member) ? this.#positions.get(pool.member.name) : undefined;

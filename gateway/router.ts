@@ -13,7 +13,9 @@ const QUERY = { deadlineMs: 2000 };
 class Accounts {
   readonly shard: Shard;
   names: ReadonlySet<unknown> = new Set();
-  /** `performance.now()` before the last list was read. */
+  /**
+   * The value of `performance.now()` just before the user names were last read from the primary.
+   */
   listedAt = -Infinity;
   #isListing = false;
 
@@ -25,8 +27,9 @@ class Accounts {
   async refresh(): Promise<void> {
     const { topology } = this.shard.context;
     const primary = topology.primary();
-    // Without a primary, ask a replica, so that a newly started gateway can route readers. Its list
-    // may be stale, so it does not prove that an account is absent.
+    // If there is no primary and no user names are loaded yet, read the names from a replica, so
+    // that the gateway can route read-only clients. A replica may lack new accounts, so this read
+    // does not advance `listedAt`.
     const pool = primary?.pool ?? (this.names.size === 0 ? topology.lastResort()[0] : undefined);
     if (pool === undefined || this.#isListing) return;
     this.#isListing = true;
@@ -36,16 +39,16 @@ class Accounts {
       this.names = new Set(sets[0]?.map((row) => row['name']));
       this.listedAt = at;
     } catch {
-      // Keep the previous list: the primary has failed, or the procedures are still being
-      // installed.
+      // Keep the previous list of user names. The query is expected to fail while the primary is
+      // down, or while the gateway's stored procedures are still being installed.
     }
     this.#isListing = false;
   }
 }
 
 /**
- * Routes each account to the shard on which it exists. No setting is involved, so a
- * misconfiguration cannot send an application to a shard without its data.
+ * Routes each login to the shard that has its MySQL account. The routing is not configurable, so a
+ * wrong setting cannot send an application to a shard that lacks the application's data.
  */
 export class Router {
   readonly #lists: Accounts[] = [];
@@ -67,10 +70,10 @@ export class Router {
   }
 
   /**
-   * Finds an account's shard, without waiting if the account is known. An account that exists
-   * nowhere goes to shard 0, so that MySQL refuses it as it would with a single shard.
-   * @throws ServerError if several shards have the account; SessionEnded if a shard that may have
-   * it is down
+   * Finds the shard that has an account. Returns at once if the account is already known. If no
+   * shard has the account, returns shard 0, where MySQL denies the login as usual.
+   * @throws ServerError if several shards have the account
+   * @throws SessionEnded if the account may be on a shard that is down
    */
   async shardOf(user: Buffer): Promise<Shard> {
     if (this.#lists.length === 1) return this.#first;

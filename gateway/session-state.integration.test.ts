@@ -69,7 +69,7 @@ test("statements that the gateway adds do not change the client's FOUND_ROWS(), 
   assert.deepEqual(await rows(reader, previous), [[1, 1]]);
 });
 
-test("ROW_COUNT() works in a read-only transaction, and the optimizer trace shows the client's statement", async () => {
+test("through the gateway, ROW_COUNT() is correct in a read-only transaction, and the optimizer trace shows the client's last statement", async () => {
   const reader = await session(
     'START TRANSACTION READ ONLY',
     'SELECT SQL_CALC_FOUND_ROWS n INTO @a FROM three LIMIT 1',
@@ -193,14 +193,14 @@ test('a failover closes a session only if it still holds state that cannot be re
     },
   );
   await t.test(
-    'variables set in a transaction keep their values when a failover aborts it',
+    'variables set in a transaction keep their values when a failover aborts the transaction',
     async () => {
       assert.equal(await outcomeOf(aborted.query('COMMIT')), 1213);
       assert.deepEqual(await rows(aborted, 'SELECT @a, @@time_zone'), [[7, '+05:00']]);
     },
   );
   await t.test(
-    'a read-only transaction whose results differ on the new primary can commit, but its next read gets error 1213',
+    "if a read-only transaction's results differ on the new primary, COMMIT succeeds but a further read gets error 1213",
     async () => {
       const next = readers.map((one, index) => one.query(index === 0 ? 'COMMIT' : 'TABLE three'));
       assert.deepEqual(await Promise.all(next.map(outcomeOf)), ['ok', 1213]);
@@ -221,7 +221,7 @@ test('a failover closes a session only if it still holds state that cannot be re
     assert.equal(await outcomeOf(guarded.query('COMMIT')), 1213);
   });
   await t.test(
-    "after a failover, ROLLBACK gets error 1213 if MySQL would have warned about the transaction's temporary tables",
+    'if a failover aborts a transaction that created or dropped a temporary table, ROLLBACK gets error 1213',
     async () => {
       assert.equal(await outcomeOf(warned.query('ROLLBACK')), 1213);
     },
@@ -234,7 +234,7 @@ test('a failover closes a session only if it still holds state that cannot be re
     },
   );
   await t.test(
-    'a write in flight during a failover increments its user variable exactly once',
+    'a write that increments a user variable does so exactly once when a failover interrupts the write',
     async () => {
       await sent;
       for (const one of [committing, waiting]) assert.equal(await value(one, 'SELECT @count'), 1);
@@ -256,6 +256,6 @@ test('a switchover waits for the release of a named lock', async () => {
 });
 
 test(
-  'flow control delays heavy writers, after they have released their locks',
+  'flow control delays a session that writes heavily only after the session has released its locks',
   throttlesHeavyWriters,
 );

@@ -17,7 +17,10 @@ const POLL_MS = 500;
  */
 const SETTLE_MS = 100;
 
-/** Counts the shards that have a password, which the platform provides once a shard is ready. */
+/**
+ * Counts the shards that are ready. The platform provides a shard's password only once the shard is
+ * ready, so this counts the passwords.
+ */
 export function shardsIn(variables: Variables): number {
   let count = 1;
   while (variables[passwordVariable(count)] !== undefined) count += 1;
@@ -31,7 +34,10 @@ export class LiveSettings {
   readonly #env: Variables;
   #problem = '';
 
-  /** @throws when the directory cannot be read */
+  /**
+   * Reads the initial settings.
+   * @throws when the settings directory cannot be read
+   */
   constructor(env: Variables) {
     this.#env = env;
     this.files = this.#read();
@@ -41,7 +47,11 @@ export class LiveSettings {
     return this.#with(this.files);
   }
 
-  /** @param apply called after each change. If it throws, it must have changed nothing */
+  /**
+   * Starts polling the settings directory for changes.
+   * @param apply called after each change. If `apply` throws, it must leave the old settings in
+   * effect
+   */
   follow(apply: (variables: Variables) => void, log: Log): void {
     if (this.files !== undefined) setInterval(() => void this.#poll(apply, log), POLL_MS);
   }

@@ -103,7 +103,9 @@ export class Shard {
     this.#writers.delete(session);
   }
 
-  /** Reads the MySQL version, and waits for a member without a timeout. Never rejects. */
+  /**
+   * Reads the MySQL version from a member, waiting indefinitely until one responds. Never rejects.
+   */
   readVersion(): Promise<void> {
     return (this.#reading ??= this.#readVersion());
   }

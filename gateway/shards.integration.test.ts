@@ -37,7 +37,10 @@ async function startStack(t: TestContext, ...settings: readonly string[]) {
   return { first, second: first.shard(1), holdfast, refusal, loginOf, connect };
 }
 
-/** Starts with `blog` on one shard, and adds a shard with `shop`. */
+/**
+ * Starts an installation with the database `blog` on shard 0, and adds a shard with the database
+ * `shop`.
+ */
 async function startInstallation(t: TestContext) {
   const stack = await startStack(t, 'databases=[blog]');
   const { holdfast, loginOf } = stack;
@@ -141,8 +144,8 @@ async function refusesMove(it: Installation): Promise<void> {
 
 async function survivesFailover(it: Installation): Promise<void> {
   const { second, connect, holdfast } = it;
-  // This session on shard 0 holds a named lock and a transaction, so it would notice if a
-  // switchover or failover of shard 1 affected it.
+  // Hold a named lock and an open transaction on shard 0. If the switchover or failover of shard 1
+  // disturbed this session, the lock would be lost and the check below would fail.
   const bystander = await connect(it.blog);
   await bystander.query("DO GET_LOCK('own', 0)");
   await bystander.query('BEGIN');
@@ -194,7 +197,8 @@ async function servesWithoutShard0(it: Installation): Promise<void> {
 async function followsPasswords(it: Installation): Promise<void> {
   await Promise.all([it.first.primary(), it.second.primary()]);
   await it.holdfast('passwords', 'change');
-  // Close the gateway's open connections, which would keep working without the new password.
+  // Kill the gateway's own MySQL connections, so that the gateway must log in again with the new
+  // password.
   const ids = "SELECT id FROM performance_schema.processlist WHERE user = 'holdfast_service'";
   for (const id of await it.second.query(ids))
     await it.second.query(`KILL ${id}`).catch(() => undefined);
@@ -204,49 +208,62 @@ async function followsPasswords(it: Installation): Promise<void> {
   assert.equal(await shardOf(it, await it.connect({ uri })), 1);
 }
 
-slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => {
-  const it = await startInstallation(t);
-  await t.test('routes each session to the shard of its account', () => routesByAccount(it));
-  await t.test('refuses an account that exists on both shards', () => refusesTwoAccounts(it));
-  await t.test('holdfast import loads a dump into the shard that has the database', () =>
-    imports(it),
-  );
-  await t.test('a new account is created on the shard that has its databases', () =>
-    placesAccounts(it),
-  );
-  await t.test('a database stays on its shard when the configuration assigns it to another', () =>
-    refusesMove(it),
-  );
-  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
-  await t.test('starts and serves shard 1 while shard 0 is frozen', () => servesWithoutShard0(it));
-  await t.test('the gateway still serves shard 1 after its internal passwords are rotated', () =>
-    followsPasswords(it),
-  );
-});
-
-slowTest('two shards without a gateway', { timeout: 600_000 }, async (t) => {
-  const it = await startStack(t, 'mysql.shards=2', 'gateway.replicas=0', DECLARED);
-  await t.test(
-    "without a gateway, a database's connection URL points to the primary of its shard",
-    async () => {
-      const connection = await it.connect(await it.loginOf('shop'));
-      assert.deepEqual(
-        [await shardOf(it, connection), await value(connection, 'SELECT @@read_only')],
-        [1, 0],
-      );
-    },
-  );
-  await t.test('concurrent commands create a database on only one shard', async () => {
-    const adapters = localHomes(it.first.dataDir);
-    const wanted = { database: 'race', user: 'race', isDeclared: false };
-    const results = await Promise.allSettled(
-      [0, 1].map((shard) => createOnShard(adapters, shard, wanted)),
+slowTest(
+  "a gateway routes sessions to two shards, and isolates each shard from the other's failures",
+  { timeout: 900_000 },
+  async (t) => {
+    const it = await startInstallation(t);
+    await t.test('routes each session to the shard of its account', () => routesByAccount(it));
+    await t.test('the gateway refuses the login of an account that exists on both shards', () =>
+      refusesTwoAccounts(it),
     );
-    assert.deepEqual(results.map(({ status }) => status).toSorted(), ['fulfilled', 'rejected']);
-    const found = [
-      ...(await it.first.query(named('race'))),
-      ...(await it.second.query(named('race'))),
-    ];
-    assert.deepEqual(found, ['race']);
-  });
-});
+    await t.test('holdfast import loads a dump into the shard that has the database', () =>
+      imports(it),
+    );
+    await t.test('a new account is created on the shard that has its databases', () =>
+      placesAccounts(it),
+    );
+    await t.test('a database stays on its shard when the configuration assigns it to another', () =>
+      refusesMove(it),
+    );
+    await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
+    await t.test('the gateway starts and serves shard 1 while shard 0 is frozen', () =>
+      servesWithoutShard0(it),
+    );
+    await t.test(
+      "the gateway still serves shard 1 after holdfast's internal passwords are rotated",
+      () => followsPasswords(it),
+    );
+  },
+);
+
+slowTest(
+  'databases can be created on two shards without a gateway',
+  { timeout: 600_000 },
+  async (t) => {
+    const it = await startStack(t, 'mysql.shards=2', 'gateway.replicas=0', DECLARED);
+    await t.test(
+      "without a gateway, a database's connection URL points to the primary of its shard",
+      async () => {
+        const connection = await it.connect(await it.loginOf('shop'));
+        assert.deepEqual(
+          [await shardOf(it, connection), await value(connection, 'SELECT @@read_only')],
+          [1, 0],
+        );
+      },
+    );
+    await t.test('concurrent commands create a database on only one shard', async () => {
+      const adapters = localHomes(it.first.dataDir);
+      const wanted = { database: 'race', user: 'race', isDeclared: false };
+      const results = await Promise.allSettled(
+        [0, 1].map((shard) => createOnShard(adapters, shard, wanted)),
+      );
+      assert.deepEqual(results.map(({ status }) => status).toSorted(), ['fulfilled', 'rejected']);
+      const found = [
+        ...(await it.first.query(named('race'))),
+        ...(await it.second.query(named('race'))),
+      ];
+      assert.deepEqual(found, ['race']);
+    });
+  },
+);

@@ -7,9 +7,11 @@ const QUERY = { deadlineMs: 1500 };
 const WATCH_MS = 1000;
 
 /**
- * Reads how stale a replica is. A source sends a heartbeat only when it has nothing else to send,
- * so a replica that has applied its whole relay log was current at the last heartbeat. Any replica
- * was current when its last applied transaction committed.
+ * Reads the milliseconds since a replica was last known to be up to date. The query uses the later
+ * of two times:
+ * - the last heartbeat, if the replica has applied its whole relay log. A source sends heartbeats
+ * only when there is nothing else to send.
+ * - the commit time of the replica's last applied transaction.
  */
 const READ_AGE = `SELECT e.epoch, e.server_uuid AS serverUuid, 1000 * (UNIX_TIMESTAMP(NOW(6)) - GREATEST(
   IFNULL((SELECT UNIX_TIMESTAMP(LAST_HEARTBEAT_TIMESTAMP)
@@ -23,21 +25,23 @@ const refuse = (): Promise<never> => Promise.reject(new ConnectionLost('There is
 const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
 
 /**
- * Whether this `Primary` is really a replica that serves readers during an outage. It has the last
- * primary's epoch and UUID, but the replica's pool.
+ * Whether a `Primary` object represents a replica that serves reads while there is no primary. Such
+ * an object has the last primary's epoch and server UUID, but the replica's connection pool.
  */
 export const isStandIn = ({ writes }: Primary): boolean => writes === NO_WRITES;
 
 /**
- * The replicas that serve readers while there is no primary. They are in the last known epoch, and
- * so have no data that a failover could undo. Each replica reports its own staleness, so the
- * gateway need not have polled it before the outage.
+ * Tracks the stand-ins: replicas that serve reads while there is no primary. A replica qualifies
+ * only if it has applied the last known promotion (epoch). Other replicas might have data that a
+ * failover could undo. Each replica reports its own staleness, so the gateway need not have polled
+ * it before the outage.
  */
 export class StandIns {
   readonly #topology: Topology;
   readonly #maxAgeMs: () => number;
   /**
-   * The stand-ins by member name. `at` is the `performance.now()` when the member was last current.
+   * The replicas that can serve reads, by member name. `at` is when the replica was last known to
+   * be up to date, in `performance.now()` time.
    */
   readonly #known = new Map<string, { readonly standIn: Primary; readonly at: number }>();
   #turn = 0;
@@ -55,7 +59,9 @@ export class StandIns {
     return this.#usable().some(({ pool }) => pool.member.name === name);
   }
 
-  /** Returns the next usable stand-in, round-robin. */
+  /**
+   * Returns the next replica that can serve reads while there is no primary, in round-robin order.
+   */
   next(): Primary | undefined {
     const usable = this.#usable();
     this.#turn += 1;
@@ -63,9 +69,11 @@ export class StandIns {
   }
 
   /**
-   * Watches a reader's member. A frozen member does not close its connections, and without a
-   * failover, no new epoch makes the gateway close them.
-   * @param leave called when the member does not respond, and another member could replace it
+   * Detects that the member serving a read session has frozen. Nothing else would disconnect the
+   * session: a frozen member keeps its connections open, and the gateway closes them only after a
+   * failover.
+   * @param leave called when the member does not respond, and another member could serve the
+   * session
    */
   watch(member: () => Member, leave: () => void): Disposable {
     let suspect: string | undefined;
@@ -81,7 +89,7 @@ export class StandIns {
 
   /**
    * Updates the staleness of each replica. Never rejects.
-   * @param seenCurrentAt when the gateway itself last saw that a member was current
+   * @param seenCurrentAt returns when the gateway itself last saw a member up to date
    */
   async poll(seenCurrentAt: (member: Member) => number): Promise<void> {
     await Promise.allSettled(
@@ -106,8 +114,8 @@ export class StandIns {
   async #check(pool: MemberPool, seenCurrentAt: number): Promise<void> {
     const queriedAt = performance.now();
     const row = (await pool.run(READ_AGE, [], QUERY)).sets[0]?.[0];
-    // No row means that the epoch table names this member as the primary. It may accept writes at
-    // any moment, so stop using it as a replica.
+    // No row means that the epoch table names this member as the primary. The member may accept
+    // writes at any moment, so stop using it as a replica.
     if (row === undefined) {
       this.#known.delete(pool.member.name);
       return;
@@ -115,7 +123,8 @@ export class StandIns {
     const epoch = Number(row['epoch']);
     const serverUuid = String(row['serverUuid']);
     const ageMs = Number(row['ageMs']);
-    // Keep the earlier value, because fencing erases the time of the last heartbeat.
+    // `at` is when the replica was last known to be up to date. Never move `at` backward: fencing
+    // erases the replica's last heartbeat time, so a later poll can overestimate the staleness.
     const earlier = this.#known.get(pool.member.name)?.at ?? -Infinity;
     this.#known.set(pool.member.name, {
       standIn: { epoch, serverUuid, epochTable: EPOCH_TABLE, pool, writes: NO_WRITES },

@@ -8,26 +8,28 @@ import { isReplaced } from './primary.ts';
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
 /**
- * The longest time that new transactions are held for a switchover, in case the operator or the
- * primary is frozen. It exceeds the operator's own wait for the gateways.
+ * The longest time that the gateway delays new transactions for a switchover, in case the operator
+ * or the primary freezes. This is longer than the operator waits for the gateways' open
+ * transactions to finish.
  */
 const MAX_HOLD_MS = 5000;
 /**
- * Idle sessions are disconnected ahead of a switchover only above this count, because the primary
- * closes a few sessions quickly by itself.
+ * Before a switchover, the gateway disconnects idle sessions from the primary only if there are
+ * more sessions than this. With fewer, the primary closes the connections quickly enough by itself.
  */
 const FEW_SESSIONS = 50;
 const RELEASED_PER_POLL = 8;
 
 /**
- * Whether a switchover is in progress. Any account can take a named lock, so the lock counts only
- * if the active operator's session holds it. `offline_mode` also counts: it closes the connections
- * one by one, and the hold must last until all are closed.
+ * Queries whether a switchover is in progress. The operator announces one by taking
+ * SWITCHOVER_LOCK. Any account could take that lock, so the query checks that the same session
+ * holds the operator's MEMBER_LOCK. The query also returns true in `offline_mode`, so that new
+ * transactions keep waiting while MySQL closes the connections one by one.
  */
 const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}')
   OR @@offline_mode AS yes`;
 
-/** The sessions on both ports of a gateway. */
+/** The sessions on a gateway's read-write port and read-only port. */
 export interface Sessions {
   readonly exist: () => boolean;
   /** Whether no session has a statement in flight or an open transaction. */
@@ -36,15 +38,16 @@ export interface Sessions {
 }
 
 /**
- * Drains a gateway before a switchover: new transactions wait, and open ones finish.
- * `operator/act/drain-gateways.ts` is the other side. Sessions that miss it are recovered as after
- * a crash, so no guarantee depends on it.
+ * Drains a gateway before a switchover: new transactions wait, and open ones finish. The operator's
+ * part is in `operator/act/drain-gateways.ts`. Draining is only an optimization: if a transaction
+ * does not finish in time, the gateway recovers the session as if the primary had crashed.
  */
 export class SwitchoverDrain {
   /** Defined while new transactions must wait. */
   hold: Promise<void> | undefined;
   /**
-   * True while idle sessions are leaving the primary, and should not reconnect in the background.
+   * True while idle sessions are being disconnected from the primary. Those sessions should not
+   * reconnect in the background.
    */
   isReleasing = false;
   readonly #topology: Topology;
@@ -57,7 +60,10 @@ export class SwitchoverDrain {
     [this.#topology, this.#lock, this.#sessions] = [topology, gatewayLock(index), sessions];
   }
 
-  /** Polls the primary for as long as there are sessions. Never rejects. */
+  /**
+   * Polls the primary for an announced switchover, as long as the gateway has sessions. Never
+   * rejects.
+   */
   async watch(): Promise<void> {
     if (this.#isWatching) return;
     this.#isWatching = true;
@@ -109,8 +115,8 @@ export class SwitchoverDrain {
   }
 
   /**
-   * Disconnects idle sessions while the primary still serves clients, because the primary would
-   * close them one by one during the switchover.
+   * Closes the idle sessions' connections to the primary while the primary still serves clients.
+   * Otherwise, the primary would close them one by one during the switchover, which takes time.
    */
   async #releaseIdle(isAnnounced: () => Promise<boolean>): Promise<void> {
     const sessions = [...this.#sessions.writers()];

@@ -3,20 +3,30 @@ import type { AnalyzedProgram } from './decide/programs.ts';
 import type { Statement, StatementKind } from './decide/statement.ts';
 
 /*
- * A permanent MEMORY table loses acknowledged writes, so the members disable the engine. MySQL
- * cannot exempt temporary tables from that. The gateway creates them with InnoDB instead.
+ * A permanent MEMORY table loses acknowledged writes, so the MEMORY engine is disabled on the
+ * members. MySQL then also rejects temporary MEMORY tables, so the gateway creates those with
+ * InnoDB instead.
  */
 
-/** An alias of InnoDB, by which the gateway recognizes its substitution in a stored program. */
+/**
+ * The engine name that replaces MEMORY. It is an alias of InnoDB, so that the gateway can later
+ * recognize its own replacements in the body of a stored program.
+ */
 const INNODB = Buffer.from('INNOBASE');
 const SUBSTITUTED: ReadonlySet<string> = new Set(['innobase']);
 const MEMORY: ReadonlySet<string> = new Set(['memory', 'heap']);
 const HEAD = ['create', 'temporary', 'table'];
 const BEFORE_TABLE: ReadonlySet<string> = new Set(['table', 'exists', '.']);
-/** Reserved words after which `engine = memory` can be a comparison. */
+/**
+ * Reserved words that end the table options of a CREATE TABLE. After such a word, `engine = memory`
+ * can be a comparison in a query, and must not be rewritten.
+ */
 const QUERY: ReadonlySet<string> = new Set(['select', 'with', 'table', 'values', 'order']);
 const WITHOUT_DDL: ReadonlySet<StatementKind> = new Set(['read', 'write', 'batch']);
-/** Larger commands are not rewritten, because scanning them would block other sessions too long. */
+/**
+ * The size of the largest command that is rewritten. Scanning a larger command would block other
+ * sessions for too long.
+ */
 const MAX_BYTES = 256 * 1024;
 
 export interface Substitution {
@@ -32,8 +42,9 @@ interface EngineName {
 }
 
 /**
- * Replaces the MEMORY engine in each `CREATE TEMPORARY TABLE` of a command, including in the body
- * of a stored program. The member refuses any MEMORY table that remains.
+ * Replaces the MEMORY engine with InnoDB in each `CREATE TEMPORARY TABLE` of a command, including
+ * in the body of a stored program. If a statement is left unchanged, MySQL refuses to create its
+ * MEMORY table.
  * @param packet COM_QUERY or COM_STMT_PREPARE
  */
 export function withTemporaryEngine(
@@ -43,14 +54,16 @@ export function withTemporaryEngine(
 ): Substitution {
   const tables: string[] = [];
   if (WITHOUT_DDL.has(kind) || packet.length > MAX_BYTES) return { packet, tables };
-  // Leave a command with ROLLBACK unchanged: InnoDB would undo changes that MEMORY keeps.
+  // Do not replace MEMORY with InnoDB in a command that contains ROLLBACK, because the results
+  // could differ. A rollback undoes changes to an InnoDB table, but not to a MEMORY table.
   if (names.has('rollback') || !/memory|heap/i.test(packet.toString('latin1')))
     return { packet, tables };
   const parts: Buffer[] = [];
   let copied = 0;
   for (const { table, start, end } of enginesIn(packet, dialect, MEMORY)) {
     tables.push(table);
-    // Keep the quotes, because a quoted name may have no spaces around it.
+    // If the engine name is quoted, keep the quotes: they may be all that separates the name from
+    // adjacent words.
     const isWord = /\w/.test(packet.toString('latin1', start, start + 1));
     parts.push(packet.subarray(copied, isWord ? start : start + 1), INNODB);
     copied = isWord ? end : end - 1;
@@ -58,14 +71,19 @@ export function withTemporaryEngine(
   return { packet: Buffer.concat([...parts, packet.subarray(copied)]), tables };
 }
 
-/** The temporary tables of a stored program whose engine was replaced. */
+/**
+ * Lists the temporary tables in a stored program for which the gateway replaced MEMORY with InnoDB.
+ */
 export function substitutedIn({ names, body }: AnalyzedProgram): readonly string[] {
   if (names.isDisjointFrom(SUBSTITUTED)) return [];
   const found = enginesIn(Buffer.from(` ${body}`), DEFAULT_DIALECT, SUBSTITUTED);
   return Array.from(found, ({ table }) => table);
 }
 
-/** Finds each name of these engines in the options of a temporary table. */
+/**
+ * Finds each CREATE TEMPORARY TABLE whose ENGINE option is one of `engines`, and yields the
+ * position of the engine name.
+ */
 function* enginesIn(
   packet: Buffer,
   dialect: Dialect,
@@ -95,8 +113,9 @@ const endsOptions = (word: string, depth: number): boolean =>
   word === ';' || (depth === 0 && QUERY.has(word));
 
 /**
- * Whether the token's end depends on `sql_mode` or the character set, which an earlier statement of
- * the query may have changed. The text after such a token could be the client's data.
+ * Whether it is uncertain where a token ends. The end can depend on `sql_mode` or the character
+ * set, which an earlier statement of the query may have changed. The text after such a token must
+ * not be rewritten, because it could be inside a string literal.
  */
 const isAmbiguous = (packet: Buffer, { kind, start, end }: Tokenizer): boolean =>
   kind === 'invalid' || /\\['"]/.test(packet.toString('latin1', start, end));

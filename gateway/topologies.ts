@@ -21,8 +21,9 @@ export class Topologies {
   }
 
   /**
-   * Updates the password and log level of known shards, and starts watching new shards. A shard
-   * keeps its members and its CA, so that no session continues on another cluster.
+   * Updates the password and log level of known shards, and starts watching new shards. Changes to
+   * a known shard's members or CA are ignored, so that an open session can never move to a
+   * different cluster.
    * @returns the new shards
    */
   update(all: readonly ShardAccess[]): readonly WatchedShard[] {

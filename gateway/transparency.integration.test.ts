@@ -9,7 +9,10 @@ import { BARRIER_TABLE, WITHDRAW } from './procedures/barrier.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 import { bed, session, watchHolds } from './testing/shared-bed.ts';
 
-/* Without a fault, both ports behave like a direct connection. */
+/*
+ * Tests that, without a fault, the gateway's read port and write port behave like a direct
+ * connection to MySQL.
+ */
 
 let idle: { reader: Connection; done: Promise<unknown> };
 
@@ -22,8 +25,9 @@ async function onReplica() {
 before(async () => {
   await bed.startGateway(0, { NODE_OPTIONS: '--max-old-space-size=96' });
   await session('CREATE TABLE a (id INT PRIMARY KEY)', 'CREATE TABLE b (id INT PRIMARY KEY)');
-  // Leave a reader idle for a later test, for longer than the ten seconds after which the gateway
-  // stops polling the replicas.
+  // Open a session on the gateway's read port, and leave it idle. After ten seconds without reads,
+  // the gateway stops polling the replicas. A later test checks that the session keeps its state
+  // beyond that point.
   idle = { reader: await run(await onReplica(), 'SELECT 7 INTO @kept'), done: sleep(14_000) };
 });
 
@@ -104,7 +108,7 @@ test("the previous statement's row count and warnings read the same through the 
   assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
 });
 
-test('MySQL still retries a SELECT after a metadata lock deadlock with RENAME when it runs through the gateway', async () => {
+test("the gateway does not prevent MySQL's automatic retry of a SELECT that deadlocks with RENAME TABLE on metadata locks", async () => {
   const holder = await session('BEGIN', 'TABLE a');
   const renamer = await session();
   const reader = await session();
@@ -130,7 +134,7 @@ test('a client that disconnects during a lock wait releases the locks that it ho
   assert.equal(await value(await session(), "SELECT GET_LOCK('held', 30)"), 1);
 });
 
-test('an autocommit write finishes after its client disconnects, unless it is canceled or times out', async () => {
+test('an autocommit write that waits for a lock survives a client disconnect, but is aborted by KILL QUERY or a lock wait timeout', async () => {
   const holder = await session('BEGIN', 'SELECT * FROM a FOR UPDATE');
   const impatient = await session('SET innodb_lock_wait_timeout = 1');
   const leaving = await session();
@@ -147,7 +151,7 @@ test('an autocommit write finishes after its client disconnects, unless it is ca
   assert.deepEqual(await rows(impatient, 'TABLE a'), [[0]]);
 });
 
-test('an AUTO_INCREMENT column is added only if all members would assign the same IDs', async () => {
+test('the gateway allows adding an AUTO_INCREMENT column only if all members would assign the same IDs', async () => {
   const connection = await session(
     'CREATE TABLE serial (n INT)',
     'INSERT INTO serial VALUES (9), (8)',
@@ -176,7 +180,7 @@ test('an AUTO_INCREMENT column is added only if all members would assign the sam
     assert.deepEqual(await rows(member, 'SELECT n FROM `cross ed` ORDER BY id'), [[1], [2]]);
 });
 
-test('a connection can be reset after its password has changed', async () => {
+test("a connection can be reset after its account's password has changed", async () => {
   await bed.asRoot("CREATE USER rotated IDENTIFIED BY 'old'");
   const connection = await bed.connect({ user: 'rotated', password: 'old', database: '' });
   await bed.asRoot("ALTER USER rotated IDENTIFIED BY 'new'");
@@ -184,7 +188,7 @@ test('a connection can be reset after its password has changed', async () => {
   assert.equal(await value(connection, 'SELECT CURRENT_USER()'), 'rotated@%');
 });
 
-test('an expired password can be changed, unless the account is restricted by host', async () => {
+test('a client can log in through the gateway to change an expired password, unless its account is restricted to a specific host', async () => {
   await bed.asRoot(
     "CREATE USER expired IDENTIFIED BY 'old', near@'127.0.0.1' IDENTIFIED BY 'old' PASSWORD EXPIRE",
   );
@@ -205,7 +209,7 @@ test('a read-port session keeps its user variable after being idle for 14 second
   assert.equal(await value(idle.reader, 'SELECT @kept'), 7);
 });
 
-test('a read-port session that holds a named lock waits for its lagging replica instead of moving', async () => {
+test('a read-port session that holds a named lock waits for its lagging replica instead of moving to another member', async () => {
   const reader = await run(
     await onReplica(),
     'SELECT @@port INTO @port',
@@ -234,7 +238,7 @@ test('the read port runs EXPLAIN ANALYZE and CHECKSUM TABLE', async () => {
 });
 
 test(
-  'a killed reader is closed, and its statement is not retried',
+  "KILL closes a read-port session, and the gateway does not retry the session's statement",
   { timeout: 60_000 },
   async () => {
     const reader = await onReplica();
@@ -294,8 +298,9 @@ test('a new gateway admits its first session while another session holds the glo
   await holder.query('UNLOCK TABLES');
   const enrolled = `${BARRIER_TABLE} WHERE gateway = 1 AND epoch > 0`;
   await waitFor("the gateway's row", async () => (await count(enrolled)) === 1);
-  // A delayed call to delete the gateway's barrier row for an earlier epoch must not delete the row
-  // that it has written since.
+  // Simulate a request to delete the gateway's row from the barrier table, sent in the previous
+  // epoch but arriving only now. The row was written in the current epoch, so the request must not
+  // delete it.
   await bed.asRoot(`CALL ${WITHDRAW}(1, (SELECT MAX(epoch) - 1 FROM ${EPOCH_TABLE}))`);
   assert.equal(await count(enrolled), 1);
 });

@@ -7,9 +7,10 @@ const PLACEHOLDER = new RegExp(
 );
 
 /**
- * myloader creates an empty placeholder table for each view, and drops it later. The members
- * disable that table's engine (MyISAM or MEMORY), so the exact statement that mydumper writes is
- * changed to InnoDB. Any other table with those engines is refused.
+ * Changes the engine of mydumper's view placeholders to InnoDB. myloader creates an empty MyISAM or
+ * MEMORY table for each view, and drops the table later, but both engines are disabled on the
+ * members. Only the exact statement that mydumper writes is changed, so other tables with those
+ * engines are still refused.
  * @param packet COM_QUERY or COM_STMT_PREPARE
  */
 export function withPlaceholderEngine(packet: Buffer, { kind }: Statement): Buffer {

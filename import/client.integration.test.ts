@@ -60,8 +60,9 @@ const OBJECTS = [
 ];
 
 /**
- * Returns all definitions and rows of the current database, for comparison between servers. A
- * DEFINER that is the session's own account is masked, because that account differs between them.
+ * Returns all definitions and rows of the current database, for comparison between servers. The
+ * session's own account is masked in DEFINER clauses, because each server is accessed with a
+ * different account.
  */
 async function contents(login: ConnectionOptions, user: string): Promise<readonly string[]> {
   using connection = await connectSql({ ...login, dateStrings: true });
@@ -86,7 +87,7 @@ async function assertEqual(database: string, uri: string): Promise<void> {
 }
 
 test(
-  "importing a seed script and then creating the database's account gives the same result as the mysql client",
+  "an SQL script that is imported before the application's account exists gives the same result as with the mysql client",
   LIMIT,
   async () => {
     await loadBoth(style('seed'));
@@ -102,19 +103,27 @@ test(
   },
 );
 
-test('imports a HeidiSQL export into a database that already has an account', LIMIT, async () => {
-  const uri = await accountFor('heidisql');
-  await stock.client('CREATE DATABASE heidisql');
-  await loadBoth(style('heidisql').replaceAll('\n', '\r\n'));
-  await assertEqual('heidisql', uri);
-});
+test(
+  'imports a HeidiSQL export into a database whose application account was created before the import',
+  LIMIT,
+  async () => {
+    const uri = await accountFor('heidisql');
+    await stock.client('CREATE DATABASE heidisql');
+    await loadBoth(style('heidisql').replaceAll('\n', '\r\n'));
+    await assertEqual('heidisql', uri);
+  },
+);
 
-test('imports a Workbench export, then rows that fire its trigger', LIMIT, async () => {
-  await loadBoth(style('workbench'));
-  await loadBoth(style('workbench-rows'));
-  await assertEqual('workbench', await accountFor('workbench'));
-  await stack.assertEverywhere('SELECT words FROM workbench.book_text', ['Onetop', 'Twotop']);
-});
+test(
+  'a trigger imported from a MySQL Workbench export fires for the rows of a second import',
+  LIMIT,
+  async () => {
+    await loadBoth(style('workbench'));
+    await loadBoth(style('workbench-rows'));
+    await assertEqual('workbench', await accountFor('workbench'));
+    await stack.assertEverywhere('SELECT words FROM workbench.book_text', ['Onetop', 'Twotop']);
+  },
+);
 
 for (const name of ['adminer', 'dbeaver', 'navicat']) {
   slowTest(
@@ -141,14 +150,18 @@ for (const name of ['adminer', 'dbeaver', 'navicat']) {
   );
 }
 
-slowTest('imports a phpMyAdmin export like the mysql client', LIMIT, async () => {
-  const dump = style('../phpmyadmin').replaceAll('cpanel', 'root').replace('MyISAM', 'InnoDB');
-  await loadBoth(`CREATE DATABASE blog; USE blog;\n${dump}`);
-  await assertEqual('blog', await accountFor('blog'));
-});
+slowTest(
+  'importing a phpMyAdmin export gives the same result as loading it with the mysql client',
+  LIMIT,
+  async () => {
+    const dump = style('../phpmyadmin').replaceAll('cpanel', 'root').replace('MyISAM', 'InnoDB');
+    await loadBoth(`CREATE DATABASE blog; USE blog;\n${dump}`);
+    await assertEqual('blog', await accountFor('blog'));
+  },
+);
 
 slowTest(
-  "rejects scripts whose result would differ from the mysql client's, and changes nothing",
+  'an import rejects an SQL script, and changes no data, if the result would differ from running the script with the mysql client',
   LIMIT,
   async () => {
     await loadBoth(`CREATE DATABASE live; USE live; CREATE TABLE t (id INT PRIMARY KEY);
@@ -194,7 +207,7 @@ slowTest(
 );
 
 slowTest(
-  'an account becomes the definer of an imported view that reads another database only once it has privileges on both databases',
+  "an imported view that reads a second database keeps a locked account as its definer until the application's account can access both databases",
   LIMIT,
   async () => {
     await loadBoth(`CREATE DATABASE one; CREATE DATABASE two; USE one;
@@ -209,7 +222,7 @@ slowTest(
 );
 
 slowTest(
-  'an imported trigger survives a failover between the DROP and the CREATE that change its definer',
+  'an imported trigger survives a failover while it is being dropped and recreated with a new definer',
   LIMIT,
   async () => {
     await loadBoth(style('seed').replaceAll('seed', 'torn'));
@@ -233,13 +246,20 @@ slowTest(
   },
 );
 
-test('reports a trigger that is lost when its table is replaced', LIMIT, async () => {
-  const table =
-    'CREATE DATABASE IF NOT EXISTS lost; USE lost; DROP TABLE IF EXISTS t; CREATE TABLE t (id INT);';
-  await holdfast(
-    'import',
-    fileWith(`${table} CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DO 1;`),
-  );
-  const { stdout, stderr } = await stack.run('import', fileWith(table), '--replace');
-  assert.match(stdout + stderr, /Dropped with their tables, and not in the file: trigger lost\.g/);
-});
+test(
+  'an import with --replace reports a trigger that was dropped with its table and is not in the dump',
+  LIMIT,
+  async () => {
+    const table =
+      'CREATE DATABASE IF NOT EXISTS lost; USE lost; DROP TABLE IF EXISTS t; CREATE TABLE t (id INT);';
+    await holdfast(
+      'import',
+      fileWith(`${table} CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DO 1;`),
+    );
+    const { stdout, stderr } = await stack.run('import', fileWith(table), '--replace');
+    assert.match(
+      stdout + stderr,
+      /Dropped with their tables, and not in the file: trigger lost\.g/,
+    );
+  },
+);

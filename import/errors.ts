@@ -3,15 +3,16 @@ import { DEMOTION_ERRORS } from '../common/mysql/retryable-errors.ts';
 import { printable } from '../common/terminal/printable.ts';
 
 /**
- * Advice appended to the error for a statement that an import cannot run. It says to load the whole
- * file, because running that statement separately could change the result.
+ * Advice appended to the error for a statement that an import cannot run. The advice is to load the
+ * whole dump into a scratch server, because running that one statement apart from the rest could
+ * produce different data.
  */
 export const SCRATCH_SERVER =
   'Load the whole file into a scratch MySQL server with the mysql client, and import a mysqldump of the result';
 
 /**
- * Advice appended to the error for a `mysql` client command in a dump. Those are never run, because
- * they can execute shell commands.
+ * Advice appended to the error for a `mysql` client command in a dump. Client commands are never
+ * run, because they can execute shell commands.
  */
 export const CLIENT_COMMAND = 'Replace it with SQL, or remove it if it has no effect on the data';
 

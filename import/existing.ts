@@ -13,8 +13,9 @@ import { type DatabasePlan, isReplaceable, keepsRows, keyOf, type Plan } from '.
 export type Entry = readonly [type: string, database: string, name: string, detail: string];
 
 /**
- * The API's internal tables. They have rows even in a new installation, and must be replaced
- * together with the dump's data.
+ * The HTTP API's tables of schema migrations and row changes. An import is allowed to overwrite
+ * these tables without `--replace`, for two reasons: they have rows even in a new installation, and
+ * their content must match the imported data.
  */
 const BOOKKEEPING: ReadonlySet<string> = new Set(['migration', TABLES.change]);
 
@@ -108,9 +109,9 @@ export async function checkCollisions(
 }
 
 /**
- * Tells the user about each existing trigger that is lost because its table is replaced and the
- * dump lacks the trigger, for example because the dumping account could not read it. The HTTP API's
- * triggers are exempt, since inherit.ts keeps them.
+ * Tells the user about each existing trigger that the import will lose. Replacing a table drops its
+ * triggers, and the dump may lack them, for example if the dumping account could not read them. The
+ * HTTP API's triggers are not reported, since inherit.ts keeps them.
  */
 function noteLostTriggers(
   { notes }: Plan,
@@ -127,8 +128,8 @@ function noteLostTriggers(
 }
 
 /**
- * Rejects a file that depends on existing rows. Unlike the `mysql` client, an import replaces whole
- * tables.
+ * Rejects a dump that relies on a table's existing rows. Those rows would be lost, because an
+ * import replaces whole tables, unlike the `mysql` client.
  */
 function checkKeptRows(
   { target, tables }: DatabasePlan,
@@ -146,8 +147,8 @@ function checkKeptRows(
 }
 
 /**
- * Handles existing objects that the file drops without recreating. An import never drops them: it
- * either rejects the file or keeps them with a note.
+ * Handles existing objects that the dump drops and does not recreate. An import never drops such an
+ * object. Either the dump is rejected, or the object is kept and the user is told.
  */
 function checkDrops(
   plan: Plan,
@@ -178,8 +179,8 @@ function collidingObjects(
   { target, tables, objects }: DatabasePlan,
   existing: Existing,
 ): readonly string[] {
-  // Two cases are not collisions: the API's procedures, which every installation has, and a trigger
-  // that is replaced together with its table.
+  // Two kinds of existing object may be overwritten: the HTTP API's stored procedures, which every
+  // installation has, and a trigger that is replaced together with its table.
   const isServiceDump = target === DATABASE && tables.has('migration');
   return [...objects.values()]
     .filter(({ type, name }) => existing.find(type, target, name))
@@ -225,8 +226,9 @@ function checkTypes({ target, tables, objects }: DatabasePlan, existing: Existin
 }
 
 /**
- * Refuses to replace a table that is referenced by a table outside the dump. A foreign key follows
- * its parent through RENAME TABLE, so it would refer to the old table.
+ * Refuses to replace a table that is referenced by a table outside the dump. An import swaps tables
+ * with RENAME TABLE, and a foreign key follows the renamed table, so the key would still refer to
+ * the old table.
  */
 export async function checkChildren(root: Root, plan: Plan): Promise<void> {
   const keys = await root<readonly [string, string, string, string]>(`SELECT JSON_ARRAY(

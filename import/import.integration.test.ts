@@ -147,7 +147,7 @@ test(
   },
 );
 
-test('an import overwrites a table that has rows only with --replace', LIMIT, async () => {
+test('an import needs --replace to overwrite a table that contains rows', LIMIT, async () => {
   await stack.query('CREATE TABLE shop.mine (id INT PRIMARY KEY)');
   assert.match(await refused(at('replica')), /would overwrite: table shop.bill, .* Add --replace/);
   assert.match(await refused(at('latin1'), '--replace'), /crm.contact has a foreign key to it/);
@@ -196,18 +196,22 @@ test('imports a view and a trigger on tables that are not in the dump', LIMIT, a
   ]);
 });
 
-test('imports a row of 20 MB, and a foreign key that only MySQL 8.0 accepts', LIMIT, async () => {
-  await imported(
-    fileWith(`USE wide;
+test(
+  'imports a 20 MB row, and a foreign key that references a non-unique index, as MySQL 8.0 allows',
+  LIMIT,
+  async () => {
+    await imported(
+      fileWith(`USE wide;
     CREATE TABLE t (id INT PRIMARY KEY, k INT, b LONGBLOB, KEY (k));
     CREATE TABLE u (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES t (k));
     INSERT INTO t VALUES (1, 1, _binary '${'é'.repeat(10_000_000)}');`),
-  );
-  await stack.assertEverywhere('SELECT LENGTH(b) FROM wide.t', ['20000000']);
-});
+    );
+    await stack.assertEverywhere('SELECT LENGTH(b) FROM wide.t', ['20000000']);
+  },
+);
 
 test(
-  'a failed import leaves no databases or accounts behind when MySQL rejects a statement or would store a different value',
+  'an import fails and leaves no databases or accounts if MySQL rejects a statement or would alter a value from the dump',
   LIMIT,
   async () => {
     const start =
@@ -245,7 +249,7 @@ test(
   },
 );
 
-test('imports a dump of the holdfast database while the API is running', LIMIT, async () => {
+test("imports a dump of the API's own database while the API is running", LIMIT, async () => {
   const post = async (address: string): Promise<number> =>
     (await ask(stack.url, '/api/property', { method: 'POST', body: { address } })).status;
   assert.equal(await post('dumped'), 201);
@@ -275,7 +279,10 @@ test('imports a dump of the holdfast database while the API is running', LIMIT, 
   await stack.assertEverywhere(`SELECT epoch >= ${epoch} FROM holdfast_operator.epoch`, ['1']);
 });
 
-/** Starts an import of `large`, and holds it at a statement by locking a table that it needs. */
+/**
+ * Starts importing the dump `large`, and blocks the import midway by locking a table that the
+ * import needs.
+ */
 async function heldImport(args: readonly string[], lock: (held: Connection) => Promise<unknown>) {
   const primary = await stack.primary();
   const held = await stack.connect(primary);
@@ -296,7 +303,7 @@ async function lockStagedTable(held: Connection): Promise<void> {
 const ITEMS = 'SELECT COUNT(*), SUM(id) FROM large.item';
 
 test(
-  'a killed import leaves no visible table, and the retry cleans up after it',
+  "a killed import leaves no visible table, and the next import removes the killed import's leftovers",
   LIMIT,
   async () => {
     const { cli, held } = await heldImport([], lockStagedTable);
@@ -311,7 +318,7 @@ test(
 );
 
 test(
-  'an import restarts and completes when the primary is killed while it loads rows',
+  'an import restarts and completes if the primary is killed while rows are being loaded',
   LIMIT,
   async () => {
     await stack.query('DELETE FROM large.item WHERE id = 1');
@@ -344,7 +351,7 @@ test(
 );
 
 test(
-  'an import completes without reloading when the primary freezes while the loaded tables are renamed into place',
+  "if the primary freezes during an import's final RENAME TABLE, the import completes without loading the dump again",
   LIMIT,
   async () => {
     const { cli, primary, held } = await heldImport(['--replace'], readItems);

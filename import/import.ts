@@ -29,7 +29,7 @@ export interface ImportOptions {
   readonly file: DumpFile;
   readonly plan: Plan;
   readonly cluster: Cluster;
-  /** Overwrite tables with rows, and stored objects. */
+  /** Whether to overwrite existing stored objects and nonempty tables. */
   readonly replace: boolean;
   readonly progress: Progress;
   /**

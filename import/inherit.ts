@@ -67,8 +67,8 @@ async function addWrittenTables(
 }
 
 /**
- * Creates read-only views in the staging database for existing tables that are not imported, so
- * that the file's queries and triggers can read them.
+ * Lets the dump's queries and triggers read existing tables that are not being imported. The dump
+ * is loaded into a staging database, so each such table gets a read-only view there.
  */
 async function addReadOnlyViews(
   { source, target, tables }: DatabasePlan,
@@ -83,7 +83,8 @@ async function addReadOnlyViews(
 }
 
 /**
- * Creates empty staging copies of the existing tables that the file uses but does not define.
+ * Finds the cluster's tables that the dump uses but does not define, and creates empty copies of
+ * them in the staging database, where the dump is loaded.
  * @returns the triggers of those tables
  */
 async function inheritTables(
@@ -100,8 +101,8 @@ async function inheritTables(
   } = dependencies;
   const names: string[] = [];
   const triggers: StoredObject[] = [];
-  // The loop also visits tables that are added during iteration. All tables must be known before a
-  // foreign key is created.
+  // Collect all tables before creating any, because foreign keys need the complete list. This loop
+  // also visits the tables that addWrittenTables() adds during iteration.
   for (const [name, { definition }] of tables) {
     const isKept = definition === 'none' || (definition === 'if missing' && !replace);
     if (!isKept || !existing.find('TABLE', target, name)) continue;
@@ -124,11 +125,11 @@ async function inheritTables(
 }
 
 /**
- * Copies from the existing tables whatever the dump omits: the definition and triggers of each
- * table that the dump does not define, and the triggers that the API's cache depends on. The cache
- * triggers do not fire during the load, because a dump of the API's database already has their
- * rows.
- * @returns whether tables or triggers were added to the plan
+ * Adds existing definitions from the cluster to the import:
+ * - the definition and triggers of each table that the dump uses but does not define;
+ * - the triggers that the API's cache depends on. These do not fire while the dump is loaded,
+ * because a dump of the API's database already has the rows that they would write.
+ * @returns whether tables or triggers were added to the import plan
  */
 export async function inherit(
   database: DatabasePlan,

@@ -17,8 +17,8 @@ after(() => installation.remove());
 
 test('imports a dump with keys, a view and a trigger', LIMIT, async () => {
   const file = join(import.meta.dirname, 'testing/phpmyadmin.sql');
-  // Grant `create` but not `get` on pods/exec and pods/portforward. Such a user may not open a
-  // WebSocket, and the import must still work.
+  // Grant `create` but not `get` on pods/exec and pods/portforward. Without `get`, the API server
+  // refuses WebSocket connections, but the import must still work.
   const { env, grant } = viewerIn(installation.namespace);
   grant('create', 'pods/exec,pods/portforward');
   grant('get', 'secrets,leases');
@@ -47,8 +47,8 @@ test(
 );
 
 test('holdfast mysql connects even when max_connections is reached', LIMIT, async () => {
-  // With max_connections = 1, the two replicas use up both that connection and the extra one
-  // reserved for administrators.
+  // With max_connections = 1, no connection is left: the two replicas occupy the one ordinary
+  // connection and the extra one that MySQL reserves for administrators.
   await query('SET ROLE ALL; SET GLOBAL max_connections = 1');
   assert.equal(await query('SELECT CURRENT_USER()'), 'holdfast_migration@%\n');
 });

@@ -24,8 +24,9 @@ const ER_WRONG_OBJECT = 1347;
 /** MySQL error codes for a variable that is unknown, global or read-only, or needs a privilege. */
 const NOT_SETTABLE = new Set([1193, 1227, 1229, 1238, 1621]);
 /**
- * MySQL error codes for a table or routine that is missing from the staging databases, or is a
- * read-only view there.
+ * The MySQL error codes for a statement that needs a table or routine outside the staging databases
+ * (the temporary databases that the dump is loaded into). In staging, such an object is either
+ * missing or represented by a read-only view.
  */
 const OUT_OF_REACH = new Set([1044, 1109, 1142, 1143, 1146, 1288, 1305, 1347, 1370, 1471]);
 
@@ -90,8 +91,8 @@ export class Loader {
       this.dropLater(object);
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
-      // A view may depend on objects that the loader cannot access, or that come later in the file.
-      // Skip it here: rehearse() validates it after the load.
+      // Skip a view that cannot be created yet: it may depend on objects that the loader cannot
+      // access, or that come later in the file. rehearse() validates the view after the load.
       if (type === 'VIEW') return this.#drop(object);
       const isStaged =
         table === undefined || this.#workspace.plan.database(database).tables.has(table);
@@ -189,8 +190,8 @@ export class Loader {
   async #define(step: TableStep): Promise<void> {
     const { kind, database, name, cursor } = step;
     const { plan } = this.#workspace;
-    // Dumps create a placeholder table for each view. Skip it, because it can exceed MySQL's row
-    // size limit.
+    // Skip the placeholder table that a dump creates for each view, because the placeholder can
+    // exceed MySQL's row size limit.
     if (plan.database(database).objects.has(`VIEW ${name}`)) return;
     const { edits, references, counterIndex, queryStart } = (
       kind === 'create' ? readCreate : readAlter
@@ -219,8 +220,9 @@ export class Loader {
     const edits = mayHaveQuery(sql) ? this.#queryEdits(cursor, cursor.nameStart) : [];
     this.rows += await this.#execute(step, edits, true).catch((error: unknown) => {
       if (!(error instanceof SqlError && NO_PARENT.has(error.errno))) throw error;
-      // Exports in alphabetical order insert child rows before their parents, so defer the foreign
-      // key checks. Check all tables, because a trigger may have written such rows elsewhere.
+      // A dump with its tables in alphabetical order can insert child rows before their parents.
+      // Retry without foreign key checks, and validate the keys later. Validate all tables, because
+      // a trigger may also write unchecked rows to other tables.
       for (const { source, tables } of this.#workspace.plan.databases.values())
         for (const name of tables.keys()) this.#checkLater({ database: source, name });
       return this.#execute(step, edits, false);
@@ -268,9 +270,9 @@ export class Loader {
   }
 
   /**
-   * Returns the name to use for a foreign key's parent table. A parent that is also imported is
-   * referenced in its staging database, because MySQL updates the key when RENAME TABLE moves the
-   * parent. Any other parent gets its final name.
+   * Returns the name to use for a foreign key's parent table. If the parent is also being imported,
+   * this is its name in the staging database: MySQL updates the foreign key when RENAME TABLE moves
+   * the parent. Otherwise this is the parent's final name.
    */
   #parent({ database, name }: Reference): string {
     const planned = this.#workspace.plan.databases.get(database);

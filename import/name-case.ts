@@ -1,7 +1,7 @@
 import { rootOn, type Cluster } from './cluster.ts';
 import { onPrimary } from './primary.ts';
 
-/** Whether the cluster has `lower_case_table_names = 1`. It waits for a primary. */
+/** Waits for a primary, and returns whether the cluster has `lower_case_table_names = 1`. */
 export async function storesLowerCaseNames(cluster: Cluster): Promise<boolean> {
   let value: number | undefined;
   const following = { cluster, signal: new AbortController().signal, onLoss: () => undefined };

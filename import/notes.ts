@@ -9,7 +9,10 @@ const EXAMPLES = 5;
 export class Notes {
   readonly #subjects = new Map<string, Set<string>>();
 
-  /** @param subject a table, an account or a database that the note applies to */
+  /**
+   * Adds a note, or adds a subject to an existing note with the same text.
+   * @param subject a table, an account or a database that the note applies to
+   */
   add(text: string, subject?: string): void {
     const subjects = this.#subjects.get(text) ?? new Set();
     this.#subjects.set(text, subject === undefined ? subjects : subjects.add(subject));

@@ -115,7 +115,7 @@ const REFUSED: Readonly<Record<string, readonly [content: string | Buffer, messa
 for (const [name, [content, message]] of Object.entries(REFUSED))
   test(`dump validation rejects ${name}`, () => assert.rejects(planOf(content), message));
 
-test('refuses a missing file, a directory, and a file that changes between passes', async () => {
+test('import rejects a missing file, a directory, and a dump that changes between two reads', async () => {
   await assert.rejects(DumpFile.open(join(directory, 'none')), /no such file/);
   await assert.rejects(DumpFile.open(directory), /is a directory/);
   writeFileSync(PATH, TABLE);

@@ -46,8 +46,8 @@ export const newTable = (): TablePlan => ({
 });
 
 /**
- * Whether running the dump with the `mysql` client would keep the table's existing rows, because
- * the dump neither recreates nor empties it.
+ * Whether the dump neither recreates nor empties the table. Running such a dump with the `mysql`
+ * client would keep the table's existing rows.
  */
 export const keepsRows = ({ definition, isEmptied }: TablePlan): boolean =>
   definition !== 'own' && !isEmptied;
@@ -70,8 +70,8 @@ export interface DatabasePlan {
   /** Whether `options` also applies when the database already exists. */
   isRecreated: boolean;
   /**
-   * Triggers that fire during the load, because the file creates them before inserting into their
-   * tables.
+   * Triggers that fire during the load, because the dump creates the trigger before it inserts into
+   * the trigger's table.
    */
   readonly active: Set<StoredObject>;
   readonly tables: Map<string, TablePlan>;
@@ -121,14 +121,20 @@ export class Plan {
     return found;
   }
 
-  /** Whether the file drops the object or its database, even if it recreates it later. */
+  /**
+   * Whether the dump drops the object or the object's database. A later CREATE does not change the
+   * result.
+   */
   drops(source: string, type: string, name = ''): boolean {
     return (
       this.dropped.has(keyOf(type, source, name)) || this.dropped.has(keyOf('DATABASE', source, ''))
     );
   }
 
-  /** Returns the qualifiers in stored objects that may refer to databases outside the dump. */
+  /**
+   * Returns each qualifier (the `db` in `db.name`) in views, routines, triggers and scheduled
+   * events that may refer to a database outside the dump.
+   */
   qualifiers(): ReadonlySet<string> {
     return new Set(
       this.objects
@@ -140,7 +146,7 @@ export class Plan {
 }
 
 export interface CheckOptions {
-  /** Replaces the name of the dump's only database. */
+  /** A new name for the imported database. The dump must contain only one database. */
   readonly database: string | undefined;
   readonly lowerCaseNames?: boolean;
   readonly onProgress: () => void;
@@ -185,8 +191,8 @@ export async function check(file: DumpFile, options: CheckOptions): Promise<Plan
 function finish(plan: Plan): void {
   for (const { source, tables, objects } of plan.databases.values()) {
     for (const [name, { definition, hasPrimaryKey }] of tables) {
-      // Dumps create a placeholder table for each view before the view itself. Do not import it as
-      // a table.
+      // A dump creates a placeholder table for each view before the view itself. Do not import the
+      // placeholder.
       if (objects.has(`VIEW ${name}`)) tables.delete(name);
       else if (definition !== 'none' && !hasPrimaryKey)
         plan.notes.add('No primary key in the dump', `${source}.${name}`);

@@ -12,14 +12,14 @@ export interface Following {
   readonly cluster: Cluster;
   /** Aborts the wait for a primary, and closes the task's connections. */
   readonly signal: AbortSignal;
-  /** Called each time the task loses its primary, or no primary is found. */
+  /** Called each time the task loses its connection to the primary, or no primary is found. */
   readonly onLoss: (error: PrimaryLost) => void;
 }
 
 /**
  * Work that runs on the primary, and is rerun after a failover.
- * @param working the task calls this once the member has accepted a write, to reset the timeout for
- * finding a primary
+ * @param working a callback that the task calls after a successful write. The call resets the
+ * timeout after which the import gives up looking for a writable primary
  */
 export type Task = (
   member: ImportMember,
@@ -27,7 +27,10 @@ export type Task = (
   working: () => void,
 ) => Promise<void>;
 
-/** Runs a task on the primary, and again on the next one whenever it throws PrimaryLost. */
+/**
+ * Runs a task on the primary. Whenever the task throws PrimaryLost, runs it again on the next
+ * primary.
+ */
 export async function onPrimary({ cluster, signal, onLoss }: Following, task: Task): Promise<void> {
   let deadline: number | undefined;
   for (let isFirst = true; ; isFirst = false) {

@@ -13,7 +13,8 @@ interface Move {
   readonly staging: string;
   readonly target: string;
   /**
-   * The database to move the existing table of that name to; undefined if there is no such table.
+   * The database to which an existing table with the same name is moved. Undefined if no such table
+   * exists.
    */
   readonly replaced: string | undefined;
   /** Whether the existing table may be replaced even if it has rows. */
@@ -21,8 +22,9 @@ interface Move {
 }
 
 /**
- * Moves the staged tables into their databases with one atomic RENAME TABLE, and creates the stored
- * objects. After a failover it runs again, and skips what is done.
+ * Moves the tables from the staging databases to their final databases with one atomic RENAME
+ * TABLE, and creates the stored objects, such as views and triggers. After a failover, publishing
+ * runs again and skips the completed steps.
  */
 export class Publisher {
   /** Whether anything outside the staging databases may have changed. */
@@ -125,8 +127,9 @@ export class Publisher {
   }
 
   /**
-   * Locks the tables and checks for rows again, because a table that was empty at the first check
-   * may have received rows since.
+   * Locks the imported tables and the existing tables that they will replace. Then refuses the
+   * import if it would overwrite rows without permission: a table that was empty when the import
+   * began may have received rows since.
    */
   async #lock(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const replaced = moves.filter((move) => move.replaced !== undefined);

@@ -12,8 +12,9 @@ const NO_SUCH_FUNCTION = new Set([1305, 1630]);
 const ORDER = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'];
 
 /**
- * Returns the dump's database that a qualified name refers to. A name that could be
- * `table`.`column` counts only if that database has a matching table or object.
+ * Returns the dump's database `a` if the qualified name `a`.`b` refers to that database. The name
+ * could also mean column `b` of table `a`. When the syntax allows both, `a` is taken as the
+ * database only if that database contains an object named `b` and no object named `a`.
  */
 export function databaseOf(plan: Plan, name: QualifiedName): DatabasePlan | undefined {
   const database = plan.databases.get(name.database);
@@ -25,8 +26,8 @@ export function databaseOf(plan: Plan, name: QualifiedName): DatabasePlan | unde
 }
 
 /**
- * Creates the stored objects in the staging databases as a dry run, so that an invalid one is found
- * before anything is published.
+ * Creates the dump's views, routines, triggers and scheduled events in the staging databases. This
+ * dry run finds an invalid object before the import changes the real databases.
  * @returns the objects in a valid creation order
  * @throws Refusal if an object cannot be created
  */
@@ -79,9 +80,9 @@ async function tryCreating(
     return undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    // The account lacks the EVENT privilege in staging databases, so that no event runs there.
-    // MySQL checks syntax before privileges, so an access error means that the CREATE EVENT is
-    // valid.
+    // The import's account lacks the EVENT privilege in the staging databases, so that no scheduled
+    // event runs there. MySQL checks syntax before privileges, so "access denied" means that the
+    // CREATE EVENT statement is valid.
     return object.type === 'EVENT' && error.errno === ER_DBACCESS_DENIED ? undefined : error;
   }
 }

@@ -36,7 +36,10 @@ export class DumpSession {
     this.#socket = socket;
   }
 
-  /** @param signal closes the connection */
+  /**
+   * Connects to a member.
+   * @param signal closes the connection when aborted
+   */
   static async open({ host, port, tls }: MemberEndpoint, login: Login, signal: AbortSignal) {
     const stream = connect({ host, port, signal, noDelay: true });
     try {
@@ -68,8 +71,8 @@ export class DumpSession {
   /** Runs one of holdfast's own statements. @returns its rows, with NULL as an empty string */
   async query(sql: string): Promise<readonly (readonly string[])[]> {
     const isAscii = bytesOf(sql) === sql;
-    // An ASCII statement needs no SET of the character set. Skip that SET, because it would clear
-    // the warnings that SHOW WARNINGS is to read.
+    // Send an ASCII statement without first setting the character set, which makes no difference to
+    // ASCII. This matters for SHOW WARNINGS, because a preceding SET would clear the warnings.
     const rows = await (isAscii && this.#settings !== undefined
       ? this.#send(sql)
       : this.execute(bytesOf(sql), DEFAULT_SETTINGS));

@@ -7,8 +7,8 @@ import { databaseOf } from './rehearse.ts';
 import type { Workspace } from './workspace.ts';
 
 /*
- * Rewrites SQL to have the same effect in the staging databases as it would in the target
- * databases.
+ * An import loads a dump into temporary staging databases first. This module rewrites the dump's
+ * SQL to have the same effect there as in the real databases.
  */
 
 type Source = Pick<StoredObject, 'sql' | 'line' | 'settings'>;
@@ -45,8 +45,9 @@ function editsIn(
 
 /**
  * Returns the edits that redirect a query to the staging databases.
- * @param sql the cursor's statement, or a part of it
- * @throws Refusal when the query's result would depend on the import's own session
+ * @param sql the cursor's statement, or a part of that statement
+ * @throws Refusal if the query reads information_schema or ROW_COUNT(), whose results differ during
+ * an import
  */
 export function queryEdits(cursor: Cursor, sql: string, workspace: Workspace): readonly Edit[] {
   const source = { ...cursor.statement, sql, settings: cursor.settings };
@@ -59,9 +60,9 @@ export function queryEdits(cursor: Cursor, sql: string, workspace: Workspace): r
 }
 
 /**
- * Rewrites an object's CREATE statement for the staging databases.
- * @returns undefined for an object that must not run during the load; statements that use it then
- * fail
+ * Rewrites the CREATE statement of a stored object, such as a routine, for the staging databases.
+ * @returns undefined if the object must not run while the dump is loaded. The object is then not
+ * created, so statements that use it fail.
  */
 export function stagedDefinition(object: StoredObject, workspace: Workspace): string | undefined {
   const { type, sql, settings, database } = object;

@@ -5,10 +5,14 @@ import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 
 /*
- * Validates views and foreign keys, which the import processes in a different order than the file.
+ * The import creates views and checks foreign keys later than the dump file specifies. These checks
+ * reject a dump for which that delay would change the result.
  */
 
-/** The number of columns of each staged view, by its qualified name in the dump. */
+/**
+ * Counts the columns of each view in the staging databases. The result is keyed by the view's
+ * qualified name in the dump.
+ */
 export async function viewWidths(
   session: DumpSession,
   workspace: Workspace,
@@ -24,8 +28,9 @@ export async function viewWidths(
 }
 
 /**
- * Checks that each view has as many columns as it had during the load. MySQL expands `*` when it
- * creates a view, and the import creates views last.
+ * Checks that creating the views last, as the import does, gives each view as many columns as
+ * following the dump's order. MySQL expands `*` when it creates a view, so the counts can differ if
+ * the dump alters a table after creating a view on that table.
  * @throws Refusal if the counts differ
  */
 export function checkWidths(
@@ -50,9 +55,10 @@ type KeyColumn = readonly [
 ];
 
 /**
- * Validates the foreign keys whose checks the file enabled but the load deferred.
+ * Runs the foreign key checks that the dump requested, but that the import skipped while loading
+ * the given tables.
  * @param tables table names, keyed by their database's name in the dump
- * @throws Refusal if a row has no parent
+ * @throws Refusal if a row references a missing parent row
  */
 export async function checkParents(
   root: Root,

@@ -27,8 +27,8 @@ const VALUE_CHANGED = new Set([
 ]);
 
 /**
- * Rejects a statement whose warnings show that a value was changed. Dumps run without strict mode,
- * so MySQL reports this only as a warning.
+ * Rejects a statement whose warnings show that MySQL stored a different value than the dump has.
+ * Dumps run without strict mode, so such a change causes a warning instead of an error.
  */
 export async function checkWarnings(
   session: DumpSession,
@@ -39,8 +39,9 @@ export async function checkWarnings(
   const table = `${step.database}.${step.name}`;
   const enums = new Map<string, boolean>();
   const warnings = await session.query('SHOW WARNINGS');
-  // The warnings can be gone: if a statement contains the words SET NAMES, the driver sends a
-  // follow-up query that clears them. Tell the user that the rows were not checked.
+  // If MySQL's warnings can no longer be read, tell the user that the rows were not checked. The
+  // warnings are lost when a statement contains the words SET NAMES, because the driver then sends
+  // another query, which clears them.
   if (warnings.length === 0 && step.kind === 'rows')
     notes.add("Could not read MySQL's warnings; compare the rows with the source", table);
   for (const [, code, message = ''] of warnings) {
@@ -61,8 +62,9 @@ export async function checkWarnings(
 }
 
 /**
- * Whether the column is an ENUM. Its error value is dumped as '', and loading that value causes a
- * warning although it is stored unchanged.
+ * Whether the column is an ENUM, for which a warning can be harmless. A dump writes an ENUM's
+ * special error value as ''. Loading '' causes a warning, even though MySQL stores the original
+ * value.
  */
 async function isEnum(
   session: DumpSession,

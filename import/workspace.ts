@@ -11,8 +11,8 @@ import type { Login } from './session.ts';
 const LOADER = /^holdfast_import_[0-9a-f]{12}$/;
 const DEFINER = /^holdfast_definer_[0-9a-f]{12}$/;
 /**
- * The privileges of the import's accounts on the staging databases. EVENT is omitted, because the
- * scheduler would run an event created there.
+ * The privileges of the import's accounts on the staging databases. EVENT is omitted, because MySQL
+ * would start running a scheduled event as soon as it was created in a staging database.
  */
 const STAGING_PRIVILEGES = `SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES,
   LOCK TABLES, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER`;
@@ -22,8 +22,8 @@ const account = (user: string): string => `'${user}'@'%'`;
 type Grant = readonly [privileges: string, database: string, user: string];
 
 async function grant(root: Root, grants: readonly Grant[]): Promise<void> {
-  // Escape `_` and `%` in database names if partial_revokes is off, as on members of an older
-  // release, because GRANT then treats them as wildcards.
+  // If partial_revokes is off, GRANT treats `_` and `%` in database names as wildcards, so escape
+  // those characters. partial_revokes is off on members that still run an older holdfast release.
   const [isLiteral] = await root<number>('SELECT @@partial_revokes');
   await root(
     ...grants.map(([privileges, database, user]) => {
@@ -53,9 +53,9 @@ const LEFTOVERS = [
  * The staging databases and the two accounts of one import.
  *
  * The loader account runs the dump's statements, and can write only to the staging databases. The
- * definer account creates the stored objects. It is then locked, and owns them until they are
- * transferred to an application account. Neither has a global privilege, so MySQL itself prevents a
- * dump from changing accounts, replication or the epoch row.
+ * definer account creates the stored objects, and is then locked. It owns the objects until they
+ * are transferred to an application account. Neither account has a global privilege, so MySQL
+ * itself prevents a dump from changing accounts, replication or the epoch row.
  */
 export class Workspace {
   readonly plan: Plan;
@@ -86,8 +86,9 @@ export class Workspace {
   }
 
   /**
-   * Creates the account that runs the dump's statements. It gets privileges only after its session
-   * has taken the import lock.
+   * Creates the account that runs the dump's statements, without any privileges. {@link prepare}
+   * grants the privileges later, once the account's session holds the lock that excludes other
+   * imports.
    */
   async createLoader(root: Root): Promise<void> {
     const { user, password } = this.loader;
@@ -164,8 +165,9 @@ export class Workspace {
   }
 
   /**
-   * Removes the staging databases and accounts of all imports, except this import's loader account.
-   * Definer accounts that own objects are locked instead. The caller must hold the import lock.
+   * Drops the staging databases and accounts that any import has created, with two exceptions. The
+   * account that loads this import's dump is kept. An account that is still the DEFINER of a stored
+   * object is only locked. The caller must hold the import lock.
    */
   async clean(root: Root): Promise<void> {
     const rows = await root<readonly [kind: string, name: string, database?: string]>(...LEFTOVERS);

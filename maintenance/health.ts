@@ -24,8 +24,8 @@ export function whyNotReady(member: MemberView): string | undefined {
   // Check the heartbeat too, because a disconnected replica shows no lag while nothing is written.
   if (heardSeconds === null || heardSeconds > MAX_LAG_S)
     return `${name} is not receiving from the primary`;
-  // Leave the actual lag out of the message, because every new message resets the maintenance
-  // operation's timeout.
+  // Leave the actual lag out of the message. Each change of the message resets the maintenance
+  // operation's timeout, so a varying lag would prevent a timeout.
   return (lagSeconds ?? 0) > MAX_LAG_S
     ? `${name} is more than ${MAX_LAG_S} s behind the primary`
     : undefined;
@@ -40,8 +40,8 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   if (operator === null) return 'the operator is not responding';
   if (operator.paused) return 'the operator is paused';
   const { situation = 'starting', decision, primary, members } = operator;
-  // Strip durations from the message, because every new message resets the maintenance operation's
-  // timeout.
+  // Strip durations from the message. Each change of the message resets the maintenance operation's
+  // timeout, so a growing duration would prevent a timeout.
   const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
   if (primary === null || !['healthy', 'degraded'].includes(situation))
     return (

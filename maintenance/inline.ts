@@ -4,10 +4,10 @@ import { newRecord, type RecordStore, type Request } from './record.ts';
 import { summaryOf } from './request.ts';
 
 /**
- * Runs an operation to completion with an in-memory record. The caller must ensure that no other
- * operation is running.
+ * Runs a maintenance operation to completion, and keeps its progress only in memory. The caller
+ * must ensure that no other operation is running.
  * @returns the operation's summary
- * @throws Problem when the operation fails, or the signal's reason
+ * @throws Problem when the operation fails, or the abort reason when the signal aborts
  */
 export async function runInline<Desired extends Request>(
   operation: Operation<Desired>,

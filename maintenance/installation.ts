@@ -23,9 +23,9 @@ export interface Installation {
   /** The stored passwords. A process that starts after a write uses the new values. */
   readonly secrets: Store<Secrets>;
   /**
-   * Stores the login for a migration's source server, shared by all shards. While it holds an
-   * `assignment`, the platform runs the follower, the process that copies the source's data and
-   * changes.
+   * Stores the credentials for an online migration's source server, and an `assignment` that names
+   * the destination shard. All shards share this store. While `assignment` is set, the platform
+   * runs the process that copies and replicates the source's data.
    */
   readonly migration: Store<Logins>;
   /**
@@ -46,8 +46,9 @@ export interface Installation {
    */
   readonly clients: () => Promise<readonly Unit[]>;
   /**
-   * Restarts one of {@link clients}, and resolves when it uses the stored passwords and shard list.
-   * A client that can reload them is not restarted.
+   * Restarts one of {@link clients}, and resolves when that client uses the stored passwords and
+   * shard list. The restart is skipped if the client can reload the passwords and shard list while
+   * running.
    * @param token an idempotency key: a retry with the same token need not restart the client again
    */
   readonly restart: (client: Unit, token: string) => Promise<void>;
@@ -84,7 +85,10 @@ export interface ObservedProcess extends Unit {
 export interface Observation {
   /** The operator's status; null while the operator does not respond. */
   readonly operator: OperatorView | null;
-  /** Undefined if backups are disabled; null while the backup process is not running. */
+  /**
+   * The backup process's status. Undefined if backups are disabled; null while the process is not
+   * running.
+   */
   readonly backup?: object | null | undefined;
   readonly processes: readonly ObservedProcess[];
 }
@@ -93,15 +97,15 @@ export interface Observation {
 export interface Release {
   /** The MySQL version, such as `9.7.4`. */
   readonly version: string;
-  /** The path of mysqld, or the image. */
+  /** The path of mysqld on a local stack, or the container image on Kubernetes. */
   readonly name: string;
   /** Platform-specific data for running this release. Must be JSON-serializable. */
   readonly programs?: unknown;
 }
 
 /**
- * A MySQL upgrade in progress. It stays recorded if the operation stops after upgrading only the
- * replicas, so that it can be resumed or rolled back.
+ * The record of a MySQL upgrade in progress. If the operation stops after upgrading only the
+ * replicas, the record remains, so that the upgrade can be resumed or rolled back.
  */
 export interface Upgrade {
   /** The version that all members ran before the upgrade. */
@@ -115,7 +119,10 @@ export interface Upgrade {
 
 /** Controls which MySQL release each member runs. */
 export interface Releases {
-  /** @returns undefined when no upgrade has begun */
+  /**
+   * Reads the MySQL upgrade in progress.
+   * @returns undefined when no upgrade has begun
+   */
   readonly pending: () => Promise<Upgrade | undefined>;
   /** Records the start of an upgrade, without changing any member. */
   readonly begin: (from: string, to: Release) => Promise<void>;
@@ -135,7 +142,10 @@ export interface Releases {
   readonly abandon: () => Promise<void>;
 }
 
-/** The file in a member's directory that lets it upgrade its data: see `servers/mysql/files.sh`. */
+/**
+ * The marker file in a member's directory that permits upgrading the data to a newer MySQL: see
+ * `servers/mysql/files.sh`.
+ */
 export const PERMIT_FILE = 'upgrade';
 /** The marker file that makes `servers/mysql/damage.sh` move a member's data aside. */
 export const SET_ASIDE_FILE = 'set-aside';

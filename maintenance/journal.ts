@@ -12,7 +12,10 @@ export class Journal {
     this.#id = id;
   }
 
-  /** @throws Error when the operation has ended or was replaced, or the record cannot be written */
+  /**
+   * Applies a change to the operation's record.
+   * @throws Error when the operation has ended or was replaced, or the record cannot be written
+   */
   update(change: (record: OperationRecord) => OperationRecord): Promise<void> {
     return this.#mutex.run(async () => {
       const { value, version } = await this.#store.read();

@@ -7,8 +7,8 @@ export interface Wait {
 }
 
 /**
- * A change to make. Its reason is shown as a progress line, unless it repeats the previous
- * action's.
+ * One change that a maintenance operation makes. `reason` is shown as a progress line, unless the
+ * previous action had the same reason.
  */
 export interface Action {
   readonly kind: string;
@@ -20,7 +20,7 @@ export type Decision<A extends Action> = A | Wait | Outcome;
 
 /** The context that the reconciler passes to an operation on each pass. */
 export interface Context<Desired extends Request = Request, Checkpoint = object> {
-  /** The adapter for shard 0. */
+  /** The platform's interface to the installation, for shard 0. */
   readonly installation: Installation;
   readonly id: string;
   readonly desired: Desired;
@@ -35,8 +35,8 @@ export interface Context<Desired extends Request = Request, Checkpoint = object>
 }
 
 /**
- * One kind of maintenance operation. When `observe` or `act` throws, the pass is retried, unless
- * the error is a bug or a non-transient Problem: see `resultOf` in reconciler.ts.
+ * One kind of maintenance operation. When `observe` or `act` throws, the reconciler tries again,
+ * unless the error is a bug or a non-transient Problem: see `resultOf` in reconciler.ts.
  */
 export interface Operation<
   Desired extends Request = Request,
@@ -47,7 +47,10 @@ export interface Operation<
   observe(context: Context<Desired, Checkpoint>): Promise<Observed>;
   /** Decides the next step. Must be a pure function. */
   next(desired: Desired, observed: Observed): Decision<A>;
-  /** Must be safe to repeat after an interruption at any point. */
+  /**
+   * Carries out an action that `next` has chosen. Must be safe to repeat after an interruption at
+   * any point.
+   */
   act(action: A, context: Context<Desired, Checkpoint>): Promise<void>;
   /**
    * Finds work that no command has requested, such as a changed setting. Polled while no operation
@@ -59,8 +62,8 @@ export interface Operation<
     last: OperationRecord | undefined,
   ): Promise<Desired | undefined>;
   /**
-   * The operation fails after this long without progress. Progress is an action, or a wait for a
-   * reason not seen since the last action.
+   * The operation fails after this long without progress. Progress means that `next` returns an
+   * action, or returns a reason to wait that it has not given since the last action.
    */
   readonly timeoutMs: number;
   /** How long `next` must keep returning the same action before the action runs. Default: 0. */

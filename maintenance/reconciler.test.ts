@@ -6,8 +6,8 @@ import type { Installation } from './installation.ts';
 import { wait, type Decision } from './operation.ts';
 
 /**
- * Runs an operation whose passes return or throw `results` in turn. A single pass without progress
- * exceeds its timeout.
+ * Runs a fake maintenance operation. Each reconcile pass returns or throws the next item of
+ * `results`. The timeout is so short that one pass without progress exceeds it.
  */
 function run(...results: (Decision<never> | Error)[]): Promise<string> {
   const next = (): Decision<never> => {
@@ -23,7 +23,7 @@ function run(...results: (Decision<never> | Error)[]): Promise<string> {
   );
 }
 
-test("a waiting operation's timeout is reset by a new wait reason, but not by a repeated reason or a different error", async () => {
+test("a maintenance operation's timeout is reset when the operation starts waiting for something new, but not by a repeated wait or an error", async () => {
   assert.equal(await run(wait('a'), wait('b')), 'Done.');
   await assert.rejects(run(wait('a'), wait('b'), wait('a')), { code: 'TIMEOUT' });
   await assert.rejects(run(new Error('a'), new Error('b')), { code: 'TIMEOUT' });

@@ -36,22 +36,23 @@ export interface ReconcilerOptions {
   readonly operations: Readonly<Record<string, Operation>>;
   readonly log: (text: string) => void;
   /**
-   * Wraps each pass, so that the platform can keep its own changes from running at the same time.
+   * Runs one pass of the reconcile loop under mutual exclusion. A platform adapter supplies this
+   * function to keep its own changes to the installation from overlapping with a pass.
    */
   readonly exclusively?: <T>(pass: () => Promise<T>) => Promise<T>;
   readonly signal: AbortSignal;
 }
 
 /**
- * An error with a cause is not treated as a bug, because `fetch` reports network errors as a
- * TypeError with a cause.
+ * Whether an error indicates a bug. Errors with a `cause` are excluded, because `fetch` reports
+ * network errors as a TypeError with a `cause`.
  */
 const isBug = (error: Error): boolean =>
   error.cause === undefined && BUG_TYPES.some((type) => error instanceof type);
 
 /**
- * Decides whether an error fails the operation or is retried. Plain errors are retried, because
- * drivers and sockets throw them when a server dies.
+ * Decides whether an error fails the operation or is retried. A generic Error is retried, because
+ * drivers and sockets throw one when a server dies.
  */
 function resultOf(error: Error): Wait | Outcome {
   if (isBug(error)) {
@@ -66,7 +67,10 @@ function resultOf(error: Error): Wait | Outcome {
 const isPassive = (decision: Action): decision is Wait | Outcome =>
   ['wait', 'done', 'failed'].includes(decision.kind);
 
-/** Carries out the recorded operation. The platform runs one reconciler for each installation. */
+/**
+ * Carries out the planned operation that is stored in the operation record. Each installation runs
+ * one reconciler.
+ */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   #discoveredAt = -Infinity;
@@ -80,7 +84,7 @@ export class Reconciler {
     this.#options = options;
   }
 
-  /** Resolves when the signal has aborted. Never rejects. */
+  /** Runs the reconcile loop until the signal aborts. Never rejects. */
   async run(): Promise<void> {
     const { log, signal, exclusively = (pass) => pass() } = this.#options;
     let logged = '';
@@ -176,8 +180,8 @@ export class Reconciler {
   }
 
   /**
-   * Records the start of an action. Writes even if nothing changed, because the write fails if the
-   * operation was replaced during the observation.
+   * Saves the start of an action in the operation record. The record is written even if unchanged:
+   * the write fails if another operation has replaced this one, which prevents a stale action.
    */
   async #begin({ reason }: Action, record: OperationRecord, journal: Journal): Promise<void> {
     const isNew = reason !== record.step;
@@ -189,8 +193,9 @@ export class Reconciler {
   }
 
   /**
-   * Resets the operation's timeout if it waits for a new reason. Reasons seen before do not count,
-   * so two alternating reasons still time out.
+   * Restarts the operation's timeout when the operation waits for a new reason. A repeated reason
+   * does not restart the timeout, so an operation that alternates between two reasons still times
+   * out.
    */
   #noteWait(reason: string): void {
     if (!this.#awaited.has(reason)) this.#progressedAt = performance.now();

@@ -13,8 +13,9 @@ export type Outcome =
   | { readonly kind: 'failed'; readonly reason: string; readonly code: ErrorCode };
 
 /**
- * The current or last operation of an installation. Until it has an outcome, it is also the lock
- * that excludes other operations. It contains no secret. Times are ISO 8601.
+ * The record of an installation's current or last maintenance operation. A record without an
+ * outcome also acts as the lock that excludes other operations. The record contains no secret.
+ * Times are ISO 8601.
  */
 export interface OperationRecord {
   readonly id: string;
@@ -25,8 +26,8 @@ export interface OperationRecord {
   /** Set while the operation is waiting. `since` is not reset when only the reason changes. */
   readonly waiting: { readonly reason: string; readonly since: string } | null;
   /**
-   * Progress that the operation saves in order to resume, because it cannot be derived from the
-   * cluster's state.
+   * State that the operation saves in order to resume after an interruption. It holds what cannot
+   * be derived from the cluster.
    */
   readonly checkpoint: object;
   /** The last lines of progress, numbered from 1. */

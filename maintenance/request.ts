@@ -14,13 +14,18 @@ import {
 /* The CLI side of an operation: submits the request and reports its progress. */
 
 const POLL_MS = 250;
-/** How long to retry reading the record. Long enough for a restart of the Kubernetes API server. */
+/**
+ * How long to retry reading the operation's stored state. This allows for a restart of the
+ * Kubernetes API server.
+ */
 const UNREADABLE_MS = 120_000;
 const NOT_STARTED_MS = 15_000;
 
 export interface RequestOptions {
   readonly report: (line: string) => void;
-  /** Whether the request takes the place of a different one in progress, as a rollback does. */
+  /**
+   * Whether this request may replace the operation in progress, as a rollback replaces an upgrade.
+   */
   readonly replaces?: (running: OperationRecord) => boolean;
 }
 
@@ -32,10 +37,11 @@ export const refusal = (running: OperationRecord): Problem =>
   );
 
 /**
- * Records a request, or attaches to the same one in progress, and reports its progress. The
- * operation does not depend on this process.
+ * Submits a maintenance request, and reports the operation's progress. If an identical request is
+ * already in progress, follows that one instead. The operation continues even if this process
+ * exits.
  * @returns the summary of the operation
- * @throws Problem when another operation is in progress, or this one fails
+ * @throws Problem if a different operation is in progress, or if the requested operation fails
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- allows the fields of any request
 export async function requestOperation<Desired extends Request>(
@@ -57,7 +63,10 @@ export async function requestOperation<Desired extends Request>(
   }
 }
 
-/** Reports the progress of a recorded operation. @returns its summary */
+/**
+ * Reports the progress of a maintenance operation until the operation ends.
+ * @returns the operation's summary
+ */
 export async function follow(
   store: RecordStore,
   id: string,
@@ -78,7 +87,10 @@ export async function follow(
   }
 }
 
-/** @throws Problem unless the operation has succeeded */
+/**
+ * Returns the summary of a successful maintenance operation.
+ * @throws Problem unless the operation has succeeded
+ */
 export function summaryOf(outcome: OperationRecord['outcome']): string {
   if (outcome === null)
     throw new Problem('Another request has replaced this one. Check npx holdfast status.');

@@ -7,9 +7,9 @@ export type RestartAction<U extends Unit = Unit> =
   | { readonly kind: 'switch over'; readonly reason: string };
 
 /**
- * Returns the next step of a rolling restart. Units restart one at a time, and only while MySQL is
- * healthy and the other units of the same kind are running. The primary restarts last, after a
- * switchover.
+ * Returns the next step of a rolling restart. Units (processes or pods) restart one at a time, and
+ * only while MySQL is healthy and the other units of the same kind are running. The primary
+ * restarts last, after a switchover.
  * @param pending the units that still need a restart, in order
  * @returns undefined when nothing is pending
  */
@@ -21,8 +21,9 @@ export function nextRestart<U extends Unit>(
   if (first === undefined) return undefined;
   const peers = processes.filter(({ kind }) => kind === first.kind);
   const isDown = peers.some(({ name, state }) => name === first.name && state !== 'running');
-  // Skip the health gate for the backup process and for non-MySQL units that are already down.
-  // Restarting them costs no availability, and their old settings may be why they are down.
+  // Do not wait for a healthy stack before restarting the backup process, or a non-MySQL process
+  // that is already down. Neither restart reduces availability, and the new settings may be what
+  // fixes a process that is down.
   const isHarmless = first.kind === 'backup' || (isDown && first.kind !== 'mysql');
   const reason = isHarmless ? undefined : (whyNotHealthy(operator) ?? whyNotRunning(peers));
   if (reason !== undefined) return wait(reason);

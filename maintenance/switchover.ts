@@ -26,10 +26,10 @@ export const switchoverCommand = (to?: string): Order => ({
 });
 
 /**
- * Runs a switchover as a step of an operation.
+ * Runs a switchover as a step of a maintenance operation.
  * @returns the operator's summary
- * @throws Problem, which is retryable until ATTEMPTS is reached, because the operator also rejects
- * a switchover when a busy member responds slowly
+ * @throws Problem on failure. The error is retryable for up to ATTEMPTS attempts, because the cause
+ * may only be a busy member that responded slowly.
  */
 export async function switchOver(
   installation: Pick<Installation, 'sendToOperator'>,

@@ -11,15 +11,18 @@ export interface Cursor {
   /** The destination has applied exactly the changes before this position. */
   readonly position: MigrationPosition;
   /**
-   * The position at which replication pauses for a verification. It applies only while a session
-   * holds {@link VERIFY_LOCK}.
+   * The position at which replication pauses, so that the data on both servers can be compared. The
+   * position is ignored unless a session holds {@link VERIFY_LOCK}.
    */
   readonly stopAt?: MigrationPosition | undefined;
-  /** Set before a DDL statement, to tell after an interruption whether it has committed. */
+  /**
+   * Set before a DDL statement runs. After an interruption, this value is used to determine whether
+   * the statement committed.
+   */
   readonly pendingDdl?: string | undefined;
   /**
-   * Identifies the last applied DDL transaction. A cutover uses it to detect DDL since the
-   * verification.
+   * Identifies the last applied DDL transaction, so that a cutover can detect DDL that ran after
+   * the data was verified.
    */
   readonly lastDdl?: string | undefined;
 }
@@ -27,16 +30,16 @@ export interface Cursor {
 export const CURSOR = new StoredRow<Cursor>('applied');
 
 /**
- * A named lock that a verification holds on the destination. If the verification is killed, the
- * lock is released and the follower resumes.
+ * A named lock that a data verification holds on the destination while replication is paused. If
+ * the verification is killed, the lock is released and replication resumes.
  */
 export const VERIFY_LOCK = "'holdfast.verify'";
 export const APPLY_LOCK = "'holdfast.follow'";
 
 /**
- * Runs `work` with the apply lock held. Every change to the destination's databases or cursor
- * requires this lock, and the cursor must be read after taking it. Close the session after an
- * error.
+ * Runs `work` while holding the named lock {@link APPLY_LOCK}. Every change to the destination's
+ * databases or stored {@link Cursor} requires this lock. Read the cursor only after taking the
+ * lock. After an error, the lock is still held, so close the session.
  */
 export async function withApplyLock<T>(
   session: MigrationSession,

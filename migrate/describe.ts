@@ -35,8 +35,8 @@ function summaryOf(status: MigrationStatus): string {
 const sentence = (text: string): string => printable(text.replace(/\.?$/, '.'));
 
 /**
- * Appends advice on which `holdfast migrate` command to run to the error that stopped a migration,
- * unless the error already names one.
+ * Takes the error message that stopped a migration, and appends which `holdfast migrate` command to
+ * run next. A message that already names such a command is returned unchanged.
  */
 export function withRemedy(broken: string, phase: Phase): string {
   if (broken.includes('holdfast migrate')) return sentence(broken);

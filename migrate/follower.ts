@@ -66,8 +66,9 @@ const isPermanent = (error: unknown): error is Error =>
   (error instanceof Rejected && !RETRIED.has(error.errno));
 
 /**
- * Kills an idle session that holds the apply lock, as a frozen or disconnected follower's would. A
- * session that is still running DDL is left to finish.
+ * Kills the session that holds APPLY_LOCK if that session is idle, as it is when an earlier
+ * follower process froze or lost its connection. A session that is still running DDL is left to
+ * finish.
  */
 async function endAbandonedSession(session: MigrationSession): Promise<void> {
   const id = await session.value(`SELECT ID FROM information_schema.PROCESSLIST
@@ -120,8 +121,8 @@ class Follower {
     } catch (error) {
       if (!isPermanent(error)) throw error;
       await briefly(cluster, signal, async (session) => {
-        // Do not mark the migration as broken if a step such as cutover or cancel has changed its
-        // state meanwhile, since that may have caused the error.
+        // Do not mark the migration as broken if its state has changed meanwhile, as by a cutover
+        // or a cancellation. That change may have caused the error.
         if ((await this.#read(session))?.sequence !== row.sequence) return;
         await record(session, row, { broken: error.message });
         log(`stopped: ${error.message}`);
@@ -134,8 +135,9 @@ class Follower {
     const { id } = row.value;
     const direction = await this.#prepare(row.value);
     const onProgress = (progress: CopyProgress): void => this.#report({ ...IDLE, copy: progress });
-    // Watch only the source for a failover or freeze. The copy survives a failover of the cluster,
-    // and itself checks for a cancellation before each write.
+    // Abort the copy if the source fails over or freezes. The destination cluster is not monitored
+    // here: `copy` itself handles a failover of the cluster, and checks before each write whether
+    // the migration was canceled.
     await watched({ servers: [direction.origin], signal: stop }, (signal) =>
       copy(direction, { id, signal, onProgress }),
     );
@@ -175,8 +177,9 @@ class Follower {
         this.#options.log(error.message);
       });
       if (phase === 'promoted') return { origin: cluster, destination: source, databases };
-      // Recheck the phase: `migrate cancel` may have run while syncAccounts waited, and applierOn
-      // below must not recreate the account that it dropped.
+      // Read the migration's phase again, because `migrate cancel` might have run during
+      // syncAccounts. Canceling drops the account that applies replicated changes. Without this
+      // check, applierOn below would recreate that account.
       const row = await briefly(cluster, signal, (session) => this.#read(session));
       if (taskOf(row?.value) !== phase) throw new Superseded();
       return {

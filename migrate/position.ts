@@ -9,8 +9,8 @@ export interface GtidPosition {
   readonly kind: 'gtid';
   readonly executed: string;
   /**
-   * The latest transaction in `executed`. Its commit time reveals whether the server lost it and
-   * reused its GTID.
+   * The GTID and commit time of the latest transaction in `executed`. If the server later reports
+   * another commit time for this GTID, the server has lost the transaction and reused the GTID.
    */
   readonly last?: { readonly gtid: string; readonly committedAt: number };
 }
@@ -21,13 +21,13 @@ export interface FilePosition {
   readonly file: string;
   readonly offset: number;
   /**
-   * A time at which the file existed, in Unix seconds on the origin's clock. It reveals whether a
-   * binary log reset reused the file name.
+   * A time at which the binary log file existed, in Unix seconds on its server's clock. Used to
+   * detect a newer file that got the same name after a binary log reset.
    */
   readonly existedAt?: number;
 }
 
-/** The end of a server's binary log. */
+/** Returns the position of the end of a server's binary log. */
 export async function currentPosition(session: MigrationSession): Promise<MigrationPosition> {
   const [{ mode, executed = '', uuid = '', version = '' } = {}] = await session.query(`SELECT
     @@gtid_mode AS mode, @@global.gtid_executed AS executed, @@server_uuid AS uuid, @@version AS version`);

@@ -11,8 +11,9 @@ import type { Access, Server } from './server.ts';
 const CONNECT_TIMEOUT_MS = 5000;
 
 /**
- * Overrides the session settings inherited from a server's global variables. Also valid on
- * unsupported server versions.
+ * Sets the session variables that a migration relies on, whatever the server's global values are.
+ * Newer variables are in a versioned comment, so the SET succeeds even on a server that is too old
+ * to migrate.
  */
 export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_type = NO_CHAIN,
   sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', time_zone = '+00:00',
@@ -21,8 +22,8 @@ export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_
   transaction_isolation = 'REPEATABLE-READ', information_schema_stats_expiry = 0 */`;
 
 /**
- * A lock name prefix, followed by the connection ID. Holding the lock distinguishes a migration
- * session from an application's.
+ * The prefix of a named lock, whose full name ends with the connection ID. A migration session
+ * holds this lock so that it can be distinguished from application sessions.
  */
 export const OWN_SESSION_LOCK = 'holdfast.session.';
 
@@ -40,7 +41,10 @@ function connectionFailure({ code, message }: DriverError): string {
   return message.replace(/;[^;]*--use-system-ca.*/, '') || String(code);
 }
 
-/** Converts a driver error. It is not kept as the cause, because it contains the SQL text. */
+/**
+ * Converts a driver error. The original error is not kept as `cause`, because it contains the SQL
+ * text.
+ */
 export function translated({ kind }: Server, error: unknown): Rejected | Unavailable {
   const { errno = 0, message: text } = error as DriverError;
   const message = errno < 1000 ? connectionFailure(error as DriverError) : text;
@@ -66,7 +70,9 @@ export class MigrationSession {
   }
 
   /**
-   * @param signal closes the connection when aborted. A frozen server would keep it open forever
+   * Connects to a server and logs in.
+   * @param signal closes the connection when aborted. Otherwise, a frozen server would keep the
+   * connection open forever
    */
   static async open(server: Server, signal: AbortSignal): Promise<MigrationSession> {
     signal.throwIfAborted();
@@ -115,13 +121,20 @@ export class MigrationSession {
     );
   }
 
-  /** @returns the rows, if there are any. Each value is text or null */
+  /**
+   * Runs a statement.
+   * @returns the rows, if there are any. Each value is text or null
+   */
   async query<Row = Record<string, string>>(sql: string): Promise<readonly Row[]> {
     const rows = await this.#send(bytesOf(sql));
     return Array.isArray(rows) ? (rows as Row[]) : [];
   }
 
-  /** @returns the first column of the first row, or undefined for NULL and for no rows */
+  /**
+   * Runs a query for a single value.
+   * @returns the first column of the first row, or undefined if that column is NULL or there are no
+   * rows
+   */
   async value(sql: string): Promise<string | undefined> {
     const [row = {}] = await this.query<Record<string, string | null>>(sql);
     return Object.values(row)[0] ?? undefined;
@@ -138,7 +151,8 @@ export class MigrationSession {
   /**
    * Confirms that this session's reads and commits so far will survive a failover, by checking that
    * the server is still writable. A demoted primary can report unreplicated commits as successful
-   * to privileged sessions, but only after setting `offline_mode`.
+   * to privileged sessions. That happens only after `offline_mode` is set, so this check detects
+   * it.
    */
   async confirm(): Promise<void> {
     const isClosed = await this.value('SELECT @@global.read_only OR @@global.offline_mode');

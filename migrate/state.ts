@@ -13,17 +13,18 @@ export interface Selection {
  * The phase of a migration.
  * - `copying`, `following`: applications use the source, while the cluster gets the initial copy
  * and then later changes.
- * - `promoted`: applications use the cluster. With `--way-back`, its changes are replicated to the
- * source.
+ * - `promoted`: applications use the cluster. With `--way-back`, the cluster's changes are
+ * replicated to the source.
  */
 export type Phase = 'copying' | 'following' | 'promoted';
 
 /**
  * The stage of a cutover in progress.
  * - `fencing`: the old server is being made read-only. An interruption aborts the cutover.
- * - `opening`: the cutover is committed and the phase has changed, but both servers may still
- * reject writes.
- * - `retiring`: the new server accepts writes, but they are not yet replicated back to the old one.
+ * - `opening`: the cutover is committed and the migration's phase has changed, but both servers may
+ * still reject writes.
+ * - `retiring`: the new server accepts writes, but those writes are not yet replicated back to the
+ * old server.
  */
 export type Cutover =
   | {
@@ -36,13 +37,16 @@ export type Cutover =
     }
   | {
       readonly stage: 'opening' | 'retiring';
-      /** The new side's binary log position at which both sides had the same data. */
+      /**
+       * The binary log position, on the server that takes over writes, at which both servers had
+       * the same data.
+       */
       readonly equalAt: MigrationPosition;
     };
 
 /**
- * The state of a migration, stored on the cluster. Committing a new phase is the decision point of
- * a cutover.
+ * The state of a migration, stored on the cluster. A cutover takes effect when the new value of
+ * `phase` is committed.
  */
 export interface Migration extends Selection {
   readonly id: string;
@@ -60,8 +64,8 @@ export interface Migration extends Selection {
 }
 
 /**
- * Returns which server applications write to in a phase (the origin), and which receives its
- * changes (the destination).
+ * Returns the roles of the two servers in a migration phase. Applications write to the origin, and
+ * the origin's changes are replicated to the destination.
  */
 export const rolesIn = (phase: Phase): Record<'origin' | 'destination', Server['kind']> =>
   phase === 'promoted'
@@ -75,8 +79,9 @@ export const RESTORED =
 export const MIGRATION = new StoredRow<Migration>('migration');
 
 /**
- * Identifies the running migration and holds its source login, so it is stored as a secret. The
- * process that copies and replicates the data (the follower) runs while this exists.
+ * Identifies the running migration. The record includes the source's credentials, so it is stored
+ * as a secret. The process that copies and replicates the data (the follower) runs as long as this
+ * record exists.
  */
 export interface Assignment {
   /** The ID of the {@link Migration}. */
@@ -104,8 +109,8 @@ export interface Logins {
   readonly assignment?: Assignment;
   readonly attempt?: Attempt;
   /**
-   * A login from a CLI command that is not validated yet. It is stored separately, so that a wrong
-   * login cannot disrupt a running migration.
+   * Source credentials that a CLI command has supplied, and that are not validated yet. They are
+   * stored separately, so that wrong credentials cannot disrupt a running migration.
    */
   readonly offer?: { readonly id: string; readonly login: SourceLogin };
 }

@@ -3,7 +3,7 @@ import { literal } from '../common/sql/quote.ts';
 import { Rejected, Unavailable } from './errors.ts';
 import type { MigrationSession } from './session.ts';
 
-/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE. */
+/** The MySQL error codes for a missing database (ER_BAD_DB_ERROR) or table (ER_NO_SUCH_TABLE). */
 const MISSING = new Set([1049, 1146]);
 
 export interface Sequenced<T> {
@@ -13,8 +13,9 @@ export interface Sequenced<T> {
 }
 
 /**
- * A JSON value in a single-row table, with compare-and-set. Writes join the session's transaction.
- * Call `MigrationSession.confirm` before acting on a result outside that session.
+ * A JSON value in a single-row table, with compare-and-set. Writes are part of the session's
+ * transaction. A failover could still undo a value that was just read or written, so call
+ * `MigrationSession.confirm` before making any external change that depends on the value.
  */
 export class StoredRow<T> {
   readonly #table: string;
@@ -51,7 +52,10 @@ export class StoredRow<T> {
       await session.query(`UPDATE ${this.#table} SET value = NULL, sequence = sequence + 1`);
   }
 
-  /** @throws Unavailable, without writing, if the row has changed since `last` was read */
+  /**
+   * Replaces the value with a compare-and-set.
+   * @throws Unavailable, without writing, if the row has changed since `last` was read
+   */
   async replace(session: MigrationSession, last: Sequenced<T>, value: T): Promise<Sequenced<T>> {
     const { affectedRows } = await session.execute(`UPDATE ${this.#table}
       SET value = ${literal(JSON.stringify(value))}, sequence = sequence + 1

@@ -15,7 +15,7 @@ test("an aborted wait ends with the signal's reason", async () => {
   await assert.rejects(unlessAborted(Promise.resolve('too late'), controller.signal), /enough/);
 });
 
-test('a Deadline aborts at its timeout or with its parent signal, unless it was disposed of', async () => {
+test('a Deadline aborts when its timeout expires or its parent signal aborts, but never after the Deadline is disposed of', async () => {
   const other = new AbortController();
   using late = new Deadline(-5, () => new Error('late'));
   using followed = new Deadline(60_000, () => new Error('late'), other.signal);

@@ -4,7 +4,10 @@ import { setImmediate, setTimeout as wait } from 'node:timers/promises';
 export interface Clock {
   /** Monotonic milliseconds. */
   now(): number;
-  /** @throws the signal's reason when it is aborted first */
+  /**
+   * Waits for `ms` milliseconds.
+   * @throws the signal's reason if the signal aborts first
+   */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
@@ -19,9 +22,9 @@ export const systemClock: Clock = {
 let turn: Promise<void> | undefined;
 
 /**
- * Resolves when Node has read all sockets that are ready. Callers from one event loop iteration
- * then resume together, which uses a quarter less CPU than resuming one by one
- * (docs/adr/end-of-turn.md). A single caller waits some microseconds.
+ * Resolves when Node has read all sockets that are ready. All callers from one event loop iteration
+ * then resume together, which uses 25% less CPU than resuming one by one (docs/adr/end-of-turn.md).
+ * The added delay for a single caller is a few microseconds.
  */
 export const endOfTurn = (): Promise<void> =>
   (turn ??= setImmediate().then(() => {
@@ -67,8 +70,8 @@ export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal)
 }
 
 /**
- * An AbortSignal with a timeout. Dispose of it when the work is done: unlike `AbortSignal.timeout`,
- * it then leaves no timer or listener behind.
+ * An AbortSignal with a timeout. Dispose of the deadline when the work is done, to remove its timer
+ * and listener. `AbortSignal.timeout` offers no such cleanup.
  */
 export class Deadline implements Disposable {
   readonly #controller = new AbortController();
@@ -130,7 +133,7 @@ export class Semaphore {
 
   /**
    * Waits for a permit, which must be returned with {@link release}.
-   * @throws the signal's reason when it is aborted first
+   * @throws the signal's reason if the signal is aborted before a permit is available
    */
   async acquire(signal?: AbortSignal): Promise<void> {
     if (this.#free > 0) {

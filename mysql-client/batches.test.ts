@@ -56,7 +56,7 @@ test('sends a write immediately when none is in flight, and batches the writes t
   ]);
 });
 
-test('after a batch commits, the next batch briefly waits for the same callers to write again', async (t) => {
+test('after a batch commits, the next batch is delayed briefly so that it can include new writes from the same callers', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   const { batches, sent } = recorded({ size: 10, gatherMs: 40 });
@@ -107,7 +107,7 @@ test('a slow batch does not block the next batch', async () => {
   await Promise.all([...responses, late, last]);
 });
 
-test('immediately retries the writes of a failed batch individually', async () => {
+test('when a batch fails with a deadlock, each of its writes is retried immediately on its own', async () => {
   const { batches, sent, splits } = recorded();
   const [a, b, c] = ['a', 'b', 'c'].map((write) => outcome(batches.add(write, forever)));
   sent[0]?.end();

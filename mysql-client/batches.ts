@@ -5,7 +5,8 @@ export interface BatchPace {
   /** Maximum number of writes per batch. */
   readonly size: number;
   /**
-   * Maximum time that a batch in flight, which may hang, delays the next batch, in milliseconds.
+   * Maximum time that the next batch waits for the batch in flight, in milliseconds. This limits
+   * the delay if a batch hangs.
    */
   readonly slowMs: number;
   /** Maximum time that a batch waits for more writes, in milliseconds. */
@@ -46,11 +47,11 @@ export class Batches<W, A> {
   }
 
   /**
-   * Executes a write. When a batch fails, its writes are immediately retried individually, unless
-   * the member is lost.
+   * Executes a write, possibly in a batch. The writes of a failed batch are immediately retried one
+   * by one. If the MySQL member has become unavailable, however, the batch and all queued writes
+   * fail.
    * @param signal cancels this write without affecting the rest of its batch
-   * @throws the error from `Sender.alone`. If the member is lost, queued writes also fail, with the
-   * error of the batch in flight
+   * @throws the error from `Sender.alone`, or the failed batch's error if the member is unavailable
    */
   add(write: W, signal: AbortSignal): Promise<A> {
     const response = withResolvers<A>();
@@ -74,9 +75,9 @@ export class Batches<W, A> {
   }
 
   /**
-   * Callers that have just received a result often write again immediately. Waiting for them
-   * produces one large transaction instead of two small ones. The faster the commit, the shorter
-   * the wait.
+   * Delays the next batch briefly, because callers that have just received a result often write
+   * again immediately. Including their writes produces one large transaction instead of two small
+   * ones. The delay is at most twice the last commit's duration.
    */
   async #gather(responded: number, commitMs: number): Promise<void> {
     const { size, gatherMs } = this.#pace;

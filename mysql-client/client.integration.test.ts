@@ -75,7 +75,7 @@ test('a write is applied once per idempotency key, even across clients', LIMIT, 
 });
 
 test(
-  'a write with a second idempotency key (alias) is not applied again when retried with either key',
+  'a write sent with two idempotency keys is not applied again when a retry has only one of the keys',
   LIMIT,
   async () => {
     const methods: readonly ((guest: string, keys: WriteOptions) => Promise<Written<unknown>>)[] = [
@@ -158,14 +158,18 @@ test(
   },
 );
 
-test('accepts more values than placeholders, and integers beyond 2^53', LIMIT, async () => {
-  for (const guest of ['one', 'two']) await db.write(BOOK, [guest, 'not used']);
-  assert.deepEqual([await guests('one'), await guests('two')], [1, 1]);
-  await db.write(BOOK, [2n ** 60n]);
-  await db.insert('booking', { guest: 2n ** 61n });
-  const numbers = ['1152921504606846976', '2305843009213693952'];
-  assert.deepEqual(await Promise.all(numbers.map(guests)), [1, 1]);
-});
+test(
+  'a write accepts surplus parameter values, and stores integers above 2^53 exactly',
+  LIMIT,
+  async () => {
+    for (const guest of ['one', 'two']) await db.write(BOOK, [guest, 'not used']);
+    assert.deepEqual([await guests('one'), await guests('two')], [1, 1]);
+    await db.write(BOOK, [2n ** 60n]);
+    await db.insert('booking', { guest: 2n ** 61n });
+    const numbers = ['1152921504606846976', '2305843009213693952'];
+    assert.deepEqual(await Promise.all(numbers.map(guests)), [1, 1]);
+  },
+);
 
 type ShardClient = { readonly id: number; readonly guest: string };
 
@@ -192,24 +196,28 @@ test('concurrent inserts share transactions, and each returns its own row', LIMI
   assert.equal(await value(primary, all), 350);
 });
 
-test('retried inserts do not fail a batch that also has new inserts', LIMIT, async () => {
-  const insert = (length: number, isRetry: boolean) =>
-    Promise.all(
-      Array.from({ length }, (_, index) =>
-        db.insert('booking', { guest: 'retried' }, { once: `retried ${index}`, isRetry }),
-      ),
+test(
+  'when retries of committed inserts arrive together with new inserts, no batch fails and each insert is sent once',
+  LIMIT,
+  async () => {
+    const insert = (length: number, isRetry: boolean) =>
+      Promise.all(
+        Array.from({ length }, (_, index) =>
+          db.insert('booking', { guest: 'retried' }, { once: `retried ${index}`, isRetry }),
+        ),
+      );
+    await insert(10, false);
+    sent.length = 0;
+    const written = await insert(60, true);
+    assert.equal(written.filter(({ isReplay }) => isReplay).length, 10);
+    assert.equal(
+      sent.reduce((sum, writes) => sum + writes),
+      60,
+      'each was sent once',
     );
-  await insert(10, false);
-  sent.length = 0;
-  const written = await insert(60, true);
-  assert.equal(written.filter(({ isReplay }) => isReplay).length, 10);
-  assert.equal(
-    sent.reduce((sum, writes) => sum + writes),
-    60,
-    'each was sent once',
-  );
-  assert.equal(await guests('retried'), 60);
-});
+    assert.equal(await guests('retried'), 60);
+  },
+);
 
 test('a refused row does not fail the other inserts in its batch', LIMIT, async () => {
   await db.insert('booking', { guest: 'taken', day: '2029-01-01' });
@@ -280,7 +288,8 @@ test('retries a transaction that a deadlock rolled back', LIMIT, async () => {
     db.transaction(async (tx) => {
       await tx.query('UPDATE stock SET pieces = pieces - 1 WHERE id = ?', [from]);
       await sleep(50);
-      // A caller that swallows the error must not get half of its transaction committed.
+      // Swallow the deadlock error on purpose. The client must still not commit half of the
+      // transaction.
       const second = tx.query('UPDATE stock SET pieces = pieces + 1 WHERE id = ?', [to]);
       await second.catch(() => undefined);
     });
@@ -302,7 +311,7 @@ test('a client that freezes in a transaction loses its locks', LIMIT, async (t) 
 });
 
 test(
-  'a write returns neither its result nor its SQL error while no replica can acknowledge commits',
+  'while no replica can acknowledge commits, a write times out instead of returning a result or an SQL error',
   LIMIT,
   async (t) => {
     const known = { guest: 'known', day: '2028-01-01' };
@@ -343,23 +352,27 @@ test(
   },
 );
 
-test('a call that times out after retries reports the underlying error', LIMIT, async () => {
-  const warnings: string[] = [];
-  const log = { ...SILENT, warn: (_fields: object, text: string) => void warnings.push(text) };
-  const client = open({ deadlineMs: 1000, log });
-  const whyNot = async (call: Promise<unknown>): Promise<string> =>
-    inspect(await call.catch((error: unknown) => error), { depth: 5 });
-  assert.match(
-    await whyNot(client.read('SELECT 1 FROM bok')),
-    /^Unavailable.*'holdfast.bok' doesn/s,
-  );
-  assert.match(await whyNot(client.insert('bok', {})), /^Unconfirmed.*'holdfast.bok' doesn/s);
-  assert.equal(
-    warnings.filter((text) => /^Table 'holdfast.bok' doesn't exist/.test(text)).length,
-    2,
-  );
-  await client.close();
-});
+test(
+  'a read or write that is retried until it times out reports the SQL error that caused the retries',
+  LIMIT,
+  async () => {
+    const warnings: string[] = [];
+    const log = { ...SILENT, warn: (_fields: object, text: string) => void warnings.push(text) };
+    const client = open({ deadlineMs: 1000, log });
+    const whyNot = async (call: Promise<unknown>): Promise<string> =>
+      inspect(await call.catch((error: unknown) => error), { depth: 5 });
+    assert.match(
+      await whyNot(client.read('SELECT 1 FROM bok')),
+      /^Unavailable.*'holdfast.bok' doesn/s,
+    );
+    assert.match(await whyNot(client.insert('bok', {})), /^Unconfirmed.*'holdfast.bok' doesn/s);
+    assert.equal(
+      warnings.filter((text) => /^Table 'holdfast.bok' doesn't exist/.test(text)).length,
+      2,
+    );
+    await client.close();
+  },
+);
 
 const KINDS: readonly ((guest: string, client: Client) => Promise<unknown>)[] = [
   (guest, client) => client.insert('booking', { guest }, { once: guest }),

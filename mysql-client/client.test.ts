@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Unavailable, Unconfirmed, connect } from './index.ts';
 
-test('with no reachable member, writes throw Unconfirmed and reads Unavailable, with the cause', async () => {
+test('if no member is reachable, write() throws Unconfirmed and read() throws Unavailable, each with the connection error as its cause', async () => {
   const account = { user: 'x', password: 'x', database: 'x' };
   const client = connect({ members: ['127.0.0.1:1'], ...account, deadlineMs: 200 });
   const [written, read] = await Promise.allSettled([client.write('DO 0'), client.read('SELECT 1')]);
@@ -17,7 +17,7 @@ test('with no reachable member, writes throw Unconfirmed and reads Unavailable, 
   }
 });
 
-test('refuses unusable settings, and calls after close()', async () => {
+test('the client rejects invalid settings, and rejects any call after close()', async () => {
   const options = { members: ['127.0.0.1:1'], user: 'x', password: 'x', database: 'x' };
   assert.throws(() => connect({ ...options, members: [] }), /members: expected at least one/);
   assert.throws(() => connect({ ...options, poolSize: 0 }), /poolSize: expected a number above 0/);

@@ -34,8 +34,9 @@ export interface ClientOptions {
   /** The CA certificate (PEM) that verifies the members. Requires TLS. Default: no TLS. */
   readonly ca?: string;
   /**
-   * With `ca`, accepts a member that offers no TLS, until the first TLS connection to its host. An
-   * attacker who can alter packets can then learn the password. Default: false.
+   * Allows plaintext connections to a member without TLS even though `ca` is set. Once a TLS
+   * connection to a host succeeds, that host requires TLS. With this option, an attacker who can
+   * alter packets can learn the password. Default: false.
    */
   readonly allowPlaintext?: boolean;
   /** Maximum connections per pool. Each member has a read and a write pool. Default: 10. */
@@ -65,18 +66,20 @@ export interface ReadOptions {
 
 export interface WriteOptions extends ReadOptions {
   /**
-   * The idempotency key. A write with this key is applied once, even if other processes retry it,
-   * and every retry returns the first result. It must not be blank.
+   * The idempotency key, which must not be blank. A write with this key is applied once, even if
+   * other processes retry the write. Every retry returns the first result.
    */
   readonly once?: string;
   /**
-   * A second idempotency key for the same write, such as its key in an earlier format. Both are
-   * claimed atomically, and the write is a replay if either is known.
+   * An alternative spelling of the idempotency key `once`. Use it when an earlier attempt of this
+   * write might have sent the key in another format, such as with quotes. Both keys are stored
+   * atomically. If either is already stored, the write is treated as a retry and is not applied
+   * again.
    */
   readonly alias?: string;
   /**
-   * The fingerprint of the write, as JSON. The same key with another fingerprint is refused with
-   * {@link KeyReused}. Default: the statements and their values; null for a transaction.
+   * The fingerprint of the write, as JSON. Reusing an idempotency key with a different fingerprint
+   * fails with {@link KeyReused}. Default: the statements and their values; null for a transaction.
    */
   readonly request?: unknown;
   /**
@@ -88,14 +91,15 @@ export interface WriteOptions extends ReadOptions {
 
 export interface InsertOptions extends WriteOptions {
   /**
-   * Statements without placeholders or result sets that run first, in the insert's transaction. If
-   * MySQL refuses them, the insert fails, unless its idempotency key is already stored.
+   * SQL statements that check a precondition before the insert, in the same transaction. They must
+   * have no placeholders or result sets. If one raises an error, the insert fails. The exception is
+   * a retry whose idempotency key is already stored, which returns the original result.
    */
   readonly guard?: string;
   /**
-   * Set this if an earlier call with the same key may have stored the row. The key is then looked
-   * up first, so that a duplicate key does not fail a batch of other inserts. The result is the
-   * same either way.
+   * Set this if an earlier call with the same idempotency key may have stored the row. The key is
+   * then looked up first, so that a duplicate does not fail the other inserts in the same batch.
+   * The option does not change the result.
    */
   readonly isRetry?: boolean;
 }
@@ -195,9 +199,11 @@ export class Client {
   }
 
   /**
-   * Executes one or more statements in a transaction of their own, in one packet to the primary.
-   * @throws the driver's error when MySQL refuses the statements; InvalidInput; KeyReused;
-   *   Unconfirmed
+   * Executes one or more statements as one transaction, sent to the primary in one packet.
+   * @throws the driver's error if MySQL refuses the statements
+   * @throws InvalidInput if an argument is invalid
+   * @throws KeyReused if the idempotency key was used for a different write
+   * @throws Unconfirmed if the outcome of the write is unknown
    */
   async write<T = Changed>(
     sql: string,
@@ -218,10 +224,10 @@ export class Client {
   }
 
   /**
-   * Inserts a row into `table` or `database.table`. Objects and arrays in it are stored as JSON.
-   * Concurrent rows whose key MySQL generates share a transaction, which makes this more than twice
-   * as fast as {@link write} under load.
-   * @throws as {@link write}
+   * Inserts a row into `table` or `database.table`. Object and array values are stored as JSON.
+   * Concurrent inserts are batched into one transaction if MySQL generates their primary keys.
+   * Under load, batching is more than twice as fast as {@link write}.
+   * @throws the same errors as {@link write}
    */
   async insert<T = { readonly id: number }>(
     table: string,
@@ -245,11 +251,13 @@ export class Client {
   }
 
   /**
-   * Runs `work` in a transaction. It may run more than once, because a failover restarts it, so it
-   * must have no side effects except through `tx`.
+   * Runs `work` in a transaction. After a failover, `work` may run again, so it must have no side
+   * effects except through `tx`.
    * @returns what `work` returned, after a round trip through JSON
-   * @throws what `work` threw, after a rollback; InvalidInput, also after a rollback, for a result
-   *   that JSON cannot represent, such as a BigInt; KeyReused; Unconfirmed
+   * @throws the error that `work` threw, after a rollback
+   * @throws InvalidInput, after a rollback, if JSON cannot represent the result, such as a BigInt
+   * @throws KeyReused if the idempotency key was used for a different write
+   * @throws Unconfirmed if the outcome of the transaction is unknown
    */
   async transaction<T>(
     work: (tx: Transaction) => Promise<T>,
@@ -263,9 +271,9 @@ export class Client {
   }
 
   /**
-   * Applies pending migrations, and creates the client's own table and procedure.
+   * Applies pending schema migrations, and creates the client's own table and procedure.
    * @param options.account an account with DDL privileges
-   * @throws MigrationFailed that names the migration; the signal's reason
+   * @throws MigrationFailed that names the migration, or the signal's reason if the call is aborted
    */
   migrate(
     migrations: readonly Migration[],
@@ -321,7 +329,8 @@ const MAX_SETTING = 2 ** 31 - 1;
 
 function checkOptions(options: ClientOptions): void {
   const { members, poolSize, deadlineMs, keepKeysHours, allowPlaintext = false } = options;
-  // The string "false" from an environment variable is truthy, and would allow plaintext.
+  // Require a real boolean: the string "false" from an environment variable is truthy, and would
+  // allow plaintext.
   if (typeof allowPlaintext !== 'boolean')
     throw new InvalidInput(
       `allowPlaintext: expected true or false, not ${JSON.stringify(allowPlaintext)}`,

@@ -46,7 +46,7 @@ test('a multi-statement packet returns one result set per SELECT', LIMIT, async 
 });
 
 test(
-  'waitForPromotion returns when the epoch changes, or immediately if it already has',
+  'waitForPromotion() waits until the member records a new promotion, and returns at once if one is already recorded',
   LIMIT,
   async () => {
     const status = await askStatus(pool, 2000);
@@ -132,14 +132,15 @@ test('statements to a frozen member time out, on open and on new connections', L
 });
 
 test(
-  'a login that completes after its caller aborted is reused by the next caller',
+  'if a caller aborts during the login, the next caller reuses the connection',
   LIMIT,
   async (t) => {
     const gone = new AbortController();
     let logins = 0;
     const relay = createServer((client) => {
       logins += 1;
-      // The caller gives up when the client has responded to the server's greeting.
+      // Abort the caller in the middle of the login, as soon as the driver has responded to the
+      // server's greeting.
       client.once('data', () => gone.abort(new Error('gone')));
       pipeline(client, connect(member.port, member.host), client, () => undefined);
     }).listen(0, '127.0.0.1');
@@ -182,7 +183,7 @@ function missingPrerequisite(): string | undefined {
 
 const NAMESPACES = { ...LIMIT, skip: missingPrerequisite() };
 
-// If such a connection stayed in the pool, a later statement would hang on it.
+// If a dead connection stayed in the pool, a later statement would hang on that connection.
 test('closes idle connections to a machine that has lost power', NAMESPACES, async (t) => {
   const machine = await startMachine(member.port);
   t.after(machine.end);

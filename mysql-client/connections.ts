@@ -26,7 +26,7 @@ export interface Target {
   readonly encryption?: Encryption | undefined;
   /** Server-side timeout for each SELECT, in milliseconds. Default: none. */
   readonly selectMs?: number;
-  /** The server refuses every write in these sessions. */
+  /** If true, the sessions are read-only, so the server rejects every write. */
   readonly readOnly?: boolean;
 }
 
@@ -47,9 +47,11 @@ const SETTINGS = [
   `sql_mode='${SQL_MODE.join()}'`,
   // In seconds. Lets the server close connections that stay idle after a burst.
   'wait_timeout=120',
-  // Seconds. A client that freezes while it reads a result must not keep its transaction open.
+  // In seconds. Disconnects a client that freezes while reading a result, so that its transaction
+  // does not stay open.
   'net_write_timeout=3',
-  // In seconds. A longer wait for a row lock means that the lock holder's commit is hanging.
+  // In seconds. Give up on a row lock quickly, because a longer wait means that the lock holder's
+  // commit is hanging.
   'innodb_lock_wait_timeout=1',
 ].join(', ');
 
@@ -123,10 +125,11 @@ export class Session {
   }
 
   /**
-   * Sends one packet of one or more statements, and reads all results. `?` stands for a value; it
-   * is escaped here, since a packet of several statements cannot be prepared.
-   * After {@link destroy} the promise never settles: wait for it with {@link unlessAborted}.
-   * @throws InvalidInput; the driver's error. Statements before the one that failed have been executed
+   * Sends one packet of one or more statements, and reads all results. Values for `?` are escaped
+   * on the client, because MySQL cannot prepare several statements at once. After {@link destroy}
+   * the promise never settles, so wrap it in {@link unlessAborted}.
+   * @throws InvalidInput or the driver's error. If a statement fails, the earlier statements have
+   * already run
    */
   async send(sql: string, values: readonly unknown[] = []): Promise<Results> {
     const packet = this.#format(sql, values);
@@ -219,8 +222,8 @@ export interface RunOptions {
 export interface MemberPool {
   readonly member: Member;
   /**
-   * Sends one packet (statements separated by `;`, `?` for values) and reads all its results. A
-   * connection on which anything failed is closed, which rolls back what was left open there.
+   * Sends one packet (statements separated by `;`, `?` for values) and reads all its results. After
+   * any error the connection is closed, which rolls back an open transaction.
    * @throws the driver's error (`errno`, `code`), DeadlineError, or the signal's reason
    */
   run(sql: string, values: readonly unknown[], options: RunOptions): Promise<Results>;
@@ -231,7 +234,10 @@ export interface MemberPool {
 export interface PoolOptions {
   /** Maximum number of connections. Further callers wait for a free one until their timeout. */
   readonly size: number;
-  /** Called when the server closes an idle connection, often the first sign that it has died. */
+  /**
+   * Called when the server closes an idle connection. This is often the first sign of a server
+   * crash.
+   */
   readonly onLost?: () => void;
   /** Adds an allowance for network latency to each `deadlineMs`. */
   readonly latency?: Latency;
@@ -294,8 +300,8 @@ export class Pool implements MemberPool {
   }
 
   /**
-   * Opens a connection. If the caller aborts, the login continues and its connection joins the
-   * pool, because a new login would be just as slow for the next caller.
+   * Opens a connection. If the caller aborts, the login continues and the connection joins the
+   * pool. This saves the next caller from starting another slow login.
    */
   async #open(signal: AbortSignal): Promise<Session> {
     const startedAt = performance.now();
@@ -326,7 +332,9 @@ export class Pool implements MemberPool {
     this.#target = { ...this.#target, password };
   }
 
-  /** Changes the size. Surplus connections are closed when they are idle, never in a round trip. */
+  /**
+   * Changes the pool size. Surplus connections are closed once they are idle, never during a query.
+   */
   resize(size: number): void {
     this.#size = size;
     this.#places.resize(size);

@@ -8,8 +8,8 @@ const socketOf = (connection: Connection): Socket =>
 export const wasGreeted = (connection: Connection): boolean => socketOf(connection).bytesRead > 0;
 
 /**
- * Closes a connection and destroys its socket immediately. The driver only half-closes the socket
- * and keeps reading, so a frozen member would keep it open.
+ * Closes a connection and destroys its socket immediately. On its own, the driver only half-closes
+ * the socket and keeps reading, so a socket to a frozen member would stay open.
  */
 export function cutOff(connection: Connection): void {
   connection.destroy();

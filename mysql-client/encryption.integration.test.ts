@@ -82,6 +82,7 @@ test('reloading the certificate keeps connections open and creates no GTID', LIM
   assert.match(String(await cipher(session)), /^TLS_AES/);
   assert.equal((await session.ask('SELECT @@gtid_executed AS executed'))?.['executed'], '');
   session.destroy();
-  // New connections get the new certificate, which has the wrong host name.
+  // The new certificate deliberately has the wrong host name, so this error proves that new
+  // connections use it.
   await assert.rejects(open(secure, 'localhost', authority.certificate), /altnames/);
 });

@@ -26,8 +26,9 @@ export function encryptionBy(ca: string, { allowPlaintext = false } = {}): Encry
 }
 
 /**
- * Without TLS, the password is encrypted with a public key that the server sends. That protects it
- * from eavesdropping, but not from an attacker who can alter packets.
+ * Returns the mysql2 options for connecting with or without TLS. Without TLS, the password is
+ * encrypted with a public key that the server sends. This protects the password from eavesdropping,
+ * but not from an attacker who can alter packets.
  */
 export const driverOptions = (encryption: Encryption | undefined): ConnectionOptions =>
   encryption === undefined ? { allowPublicKeyRetrieval: true } : { ssl: encryption.ssl };
@@ -77,5 +78,8 @@ export async function encrypted<T>(
 /** Whether this process has had an encrypted connection to a host. */
 export const hasEncrypted = (host: string): boolean => transports.get(host) === 'tls';
 
-/** Whether this process has accepted plaintext from a host, which has not offered TLS since. */
+/**
+ * Whether this process has fallen back to plaintext for a host, and has had no TLS connection to
+ * that host since.
+ */
 export const hasFallenBack = (host: string): boolean => transports.get(host) === 'plaintext';

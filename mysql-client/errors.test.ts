@@ -25,14 +25,14 @@ test('classifies MySQL errors by whether and where to retry', () => {
   assert.equal(classify('nonsense'), 'unexpected');
 });
 
-test("does not retry a trigger's SIGNAL, but retries if the idempotency key was just purged", () => {
+test("the client retries a SIGNAL error only if the error says that the write's idempotency key was deleted concurrently", () => {
   const signalled = (message: string): string =>
     classify(Object.assign(new Error(message), { errno: 1644, sqlState: '45000' }));
   assert.equal(signalled('Sold out'), 'refused');
   assert.equal(signalled('The key was deleted in this moment; try again'), 'contended');
 });
 
-test("classifies a lost connection or a timeout as 'leaving', so the client looks for the primary again", () => {
+test("after a lost connection or a timeout, the client looks for the primary again (error class 'leaving')", () => {
   assert.equal(classify(error({ code: 'PROTOCOL_CONNECTION_LOST', fatal: true })), 'leaving');
   assert.equal(classify(error({ code: 'ECONNREFUSED', errno: -111 })), 'leaving');
   assert.equal(classify(new DeadlineError('A statement', 10)), 'leaving');

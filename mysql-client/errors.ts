@@ -11,11 +11,13 @@ export type Failure =
   | 'leaving'
   /** The member is no longer the primary: another one has been found. */
   | 'superseded'
-  /** A table, column or procedure is missing: a migration may be pending. */
+  /**
+   * A table, column or procedure is missing, possibly because a schema migration has not run yet.
+   */
   | 'unready'
   /**
-   * The statement is wrong, its account lacks a privilege, or the values are not allowed: too long, a
-   * duplicate, a foreign key. Trying again is useless.
+   * The statement is invalid, the account lacks a privilege, or a value violates a constraint, such
+   * as a length limit, a unique key or a foreign key. A retry would fail again.
    */
   | 'refused'
   /** An error that a failover does not explain. It is logged, and the attempt is retried. */
@@ -146,11 +148,14 @@ export class InvalidInput extends TypeError {
   readonly code = 'HOLDFAST_INVALID_INPUT';
 }
 
-/** A server offers no TLS although a CA is set. Nothing was sent to it. */
+/**
+ * The client is configured with a CA, but the server does not offer TLS. Nothing was sent to the
+ * server.
+ */
 export class TlsRequired extends Error {
   override name = 'TlsRequired';
   readonly code = 'HOLDFAST_TLS_REQUIRED';
-  /** Follows mysql2, where `fatal` means that the connection is closed. */
+  /** Marks the connection as closed, as the `fatal` property of mysql2's errors does. */
   readonly fatal = true;
   constructor(host: string, options: ErrorOptions) {
     super(
@@ -162,11 +167,17 @@ export class TlsRequired extends Error {
   }
 }
 
-/** Appends a TlsRequired cause to a timeout's message, because a longer timeout would not help. */
+/**
+ * If a timeout was caused by a TlsRequired error, appends that error's message. The user then knows
+ * to fix TLS instead of raising the timeout.
+ */
 const withRefusal = (message: string, { cause }: ErrorOptions): string =>
   cause instanceof TlsRequired ? `${message}. ${cause.message}` : message;
 
-/** Classifies a statement's error. A timeout counts as `leaving`. */
+/**
+ * Classifies a statement's error. A timeout is classified as `leaving`, so the client looks for the
+ * primary again.
+ */
 export function classify(error: unknown): Failure {
   if (!(error instanceof Error)) return 'unexpected';
   if (error instanceof Superseded) return 'superseded';
@@ -219,7 +230,9 @@ export class Unavailable extends Error {
   }
 }
 
-/** A migration cannot be applied, and a retry would not help. `cause` is the driver's error. */
+/**
+ * A schema migration cannot be applied, and a retry would not help. `cause` is the driver's error.
+ */
 export class MigrationFailed extends Error {
   override name = 'MigrationFailed';
   readonly code = 'HOLDFAST_MIGRATION_FAILED';

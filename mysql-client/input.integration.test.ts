@@ -6,8 +6,9 @@ import { type TestMember, startMembers } from '../proof/harness/servers.ts';
 import type { Transaction } from './index.ts';
 import { applyMigrations, clientOf } from './testing/client.ts';
 
-// Tests unusual tables, values and statements. A call that is retried until its timeout fails with
-// Unconfirmed or Unavailable, so any other error shows that the call failed immediately.
+// Tests the client with unusual tables, values and statements. The tests use the error type to
+// prove that an invalid call fails immediately. If the client retried the call until the timeout,
+// the error would be Unconfirmed or Unavailable.
 
 const LIMIT = { timeout: 60_000 };
 const INVALID = { name: 'InvalidInput' };
@@ -130,36 +131,44 @@ test(
   },
 );
 
-test('equal inserts into a table without a key return their own rows', LIMIT, async () => {
-  const returning = { page: 'page', price: 'price', doc: 'doc', token: 'token' };
-  const row = { price: 1.26, ratio: 0.1, doc: { a: 'é' }, photo: Buffer.from([255]) };
-  const tokens = await Promise.all(
-    ["'?", "'?", " '? ", "'?", " '? ", "'?"].map(async (page) => {
-      const options = { returning, guard: 'DO 1 -- a comment' };
-      const { result } = await db.insert<{ token: string }>('visit', { ...row, page }, options);
-      const { token, ...rest } = result;
-      assert.deepEqual(rest, { page: "'?", price: 1.3, doc: { a: 'é' } });
-      return token;
-    }),
-  );
-  const stored = await value(operator, 'SELECT GROUP_CONCAT(token ORDER BY token) FROM visit');
-  assert.equal(tokens.toSorted().join(), stored);
-});
-
-test('ids beyond 2^53 do not lose precision', LIMIT, async () => {
-  assert.deepEqual(await Promise.all([idOf('big', {}), idOf('big', {}), idOf('big', {})]), [
-    '9007199254740993',
-    '9007199254740994',
-    '9007199254740995',
-  ]);
-  assert.equal(await idOf('big', { id: 9007199254740997n }), '9007199254740997');
-  assert.equal(await idOf('big', { id: '9007199254740999' }), '9007199254740999');
-  const { result } = await db.write('INSERT INTO big VALUES ()');
-  assert.deepEqual(result, { affectedRows: 1, insertId: '9007199254741000' });
-});
+test(
+  'identical inserts into a table without a key each return the row that they created',
+  LIMIT,
+  async () => {
+    const returning = { page: 'page', price: 'price', doc: 'doc', token: 'token' };
+    const row = { price: 1.26, ratio: 0.1, doc: { a: 'é' }, photo: Buffer.from([255]) };
+    const tokens = await Promise.all(
+      ["'?", "'?", " '? ", "'?", " '? ", "'?"].map(async (page) => {
+        const options = { returning, guard: 'DO 1 -- a comment' };
+        const { result } = await db.insert<{ token: string }>('visit', { ...row, page }, options);
+        const { token, ...rest } = result;
+        assert.deepEqual(rest, { page: "'?", price: 1.3, doc: { a: 'é' } });
+        return token;
+      }),
+    );
+    const stored = await value(operator, 'SELECT GROUP_CONCAT(token ORDER BY token) FROM visit');
+    assert.equal(tokens.toSorted().join(), stored);
+  },
+);
 
 test(
-  'insert refuses a row that it cannot find again by its key, without failing the rest of the batch',
+  'insert() and write() return IDs above 2^53 as strings, without losing precision',
+  LIMIT,
+  async () => {
+    assert.deepEqual(await Promise.all([idOf('big', {}), idOf('big', {}), idOf('big', {})]), [
+      '9007199254740993',
+      '9007199254740994',
+      '9007199254740995',
+    ]);
+    assert.equal(await idOf('big', { id: 9007199254740997n }), '9007199254740997');
+    assert.equal(await idOf('big', { id: '9007199254740999' }), '9007199254740999');
+    const { result } = await db.write('INSERT INTO big VALUES ()');
+    assert.deepEqual(result, { affectedRows: 1, insertId: '9007199254741000' });
+  },
+);
+
+test(
+  'an insert() fails if its new row cannot be read back by primary key, but concurrent inserts still succeed',
   LIMIT,
   async () => {
     await assert.rejects(db.insert('token', {}), INVALID);
@@ -177,19 +186,23 @@ test(
   },
 );
 
-test("insert adapts when the table's primary key changes", LIMIT, async () => {
-  await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
-  assert.equal(await idOf('evolving', { body: 'keyless' }), undefined);
-  await migrate('add a key', ['ALTER TABLE evolving ADD n INT AUTO_INCREMENT PRIMARY KEY']);
-  assert.equal(await idOf('evolving', { body: 'old' }), 2);
-  await migrate('recreate', [
-    'DROP TABLE evolving',
-    'CREATE TABLE evolving (name CHAR(3) PRIMARY KEY)',
-  ]);
-  assert.equal(await idOf('evolving', { name: 'new' }), 'new');
-});
+test(
+  "insert() returns the value of the new primary key after the table's primary key definition changes",
+  LIMIT,
+  async () => {
+    await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
+    assert.equal(await idOf('evolving', { body: 'keyless' }), undefined);
+    await migrate('add a key', ['ALTER TABLE evolving ADD n INT AUTO_INCREMENT PRIMARY KEY']);
+    assert.equal(await idOf('evolving', { body: 'old' }), 2);
+    await migrate('recreate', [
+      'DROP TABLE evolving',
+      'CREATE TABLE evolving (name CHAR(3) PRIMARY KEY)',
+    ]);
+    assert.equal(await idOf('evolving', { name: 'new' }), 'new');
+  },
+);
 
-test('read refuses writes in any form', LIMIT, async () => {
+test('read() rejects every form of write statement', LIMIT, async () => {
   const BUMP = 'UPDATE counter SET n = n + 1';
   for (const sql of [
     BUMP,
@@ -215,7 +228,7 @@ test('read refuses writes in any form', LIMIT, async () => {
   assert.equal(await total(), 0);
 });
 
-test('read accepts read-only statements that resemble writes', LIMIT, async () => {
+test('read() accepts read-only statements that resemble writes', LIMIT, async () => {
   interface One {
     readonly one: number;
   }
@@ -247,7 +260,7 @@ test(
   },
 );
 
-test('objects are stored as JSON', LIMIT, async () => {
+test('the client serializes objects passed as column values to JSON', LIMIT, async () => {
   const stored = (id: unknown): Promise<unknown> =>
     db.read('SELECT body, doc FROM note WHERE id = ?', [id]);
   const expected = [{ body: '{"a":["it\'s"]}', doc: '["x"]' }];
@@ -263,33 +276,37 @@ test('objects are stored as JSON', LIMIT, async () => {
   ]);
 });
 
-test('values that MySQL would not receive unchanged are refused', LIMIT, async () => {
-  const cycle: Record<string, unknown> = {};
-  cycle['self'] = cycle;
-  for (const bad of [
-    NaN,
-    -Infinity,
-    new Date(NaN),
-    '\uD83D',
-    Symbol('x'),
-    () => 1,
-    new Map([[1, 2]]),
-    cycle,
-    Promise.resolve(1),
-    new Float32Array(1),
-    new ArrayBuffer(1),
-    { n: 1n },
-    { n: [NaN] },
-    'x'.repeat(1_100_000),
-  ]) {
-    await assert.rejects(db.insert('note', { body: bad }), INVALID);
-    await assert.rejects(db.write('UPDATE note SET body = ?', [bad]), INVALID);
-    await assert.rejects(db.read('SELECT ?', [bad]), INVALID);
-    await assert.rejects(inTransaction('SELECT ?', [bad]), INVALID);
-  }
-  await assert.rejects(db.read('SELECT ?', 'abc' as never), INVALID);
-  await assert.rejects(db.write('UPDATE note SET ?', [{}]), INVALID);
-});
+test(
+  'the client rejects values that it cannot send to MySQL unchanged, such as NaN or an invalid Date',
+  LIMIT,
+  async () => {
+    const cycle: Record<string, unknown> = {};
+    cycle['self'] = cycle;
+    for (const bad of [
+      NaN,
+      -Infinity,
+      new Date(NaN),
+      '\uD83D',
+      Symbol('x'),
+      () => 1,
+      new Map([[1, 2]]),
+      cycle,
+      Promise.resolve(1),
+      new Float32Array(1),
+      new ArrayBuffer(1),
+      { n: 1n },
+      { n: [NaN] },
+      'x'.repeat(1_100_000),
+    ]) {
+      await assert.rejects(db.insert('note', { body: bad }), INVALID);
+      await assert.rejects(db.write('UPDATE note SET body = ?', [bad]), INVALID);
+      await assert.rejects(db.read('SELECT ?', [bad]), INVALID);
+      await assert.rejects(inTransaction('SELECT ?', [bad]), INVALID);
+    }
+    await assert.rejects(db.read('SELECT ?', 'abc' as never), INVALID);
+    await assert.rejects(db.write('UPDATE note SET ?', [{}]), INVALID);
+  },
+);
 
 test(
   'refuses a blank or malformed idempotency key, and a key that is reused with different values',
@@ -307,19 +324,23 @@ test(
   },
 );
 
-test('a transaction whose result cannot be stored is rolled back', LIMIT, async () => {
-  const returning = (result: unknown): Promise<unknown> =>
-    db.transaction(async (tx) => {
-      await tx.query('UPDATE counter SET n = n + 1');
-      return result;
+test(
+  'a transaction is rolled back if its callback returns a value that cannot be stored as JSON',
+  LIMIT,
+  async () => {
+    const returning = (result: unknown): Promise<unknown> =>
+      db.transaction(async (tx) => {
+        await tx.query('UPDATE counter SET n = n + 1');
+        return result;
+      });
+    for (const result of [1n, { id: 1n }, () => 1, NaN, new Set([1])])
+      await assert.rejects(returning(result), INVALID);
+    await assert.rejects(returning(JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)), {
+      errno: 3157,
     });
-  for (const result of [1n, { id: 1n }, () => 1, NaN, new Set([1])])
-    await assert.rejects(returning(result), INVALID);
-  await assert.rejects(returning(JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)), {
-    errno: 3157,
-  });
-  assert.equal(await total(), 0);
-});
+    assert.equal(await total(), 0);
+  },
+);
 
 test(
   'does not retry statement errors that have only a generic SQLSTATE, such as HY000',
@@ -345,18 +366,22 @@ test('a query after the end of its transaction is refused', LIMIT, async () => {
   assert.equal(await total(), 0);
 });
 
-test('queries queued behind a deadlock do not run outside the transaction', LIMIT, async () => {
-  const locked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const run = (first: number, second: number): Promise<unknown> =>
-    db.transaction(async (tx) => {
-      await tx.query('UPDATE counter SET n = n + 1 WHERE id = ?', [first]);
-      locked[first - 1]?.resolve();
-      await locked[second - 1]?.promise;
-      await Promise.allSettled([
-        tx.query('UPDATE counter SET n = n - 1 WHERE id = ?', [second]),
-        tx.query("INSERT INTO ticket (body) VALUES ('queued')"),
-      ]);
-    });
-  await Promise.all([run(1, 2), run(2, 1)]);
-  assert.equal(await value(operator, "SELECT COUNT(*) FROM ticket WHERE body = 'queued'"), 2);
-});
+test(
+  'after a deadlock rolls back a transaction, its queued queries do not run outside the transaction',
+  LIMIT,
+  async () => {
+    const locked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const run = (first: number, second: number): Promise<unknown> =>
+      db.transaction(async (tx) => {
+        await tx.query('UPDATE counter SET n = n + 1 WHERE id = ?', [first]);
+        locked[first - 1]?.resolve();
+        await locked[second - 1]?.promise;
+        await Promise.allSettled([
+          tx.query('UPDATE counter SET n = n - 1 WHERE id = ?', [second]),
+          tx.query("INSERT INTO ticket (body) VALUES ('queued')"),
+        ]);
+      });
+    await Promise.all([run(1, 2), run(2, 1)]);
+    assert.equal(await value(operator, "SELECT COUNT(*) FROM ticket WHERE body = 'queued'"), 2);
+  },
+);

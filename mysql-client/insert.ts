@@ -59,7 +59,10 @@ type InsertResult = Written<unknown>;
 export class Inserts {
   readonly #writer: Writer;
   readonly #batches = new WeakMap<Primary, Map<string, Batches<Insert, InsertResult>>>();
-  /** Caches each table's key. An entry is dropped when an error suggests a schema change. */
+  /**
+   * Caches, for each table, the key that identifies its rows. An entry is dropped when an error
+   * suggests a schema change.
+   */
   readonly #keys = new Map<string, Promise<TableKey>>();
 
   constructor(writer: Writer) {
@@ -88,10 +91,12 @@ export class Inserts {
       const generated = generatedColumn(key, row);
       try {
         if (key.keyless !== undefined) {
-          // Do not cache a keyless table, because no error would reveal that a key was added.
+          // Do not cache the fact that a table has no key, because no error would reveal that a key
+          // was added later.
           this.#keys.delete(table);
-          // If an earlier attempt did not find its new row, MySQL stored one of the values
-          // differently. Search without filtering by those values.
+          // Without a key, the new row is read back by searching for the inserted values. If that
+          // search failed in an earlier attempt, MySQL must have converted one of the values. So a
+          // retry leaves the values out of the search.
           const write = toKeylessWrite(insert, key.keyless, misses === 0 ? row : {});
           return await this.#writer.execute(write, attempt);
         }
@@ -103,8 +108,9 @@ export class Inserts {
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
       } catch (error) {
-        // If the inserted row is not found again, the write's result is NULL, which the commit
-        // procedure (once.ts) reports as KEY_DELETED.
+        // Here, the KEY_DELETED error means that the inserted row could not be read back. A failed
+        // read makes the write's result NULL, and the commit procedure (once.ts) raises that error
+        // for a NULL result.
         const isMiss = (error as Error | undefined)?.message === KEY_DELETED;
         if (isMiss) misses += 1;
         if (isMiss || classify(error) === 'unready') this.#keys.delete(table);
@@ -170,8 +176,8 @@ export class Inserts {
   }
 
   /**
-   * Executes a batch. Inserts whose idempotency key is already stored are taken out of the batch
-   * and replayed individually.
+   * Executes a batch. Inserts whose idempotency key is already stored are taken out of the batch,
+   * and fetch their stored results individually.
    */
   async #together(
     inserts: readonly Insert[],
@@ -199,7 +205,8 @@ export class Inserts {
     return inserts.filter(({ claim }) => {
       const hexes = keysOf(claim).map((key) => key.toString('hex').toUpperCase());
       const isNew = !hexes.some((hex) => known.has(hex));
-      // A later insert with the same key in this batch is a replay of this one.
+      // Remember the idempotency keys, so that a later insert with the same key in this batch
+      // counts as a duplicate.
       for (const hex of hexes) known.add(hex);
       return isNew;
     });
@@ -257,7 +264,7 @@ export class Inserts {
 
 /**
  * Formats the caller's `guard` statements as a prefix for the INSERT. The semicolon gets its own
- * line, since they may end with an SQL comment.
+ * line, because `guard` may end with an SQL comment.
  */
 const before = (guard: string | undefined): string =>
   guard === undefined ? '' : `${guard.replace(/;\s*$/, '')}\n; `;

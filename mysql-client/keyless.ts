@@ -14,10 +14,16 @@ export interface KeylessLookup {
   readonly expected: Row;
 }
 
-/** Replaces the transaction that has just begun with one that does not see concurrent writes. */
+/**
+ * Restarts the newly opened transaction under REPEATABLE READ, so that its reads do not see
+ * concurrent writes.
+ */
 const SNAPSHOT = 'ROLLBACK; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION';
 
-/** Builds a WHERE condition from the expected values that MySQL does not round or convert. */
+/**
+ * Builds a WHERE condition from the expected column values, omitting any value that MySQL might
+ * round or convert.
+ */
 function narrowing({ columns, expected }: KeylessLookup): string {
   const conditions = columns.flatMap(({ name, type }) => {
     const value = valueOf(expected, name);
@@ -31,12 +37,14 @@ function narrowing({ columns, expected }: KeylessLookup): string {
 }
 
 /**
- * Extends an INSERT into a table without a key so that it returns a result, or NULL if the new row
- * is not found.
+ * Extends an INSERT into a table without a key, so that the write returns the requested values of
+ * the new row, or NULL if that row is not found.
  *
- * The inserted values do not identify the row: an older row may have the same values, but differ in
- * its default columns. Within one snapshot, however, the XOR of all row hashes changes by exactly
- * the hash of the new row. `SELECT … INTO` takes no locks, unlike a subquery in another statement.
+ * The inserted values do not identify the row: an older row may have the same values, and differ
+ * only in columns that were filled by defaults. So the SQL computes the XOR of the row hashes
+ * before and after the INSERT, in one snapshot. The two results differ by exactly the new row's
+ * hash. The reads use `SELECT … INTO`, which takes no locks, unlike a subquery in another
+ * statement.
  * @param guard statements that run first, including their final semicolon
  */
 export function withKeylessResult(insert: Write, guard: string, lookup: KeylessLookup): Write {

@@ -18,6 +18,6 @@ test('repeated slow responses extend timeouts, up to a limit', () => {
   assert.equal(graceAfter(5000, 5000, 5000), 8000);
 });
 
-test('timeouts return to normal after 40 fast responses', () => {
+test('timeouts that were extended for a slow member return to normal after 40 fast responses', () => {
   assert.equal(graceAfter(900, 900, 900, ...Array.from({ length: 40 }, () => 5)), 0);
 });

@@ -1,8 +1,9 @@
 /** The number of recent response times to keep, which covers about ten seconds of polls. */
 const SAMPLES = 40;
 /**
- * The number of slowest samples to ignore. A single stall of the client or the server delays one
- * poll and one login, but does not predict further delays.
+ * How many of the slowest response times to ignore when adapting timeouts. A single stall of the
+ * client or the server produces two slow samples (one poll and one login), and should not extend
+ * the timeouts.
  */
 const OUTLIERS = 2;
 /**
@@ -11,8 +12,9 @@ const OUTLIERS = 2;
  */
 const HEALTHY_MS = 100;
 /**
- * Timeouts grow by this multiple of the response time above HEALTHY_MS, because a statement or a
- * failover costs several times as much as a poll.
+ * Timeouts grow by this many milliseconds for each millisecond by which a member's response time
+ * exceeds HEALTHY_MS. The response time is measured on polls and logins, and a statement or a
+ * failover takes several times as long.
  */
 const FACTOR = 8;
 const MAX_GRACE_MS = 8000;
@@ -21,8 +23,9 @@ const MAX_GRACE_MS = 8000;
 export const LATE_LOGIN_MS = 5000;
 
 /**
- * Adapts timeouts to a member's recent response times, which grow when either side is short of CPU.
- * Only responses count, so a member that fails suddenly gets no extra time.
+ * Adapts timeouts to a member's recent response times, which grow when the client or the member is
+ * short of CPU. Requests without a response are not sampled, so a member that fails suddenly gets
+ * no extra time.
  */
 export class Latency {
   readonly #samples: number[] = [];

@@ -22,8 +22,9 @@ export const SILENT: Log = {
 };
 
 /**
- * Warns once about each missing table or column. Such calls are retried, because a migration may be
- * about to create it. Without the warning, a misspelled name would look like a slow database.
+ * Warns once about each missing table or column. Statements that fail for this reason are retried,
+ * because a schema migration may be about to create the object. Without the warning, a misspelled
+ * name would look like a slow database.
  */
 export function warnOfMissing(log: Log): (error: unknown) => void {
   const logged = new Set<string>();

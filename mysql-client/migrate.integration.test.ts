@@ -60,7 +60,7 @@ test(
   },
 );
 
-test('migrations resume on the new primary after a failover', LIMIT, async () => {
+test('schema migrations resume on the new primary after a failover', LIMIT, async () => {
   const replicas = await Promise.all([second, third].map((member) => member.connect('operator')));
   const statements = Array.from({ length: 20 }, (_, index) => create(`two_${index}`));
   const migrated = run([...MIGRATIONS, { name: 'two', statements }]);
@@ -73,20 +73,24 @@ test('migrations resume on the new primary after a failover', LIMIT, async () =>
   assert.deepEqual(await history(second), [...NAMES, 'two']);
 });
 
-test('a statement on a frozen primary is abandoned when another is promoted', LIMIT, async () => {
-  await first.start();
-  await promote(second, [first, third], 3);
-  using blocker = await second.connect('operator', { database });
-  await blocker.query('LOCK TABLES one WRITE');
-  const slow = { name: 'wait', statements: ['ALTER TABLE one ADD COLUMN slow INT NULL'] };
-  const migrated = run([...MIGRATIONS, slow]);
-  await waitFor('the statement to wait', async () => {
-    const [rows] = await blocker.query<RowDataPacket[]>('SHOW PROCESSLIST');
-    return rows.some(({ Info }) => String(Info).startsWith('ALTER TABLE one'));
-  });
-  await second.freeze();
-  await promote(third, [first], 4);
-  await migrated;
-  assert.deepEqual(await history(third), [...NAMES, 'two', 'wait']);
-  await second.kill('SIGKILL');
-});
+test(
+  'a schema migration that is stuck on a frozen primary completes on the newly promoted primary',
+  LIMIT,
+  async () => {
+    await first.start();
+    await promote(second, [first, third], 3);
+    using blocker = await second.connect('operator', { database });
+    await blocker.query('LOCK TABLES one WRITE');
+    const slow = { name: 'wait', statements: ['ALTER TABLE one ADD COLUMN slow INT NULL'] };
+    const migrated = run([...MIGRATIONS, slow]);
+    await waitFor('the statement to wait', async () => {
+      const [rows] = await blocker.query<RowDataPacket[]>('SHOW PROCESSLIST');
+      return rows.some(({ Info }) => String(Info).startsWith('ALTER TABLE one'));
+    });
+    await second.freeze();
+    await promote(third, [first], 4);
+    await migrated;
+    assert.deepEqual(await history(third), [...NAMES, 'two', 'wait']);
+    await second.kill('SIGKILL');
+  },
+);

@@ -11,8 +11,8 @@ export interface Migration {
   /** Recorded when the migration is applied. Must be unique. */
   readonly name: string;
   /**
-   * The SQL statements. Each must be idempotent, because DDL commits implicitly and a failover
-   * restarts the list.
+   * The SQL statements. Each must be idempotent: after a failover, the migration starts again from
+   * the first statement, and DDL that already ran is not rolled back.
    */
   readonly statements: readonly string[];
   /** Applies the migration only to a database in which this earlier migration is recorded. */
@@ -39,7 +39,10 @@ const DONE = new Set([
   1091, // ER_CANT_DROP_FIELD_OR_KEY: the column or index is already dropped
 ]);
 
-/** The client's own migration, which creates the idempotency key table and the procedure. */
+/**
+ * This library's own schema migration. It creates the idempotency key table and the stored
+ * procedure that commits writes.
+ */
 const OWN: Migration = { name: 'mysql-client-2', statements: SCHEMA };
 
 const HISTORY = `CREATE TABLE IF NOT EXISTS migration (
@@ -81,7 +84,8 @@ export async function isMigrated(
 /**
  * Applies pending migrations on the current primary. A lock lets one process migrate while the
  * others wait. After a failover, the work resumes on the new primary.
- * @throws MigrationFailed, which names the migration; the signal's reason
+ * @throws MigrationFailed, which names the migration
+ * @throws the signal's reason if the signal is aborted
  */
 export const migrate = (migrations: readonly Migration[], options: MigrateOptions): Promise<void> =>
   options.writer.untilDone(
@@ -162,8 +166,9 @@ async function migrateOn(
 const PASSING: readonly Failure[] = ['contended', 'leaving', 'superseded'];
 
 /**
- * Rethrows a transient error unchanged.
- * @throws Final when a retry would also fail
+ * Handles a failed migration statement. A transient error is rethrown unchanged, so that the
+ * migration is retried.
+ * @throws Final, which prevents retries, for any other error
  */
 function failed(what: string, error: unknown, signal: AbortSignal): never {
   signal.throwIfAborted();

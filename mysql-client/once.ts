@@ -12,11 +12,12 @@ import { isRawSql } from './values.ts';
  * Exactly-once writes.
  *
  * Each write is one transaction that ends with {@link commitOnce}, whose stored procedure inserts
- * the idempotency key and commits. If the key already exists, the procedure rolls everything back
- * and returns the result of the first attempt.
+ * the idempotency key and commits. If the key already exists, the write is a retry: the procedure
+ * rolls the write back and returns the result of the first attempt.
  *
- * Every outcome commits a change: a replay increments a counter. So no result is returned before
- * the replicas have acknowledged a commit, and a deposed primary cannot return one.
+ * For a retry, the procedure also increments a counter and commits, so that every result waits for
+ * a replica's acknowledgment. A replaced primary gets no acknowledgments, and so cannot return a
+ * result.
  */
 
 /** Creates the idempotency key table and the procedure. Every statement is idempotent. */
@@ -75,9 +76,9 @@ export const SCHEMA: readonly string[] = [
 export const BEGIN = 'SET wait_timeout = 3, last_insert_id = 0; START TRANSACTION';
 
 /**
- * The last statement of a packet that commits. The write is confirmed only if this also succeeds: a
- * server that is shutting down can report success for a commit that no replica has, but it executes
- * nothing after that commit.
+ * The statement that follows the commit in the same packet. The write counts as confirmed only if
+ * this statement succeeds too. During shutdown, MySQL can report success for a commit that no
+ * replica has, but then executes no further statement.
  */
 const END = 'SET wait_timeout = 120';
 
@@ -100,8 +101,8 @@ export interface Claim {
 const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
 
 /**
- * A JSON replacer for fingerprints. Plain JSON rejects a BigInt, and serializes every Set, Map and
- * raw SQL fragment as `{}`.
+ * A JSON.stringify replacer that lets different requests get different hashes. Without it,
+ * JSON.stringify throws on a BigInt, and serializes every Set, Map and raw SQL fragment as `{}`.
  */
 function distinguishable(_: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}`;
@@ -110,9 +111,11 @@ function distinguishable(_: string, value: unknown): unknown {
 }
 
 /**
+ * Hashes a write's idempotency key and content.
  * @param once the caller's idempotency key. Default: a random key
- * @param request the fingerprint, which must be identical whenever the key is reused
- * @throws InvalidInput for a key that different writes could share by accident
+ * @param request the write's content, which must be identical whenever the key is reused
+ * @param alias another key that identifies the same write, such as the key in an older format
+ * @throws InvalidInput for a key that different writes could share by accident, such as a blank one
  */
 export function claim(once: string | undefined, request: unknown, alias?: string): Claim {
   return {
@@ -130,18 +133,25 @@ function hashKey(key: unknown, option: string): Buffer {
   );
 }
 
-/** The keys that a write claims. If both are already stored, the result of the first key wins. */
+/**
+ * Returns the idempotency keys under which an earlier attempt of a write may be stored: `key`, and
+ * then the optional `alias`, such as the same key in an older format. If both are stored, the
+ * result under `key` is used.
+ */
 export const keysOf = ({ key, alias }: Claim): readonly Buffer[] => (alias ? [key, alias] : [key]);
 
 /**
- * Formats bytes as an SQL literal. A placeholder after the caller's SQL would be unsafe, because a
- * surplus value of the caller could fill it.
+ * Formats bytes as an SQL literal, for statements that are appended to the caller's SQL. A `?`
+ * placeholder would be unsafe there: if the caller passed too many values, one of them would fill
+ * the placeholder.
  */
 export const hexLiteral = (bytes: Buffer): string => `X'${bytes.toString('hex')}'`;
 
 /**
- * Claims the keys of one write and commits. An alias that is taken fails as a duplicate entry, after
- * which `Writer.confirmRefusal` finds the first result.
+ * Builds the SQL that stores a write's idempotency key and commits. The SQL also stores the
+ * optional `alias`, such as the same key in an older format. If an earlier attempt has stored the
+ * alias, the SQL fails with a duplicate-key error, and `Writer.confirmRefusal` looks up that
+ * attempt's result.
  * @param result SQL for the result; evaluated once
  */
 export function commitClaim(
@@ -162,7 +172,7 @@ export interface Written<T> {
   readonly result: T;
   /** The idempotency key was already stored: this is the result of the first attempt. */
   readonly isReplay: boolean;
-  /** Reads at this position or a later one show the write. */
+  /** The commit's replication position. A read at this position or a later one sees the write. */
   readonly position: Position;
 }
 

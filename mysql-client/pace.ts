@@ -3,11 +3,13 @@ export const PACE = {
   /** Poll interval while the cluster is healthy. */
   calm: 250,
   /**
-   * Poll interval while there are no reads. A poll result is valid for one second, so the next read
-   * still does not have to wait.
+   * Poll interval while there are no reads. It is shorter than the one second for which a poll
+   * result is valid, so the next read need not wait for a poll.
    */
   idle: 500,
-  /** Poll interval while the primary is slow, because it has failed or is merely busy. */
+  /**
+   * Poll interval while the primary is slow to respond. It may have failed, or may only be busy.
+   */
   slow: 100,
   /**
    * Minimum and maximum poll interval while there is no primary. The jitter keeps processes from

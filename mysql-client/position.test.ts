@@ -40,7 +40,7 @@ test("gtidOf returns a position's GTID, or an empty string before the first writ
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 12 }), `${A}:12`);
 });
 
-test('replication positions with the same transaction number are ordered by their count of tagged GTIDs', () => {
+test('replication positions with the same untagged GTID are ordered by their number of tagged GTIDs', () => {
   const at = { epoch: 1, serverUuid: A, n: 5 };
   assert.ok(comparePositions({ ...at, tagged: 1 }, at) > 0);
   assert.ok(comparePositions({ ...at, tagged: 900 }, { ...at, n: 6 }) < 0);
@@ -53,7 +53,7 @@ test('counts the tagged GTIDs of one server in a GTID set', () => {
   assert.equal(countTagged(taggedRanges(`${A}:1-50,\n${B}:b:1-4`, A)), 0);
 });
 
-test('counts and finds tagged GTIDs directly in the text of a GTID set', () => {
+test('countTaggedIn and hasTagged count and find tagged GTIDs in an unparsed GTID set string', () => {
   const set = `${A}:1-50:_7:3:g1_0_1:1-10:12:g1_0_17:20-119,\n${B}:b:1-4`;
   assert.deepEqual(
     [A, B, 'another', ''].map((uuid) => countTaggedIn(set, uuid)),

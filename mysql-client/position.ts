@@ -3,11 +3,13 @@ export interface Position {
   readonly epoch: number;
   /** The `server_uuid` of the member that was primary in `epoch`. */
   readonly serverUuid: string;
-  /** The transaction's number in `serverUuid:n`, its GTID. */
+  /** The transaction number: the `n` in the GTID `serverUuid:n`. */
   readonly n: number;
   /**
    * A lower bound on the number of transactions of `serverUuid` with a tagged GTID; absent means 0.
-   * They do not advance `n`. Members apply transactions in commit order, so a count identifies them.
+   * Tagged transactions do not advance `n`, so they are counted here. All members apply
+   * transactions in commit order, so two members with the same count have the same tagged
+   * transactions.
    */
   readonly tagged?: number;
 }
@@ -28,9 +30,10 @@ export const gtidOf = ({ serverUuid, n }: Position): string =>
   n === 0 ? '' : `${serverUuid}:${n}`;
 
 /**
- * The highest number that one server has in a GTID set.
- * @param set as MySQL writes it: `uuid:1-5:7,\nuuid:1-3:tag:1-2`; numbers with a tag are left out
- * @returns 0 when the server has none
+ * Returns the highest transaction number of one server UUID in a GTID set, ignoring tagged GTIDs.
+ * @param set a GTID set in MySQL's text format, such as `uuid:1-5:7,uuid:1-3:tag:1-2`; a newline
+ * may follow a comma
+ * @returns 0 if the set has no untagged GTID of that server
  */
 export function highestNumber(set: string, serverUuid: string): number {
   const numbers = /^(?::[\d-]+)*/.exec(partOf(set, serverUuid))?.[0] ?? '';
@@ -52,8 +55,8 @@ const partOf = (set: string, serverUuid: string): string =>
 export type TaggedRanges = ReadonlyMap<string, readonly (readonly [first: number, last: number])[]>;
 
 /**
- * The transactions with a tagged GTID that one server has in a GTID set.
- * @param set as for {@link highestNumber}
+ * Extracts the tagged GTIDs of one server UUID from a GTID set.
+ * @param set a GTID set in MySQL's text format (see {@link highestNumber})
  */
 export function taggedRanges(set: string, serverUuid: string): TaggedRanges {
   const own = partOf(set, serverUuid);
@@ -80,9 +83,9 @@ const COLON = 0x3a;
 let lastCounted = { text: '', count: 0 };
 
 /**
- * The number of tagged transactions that one server has in a GTID set. It allocates nothing per
- * tag: reads call it, and a set can have tens of thousands.
- * @param set as for {@link highestNumber}
+ * Counts the tagged GTIDs of one server UUID in a GTID set. Allocates no memory per tag, because
+ * this runs on the read path, and a set can have tens of thousands of tags.
+ * @param set a GTID set in MySQL's text format (see {@link highestNumber})
  */
 export function countTaggedIn(set: string, serverUuid: string): number {
   const own = partOf(set, serverUuid);
@@ -123,7 +126,7 @@ function countIn(text: string): number {
 
 /**
  * Whether a GTID set has the transaction `serverUuid:tag:number`.
- * @param set as for {@link highestNumber}
+ * @param set a GTID set in MySQL's text format (see {@link highestNumber})
  */
 export function hasTagged(set: string, serverUuid: string, tag: string, number: number): boolean {
   const own = partOf(set, serverUuid);

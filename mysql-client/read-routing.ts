@@ -21,8 +21,8 @@ const CATCH_UP_S = 0.1;
 /** Delay before a read is also sent to the next member (a hedged read), in case the first hangs. */
 const HEAD_START_MS = 500;
 /**
- * Replaces HEAD_START_MS while the primary is uncertain, so that a read tries the next member
- * sooner.
+ * The delay before a read is also sent to the next member, while the client is unsure which member
+ * is the primary. At other times, the longer HEAD_START_MS applies.
  */
 const SHORT_HEAD_START_MS = 50;
 
@@ -62,10 +62,11 @@ export class Reader {
   }
 
   /**
-   * Reads rows that reflect every write up to a position. Tries a replica (round robin), then the
-   * primary if the replica fails, is slow or lags. Without a primary, tries a replica of the last
-   * one.
-   * @param latest skips the position check on a member that is known to have reached this one
+   * Reads rows that reflect every write up to a replication position. Tries a replica (round
+   * robin), then the primary if the replica fails, is slow or lags. Without a primary, tries a
+   * replica of the previous primary.
+   * @param latest a replication position. If a connection is already known to have reached it, the
+   * member's position is not queried again.
    * @throws Unavailable when no member responds in time; the driver's error for invalid SQL
    */
   upTo(position: Position, query: Question, latest = position): Promise<Found> {
@@ -82,9 +83,9 @@ export class Reader {
   }
 
   /**
-   * Reads from any member while the primary is uncertain, preferably from one that has reached
-   * `position`. The rows may be stale.
-   * @throws as {@link upTo}
+   * Reads from any member while the client is unsure which one is the primary. Prefers a member
+   * that has reached `position`, but the rows may be stale.
+   * @throws Unavailable when no member responds in time; the driver's error for invalid SQL
    */
   anyhow(position: Position, query: Question): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
@@ -122,7 +123,7 @@ export class Reader {
 
 interface AsOf extends Omit<Found, 'rows'> {
   readonly latest: Position;
-  /** Whether a member that lacks `position` is an error. */
+  /** Whether the read must fail on a member that has not reached `position`. */
   readonly isNeeded: boolean;
 }
 
@@ -130,14 +131,15 @@ const POSITION = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_S}) AS isLate,
   @@global.gtid_executed AS executed`;
 
 /**
- * The last position that each connection has reported. It is tracked per connection, not per
- * member, because a member can restart with less data, and a restart closes all connections.
+ * The replication position that was last read on each connection. A member can restart with less
+ * data, which would make a position cached per member wrong. Caching per connection is safe,
+ * because a restart closes all connections.
  */
 const reported = new WeakMap<object, Position>();
 
 /**
- * Runs a query on one member. The member's position is read first, so the rows reflect every write
- * up to that position.
+ * Runs a query on one member, and returns the rows with the member's replication position. The
+ * position is read before the query runs, so the rows reflect every write up to that position.
  */
 async function readFrom(
   pool: MemberPool,
@@ -157,13 +159,14 @@ async function readFrom(
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
     const tagged = countTaggedIn(String(executed), serverUuid);
     const reached = withTagged({ epoch, serverUuid, n }, tagged);
-    // A position holds only a count of tagged GTIDs, so MySQL cannot wait for them. A member with
-    // too few is treated as lagging immediately.
+    // The query above waits only for untagged GTIDs. It cannot wait for tagged GTIDs, because a
+    // replication position has only their count, not the GTIDs themselves. So a member with too few
+    // tagged GTIDs is immediately treated as lagging.
     if (Number(isLate) === 0 && tagged >= (position.tagged ?? 0)) reported.set(session, reached);
     else if (isNeeded) return undefined;
     return { rows: sets.slice(1).at(-1) ?? [], position: reached, source };
   });
-  // Thrown here, because an error inside `lend` would close a healthy connection.
+  // Throw outside the `lend` callback, because an error inside it would close a healthy connection.
   if (!found) throw new Error(`${pool.member.name} has not applied ${gtidOf(position)} yet`);
   return found;
 }

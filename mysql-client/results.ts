@@ -12,7 +12,10 @@ export interface Results {
   readonly sets: readonly (readonly Row[])[];
   /** The number of rows changed by the last statement that has no result set. */
   readonly affectedRows: number;
-  /** `uuid:n` of the transaction that the packet committed; absent when it committed none. */
+  /**
+   * The GTID (`uuid:n`) of the transaction that the query committed. Absent if the query committed
+   * nothing.
+   */
   readonly gtid?: string;
 }
 

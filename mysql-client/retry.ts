@@ -29,11 +29,14 @@ const PAUSE_MS = [25, 50] as const;
 
 /** Callbacks for write metrics. */
 export interface WriteEvents {
-  /** An attempt failed and will be retried. */
+  /** Called when an attempt has failed and will be retried. */
   readonly retried?: (reason: Failure) => void;
-  /** A write waited for a primary or was retried. Receives its total duration in seconds. */
+  /**
+   * Called with the total duration, in seconds, of a write that waited for a primary or was
+   * retried.
+   */
   readonly held?: (seconds: number) => void;
-  /** A transaction was sent. Receives the number of writes in it. */
+  /** Called for each transaction that is sent, with the number of writes in the transaction. */
   readonly sent?: (writes: number) => void;
 }
 
@@ -66,9 +69,9 @@ export class Writer {
   }
 
   /**
-   * Tries until an attempt succeeds, waiting while there is no primary.
-   * @throws the cause of a {@link Final} error, or the signal's reason. {@link Unconfirmed} gets the
-   *   last failure as its cause
+   * Runs `work` until an attempt succeeds, waiting while there is no primary.
+   * @throws the cause of a {@link Final} error, or the signal's abort reason. If the write times
+   * out with {@link Unconfirmed}, that error's `cause` is the last attempt's failure
    */
   async untilDone<T>(work: (attempt: Attempt) => Promise<T>, signal: AbortSignal): Promise<T> {
     const { topology, events } = this.options;
@@ -77,7 +80,8 @@ export class Writer {
     let failure: unknown;
     try {
       for (let attempts = 0; ; attempts += 1) {
-        // The first failure usually means a dead primary, so try its successor without delay.
+        // Retry the first failure without delay: it usually means that the primary died, and a new
+        // primary may already exist.
         if (attempts > 1) await systemClock.sleep(between(PAUSE_MS), signal);
         const attempt = { primary: await topology.waitForPrimary(signal), signal };
         const done = await work(attempt).then(
@@ -100,7 +104,7 @@ export class Writer {
 
   /**
    * Records a retryable failure.
-   * @throws if the error is final or the caller has aborted
+   * @throws if the error must not be retried, or the caller has aborted
    */
   #checkRetry(error: unknown, { primary, signal }: Attempt): void {
     if (error instanceof Final) throw error.cause;
@@ -109,8 +113,9 @@ export class Writer {
   }
 
   /**
-   * Runs `work` on a connection to the primary, and aborts it when a newer primary is found.
-   * Primary discovery continues while a statement hangs, instead of waiting for its timeout.
+   * Runs `work` on a connection to the primary, and aborts the work when a newer primary is found.
+   * The search for a newer primary continues while a statement hangs, so the client need not wait
+   * for the statement's timeout.
    * @param deadlineMs timeout for the whole call
    */
   async onPrimary<T>(
@@ -135,9 +140,11 @@ export class Writer {
   }
 
   /**
-   * Sends one packet that ends with {@link commitOnce}, and closes the connection if it does not
-   * commit. If the caller merely aborts, the connection stays open: closing it cannot recall the
-   * packet, and on a busy server the new login would make the retry time out too.
+   * Sends a write as one packet of SQL that ends with {@link commitOnce}. Closes the connection if
+   * the write fails.
+   * If the caller aborts, the connection stays open, since closing it would not cancel SQL that was
+   * already sent. Closing would also force the caller's retry to log in again, which on a busy
+   * server would make the retry time out.
    */
   async commit(
     { primary, signal }: Attempt,
@@ -169,15 +176,17 @@ export class Writer {
   }
 
   /**
-   * Confirms an error as the final outcome of a write. If an earlier attempt committed, this
-   * returns that attempt's result instead, because its row may be the cause of the error. The error
-   * may also depend on rows that no replica has, so it is reported only after a commit on the same
-   * primary was acknowledged.
-   * @throws Final
+   * Rules out two misleading causes before a write's error is reported to the caller.
+   * - An earlier attempt of the same write committed, causing a duplicate key, for example. This
+   * method then returns the earlier attempt's result.
+   * - The error was caused by unreplicated rows, which a failover could lose. So this method waits
+   * until a replica has acknowledged a later commit on the same primary.
+   * @throws Final with the error as its cause, if no earlier attempt committed
    */
   async confirmRefusal<T>(error: unknown, attempt: Attempt, claim: Claim): Promise<Written<T>> {
-    // If an earlier attempt committed, this finds its result. Otherwise it inserts a row with a
-    // random key, only to produce a commit that a replica must acknowledge.
+    // If an earlier attempt committed, the SQL below returns that attempt's result. Otherwise the
+    // SQL commits a dummy idempotency key. A replica's acknowledgment of that commit proves that
+    // the rows that caused the error are replicated too.
     const first = `SELECT key_hash FROM idempotency_key
       WHERE key_hash IN (${keysOf(claim).map(hexLiteral).join(', ')})
       ORDER BY key_hash = ${hexLiteral(claim.key)} DESC LIMIT 1`;
@@ -214,7 +223,7 @@ export interface Write {
   readonly claim: Claim;
 }
 
-/** Wraps a write in a transaction that claims its idempotency key and commits. */
+/** Wraps a write in a transaction that also stores the write's idempotency key, and commits. */
 export const toPacket = (
   { sql, values, result, claim }: Write,
   primary: Pick<Primary, 'epochTable'>,

@@ -51,12 +51,12 @@ test('never accepts a primary whose epoch is below the highest epoch seen', () =
   assert.deepEqual([later.primary, later.epoch], [undefined, 4]);
 });
 
-test('a replica that shows a higher epoch deposes the old primary', () => {
+test('a member no longer counts as the primary once a replica reports a higher epoch', () => {
   const seen = rolesOf([primary('a', 3), silent('b'), replica('c', 'b', 4)], 3);
   assert.deepEqual([seen.primary, seen.epoch], [undefined, 4]);
 });
 
-test('the client rules out a newer primary for one second after a quorum, including the primary, responded', () => {
+test('the client trusts that the primary is unchanged only while both the primary and a replica have responded within the last second', () => {
   const until = (...members: readonly KnownMember[]): number => rolesOf(members, 0).currentUntil;
   const late = { answeredAt: 1500 };
   assert.equal(until(primary('a', 3, late), replica('b', 'a', 3), silent('c')), 2000);
@@ -82,7 +82,7 @@ test('a replica serves reads only while its replication from the primary is heal
     assert.deepEqual(readable(change), [], why);
 });
 
-test('without a primary, all members with the latest epoch row serve reads', () => {
+test('while there is no primary, reads can go to any member that has recorded the latest promotion', () => {
   const { channel: _none, ...fenced } = replica('b', 'a', 3).last as Status;
   const back = replica('a', 'a', 3, { channel: { sourceUuid: 'uuid-x', works: true } });
   const behind = replica('c', 'a', 2);

@@ -21,8 +21,9 @@ export interface Roles {
   readonly epoch: number;
   readonly primary?: string;
   /**
-   * The time until which no newer primary can exist, because a quorum responded recently. In
-   * milliseconds, on the clock of {@link Status.answeredAt}.
+   * Until this time, the client can be sure that no newer primary exists. The time is derived from
+   * the latest poll responses of the primary and of a quorum. It is in milliseconds, on the same
+   * clock as {@link Status.answeredAt}.
    */
   readonly currentUntil: number;
   /** Members that follow the primary. */
@@ -58,15 +59,16 @@ export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
 }
 
 /**
- * The number of members that always includes at least one that has the last acknowledged commit,
- * and therefore the epoch row of any new primary. A commit needs ⌊(N−1)/2⌋ replicas in addition to
- * the primary.
+ * How many members must respond so that at least one of them has the last acknowledged commit. Each
+ * promotion is recorded by such a commit, so these responses also reveal any new primary. With N
+ * members, an acknowledged commit is on the primary and on ⌊(N−1)/2⌋ replicas.
  */
 const quorum = (members: number): number => members - Math.floor((members - 1) / 2);
 
 /**
- * Whether a member is writable and the latest epoch row (the record of the last promotion) names
- * it. Having the row is not enough, since replicas have it too.
+ * Whether a member is writable, and the latest epoch row (the record of the last promotion) names
+ * that member as the primary. Replicas have the same row, so the server UUID in the row must be
+ * compared too.
  */
 const isPrimary = ({ writable, epoch, serverUuid }: Status, highest: number): boolean =>
   writable && epoch.number === highest && epoch.serverUuid === serverUuid;
@@ -77,10 +79,10 @@ function follows({ channel, epoch, writable }: Status, primary: Status, highest:
 }
 
 /**
- * Whether a read-only member has the epoch row of the last known primary, regardless of the state
- * of its replication channel. Members stay offline until the operator has compared their data, so
- * any member that responds is safe to read. This includes the primary itself, while it is the last
- * member with data and accepts no writes.
+ * Whether a member is read-only and has the record of the latest known promotion (the epoch row).
+ * Such a member is safe to read even if its replication is broken: it responds to clients only
+ * after the operator has checked its data and turned off offline_mode. This also matches a primary
+ * that was made read-only for being the only member with data.
  */
 const hasLastEpoch = ({ writable, epoch }: Status, highest: number): boolean =>
   !writable && epoch.number === highest;

@@ -11,7 +11,7 @@ test('sizes pools so that the read, write and polling connections of all clients
   );
 });
 
-test('a resized semaphore admits waiters only below its new size', async () => {
+test('a resized semaphore admits a waiter only while it has fewer holders than its new size', async () => {
   const semaphore = new Semaphore(3);
   let entered = 0;
   for (let count = 0; count < 7; count += 1) void semaphore.acquire().then(() => (entered += 1));

@@ -14,23 +14,28 @@ const RESERVED_FRACTION = 0.2;
 const MIN_POOL_SIZE = 2;
 
 /**
- * Counts the clients that use this account. Each has exactly one session without a default schema
- * on each member: its polling connection. An account needs no privilege to see its own sessions.
+ * Counts the client processes that use the current MySQL account, by counting sessions without a
+ * default schema. Each client has exactly one such session per member: its polling connection. An
+ * account needs no privilege to see its own sessions.
  */
 const CLIENTS = `
 SELECT @@max_connections AS maxConnections, COUNT(*) AS clients
 FROM performance_schema.processlist
 WHERE USER = SUBSTRING_INDEX(USER(), '@', 1) AND DB IS NULL`;
 
-/** The size of each read pool and write pool that keeps all clients within a member's limit. */
+/**
+ * Returns the size for each client's read pool and write pool, so that all clients together stay
+ * within a member's `max_connections`.
+ */
 export function poolShare(maxConnections: number, clients: number): number {
   const each = (maxConnections * (1 - RESERVED_FRACTION)) / Math.max(1, clients);
   return Math.max(MIN_POOL_SIZE, Math.floor((each - 1) / 2));
 }
 
 /**
- * After a failover or a restart, clients return to a member one by one. So a lower count applies
- * only when no member has reported the higher one for this long, in milliseconds.
+ * How long to keep sizing pools for the previous number of client processes after the members
+ * report a lower number, in milliseconds. After a failover or a restart, clients reconnect one by
+ * one, so the reported number is briefly too low.
  */
 const HOLD_MS = 10_000;
 

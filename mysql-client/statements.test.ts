@@ -13,7 +13,7 @@ test('detects a forbidden statement inside or after any kind of comment', () => 
     assert.throws(() => checkStatements(sql, 'write'), /cannot run "COMMIT"/, sql);
 });
 
-test('accepts the harmless variants of forbidden statements', () => {
+test('accepts harmless statements that resemble forbidden ones, such as a rollback to a savepoint', () => {
   for (const sql of [
     'rollback work to s',
     'CREATE /* a */ TEMPORARY TABLE t (a INT)',

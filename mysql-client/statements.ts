@@ -3,12 +3,16 @@ import { DEFAULT_DIALECT, Tokenizer } from '../common/sql/tokenizer.ts';
 import { InvalidInput } from './errors.ts';
 
 /*
- * Refuses statements that would break the client's guarantees. This is not a parser: it checks how
- * each statement begins, and leaves syntax errors to MySQL. If a read hides a write in a routine or
- * after WITH, MySQL refuses it, because read sessions are read-only.
+ * Rejects statements that would break this client library's guarantees, such as a write passed to
+ * `read()`. The check looks only at how each statement begins, and leaves syntax errors to MySQL.
+ * It can therefore miss a write inside a routine or after WITH. MySQL still rejects such a write in
+ * `read()`, whose sessions are read-only.
  */
 
-/** The tokens of a statement in upper case: all those of a SET, otherwise the first few. */
+/**
+ * A statement's tokens in upper case. Holds all tokens of a SET statement, but only the first few
+ * of other statements.
+ */
 type Words = readonly string[];
 
 const HEAD_WORDS = 3;
@@ -152,15 +156,18 @@ const IN_WRITES: readonly Rule[] = [
 ];
 
 /**
- * The server's version is unknown here, so several are checked. Version 999999 executes every
- * versioned comment.
+ * Statements are checked for several MySQL versions, because the server's version determines which
+ * versioned comments run, and is unknown here. Version 999999 runs every versioned comment.
  */
 const DIALECTS = [999_999, DEFAULT_DIALECT.version, 80_499].map((version) => ({
   ...DEFAULT_DIALECT,
   version,
 }));
 
-/** @throws InvalidInput for a statement that this method must not run */
+/**
+ * Checks that the client method `method` may run every statement in `sql`.
+ * @throws InvalidInput for a statement that is not allowed
+ */
 export function checkStatements(sql: string, method: 'read' | 'write' | 'query'): void {
   const rules = method === 'read' ? IN_READS : IN_WRITES;
   const bytes = Buffer.from(sql);

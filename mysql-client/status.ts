@@ -8,7 +8,7 @@ export interface Status {
   readonly serverUuid: string;
   /** The table that holds the member's epoch row. */
   readonly epochTable: string;
-  /** Neither read-only nor offline. */
+  /** Whether the member has both read_only and offline_mode turned off. */
   readonly writable: boolean;
   /** The member's epoch row: the epoch number and the UUID of that epoch's primary. */
   readonly epoch: { readonly number: number; readonly serverUuid: string };
@@ -52,7 +52,8 @@ const MISSING = new Set([1044, 1049, 1142, 1146]);
 
 /**
  * Polls a member for its {@link Status}. An offline member refuses the connection.
- * @returns undefined when the member has no epoch row, and so cannot be the primary
+ * @returns undefined if the member lacks the row that records the current primary (the epoch row).
+ * Such a member cannot be the primary.
  * @throws the driver's error
  */
 export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status | undefined> {
@@ -69,23 +70,26 @@ export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status
 }
 
 /**
- * SQL for the first untagged interval of the member's own GTIDs. It omits the tags that follow,
- * because parsing thousands of them is slow.
+ * An SQL expression for the first interval of untagged GTIDs with the member's own server UUID.
+ * Tagged GTIDs are left out, because parsing thousands of tags is slow.
  */
 const OWN_GTIDS = `COALESCE(CONCAT(@@server_uuid, REGEXP_SUBSTR(
   LEFT(SUBSTRING_INDEX(@@global.gtid_executed, @@server_uuid, -1), 50), '^:[0-9-]+')), '')`;
 
 /**
- * SQL for the GTID of the member's next local transaction. On a replica, that transaction writes
- * the epoch row during a promotion.
+ * An SQL expression for the GTID of the next transaction that originates on this member. A replica
+ * writes nothing until it is promoted, so this GTID will belong to the transaction that records the
+ * promotion.
  */
 const NEXT_GTID = `SUBSTRING_INDEX(
   GTID_SUBTRACT(CONCAT(@@server_uuid, ':1-${Number.MAX_SAFE_INTEGER}'), ${OWN_GTIDS}), '-', 5)`;
 
 /**
- * Waits on a replica until it has committed an epoch row of its own, or for `waitMs`. This is only
- * a hint to poll again. The row is read after the GTID, so that no promotion falls in between, and
- * in a separate statement, so that the wait holds no metadata lock.
+ * Waits until a replica is promoted, or until `waitMs` has passed. The caller must then poll to
+ * learn which happened. A promotion commits a new epoch (failover counter), so the SQL waits for
+ * the GTID of that commit. The SQL computes the GTID first, and skips the wait if the epoch has
+ * already changed, so no promotion is missed. The wait is a separate statement, so that it holds no
+ * metadata lock on the epoch table.
  * @throws the driver's error
  */
 export async function waitForPromotion(

@@ -31,24 +31,29 @@ export interface Topology {
   isCurrent(): boolean;
   /** Replicas with a recent heartbeat from the primary; empty without a primary. */
   replicas(): readonly MemberPool[];
-  /** Members that followed the last known primary, for reads while there is none. */
+  /**
+   * The members that replicated from the last known primary. They serve reads while there is no
+   * primary.
+   */
   lastResort(): readonly MemberPool[];
   /**
-   * The primary, as soon as there is one.
-   * @throws the signal's reason when it is aborted first
+   * Waits until there is a primary, and returns it.
+   * @throws the signal's reason if the signal is aborted first
    */
   waitForPrimary(signal: AbortSignal): Promise<Primary>;
   /**
-   * Polls all members immediately, and more often for two seconds.
-   * - `slow`: a statement on the primary hangs. It remains the primary until another is found.
-   *   Ignored while its polls are slow too, since more polls would worsen a shortage of CPU.
-   * - `failed`: it refused a statement or closed the connection. It counts as the primary again
-   *   only after a successful poll.
+   * Reports a problem with the primary. All members are then polled immediately, and more often for
+   * two seconds.
+   * - `slow`: a statement hangs. The member remains the primary until another primary is found. The
+   * report is ignored while the primary's polls are slow too, since more polls would worsen a CPU
+   * shortage.
+   * - `failed`: the primary refused a statement or closed the connection. The member counts as the
+   * primary again only after a successful poll.
    */
   suspect(primary: Primary, symptom: 'slow' | 'failed'): void;
   /**
    * Calls the listener after each change of the primary or the replicas.
-   * @returns removes the listener
+   * @returns a function that removes the listener
    */
   onChange(listener: () => void): () => void;
 }
@@ -117,7 +122,7 @@ export class WatchedTopology implements Topology {
     this.#loops = this.#watches.map((watch) => this.#loop(watch));
   }
 
-  /** Ends the loops and closes all connections. */
+  /** Stops polling and closes all connections. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#wakeAll();
@@ -206,7 +211,9 @@ export class WatchedTopology implements Topology {
       if (status === undefined) delete watch.last;
       else watch.last = status;
       this.#conclude();
-      // Start the delay before counting clients, so that a wake-up during the count is not lost.
+      // Start the wait for the next poll before calling #share(), which queries the member. A
+      // request for an immediate poll works by interrupting this wait, and would be lost if it
+      // arrived before the wait had started.
       const backoffMs = watch.problem === '' ? 0 : (now() - polledAt) * PACE.backoff;
       const pause = this.#mayBePromoted(status)
         ? this.#waitForPromotion(watch, status)
@@ -231,8 +238,9 @@ export class WatchedTopology implements Topology {
   }
 
   /**
-   * Whether to recount the clients that share this member's `max_connections`. This is done less
-   * often during a failover, to prioritize polls.
+   * Whether it is time to recount the client processes that share this member's `max_connections`.
+   * Recounts are less frequent during a failover, so that they do not delay the search for the new
+   * primary.
    */
   #isShareDue({ sharedAt }: Watch): boolean {
     const isCalm =
@@ -257,14 +265,15 @@ export class WatchedTopology implements Topology {
       watch.latency.record(now() - polledAt);
       watch.problem = '';
       watch.isRefused = false;
-      // Cap the timestamp, so that a late response does not extend the time for which a newer
-      // primary is ruled out.
+      // `isCurrent` relies on a recent `answeredAt` to rule out a newer primary. A delayed response
+      // carries an old status, so cap `answeredAt` at the poll's deadline.
       return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.response) };
     } catch (error) {
       this.lastError = error;
       const { code } = error as { readonly code?: string };
-      // The only member in offline mode is taken to be the old primary of a switchover. It is
-      // polled less often, because each refused poll costs a TLS handshake.
+      // If this member is in `offline_mode` while all others respond, assume that a switchover has
+      // just demoted it. Poll this member less often, because each refused login still costs a TLS
+      // handshake.
       const isDemoted =
         code === 'ER_SERVER_OFFLINE_MODE' &&
         this.#watches.every((other) => other === watch || other.last !== undefined);
@@ -288,8 +297,9 @@ export class WatchedTopology implements Topology {
   }
 
   #pauseMs(watch: Watch): number {
-    // Poll slowly while members are down. They respond again long before one is promoted, and each
-    // refused connection costs CPU.
+    // Poll slowly while members are down, because each refused connection costs CPU. The next
+    // primary is still found promptly, because a restarted member responds to polls long before the
+    // operator promotes it.
     const isDown =
       now() >= this.#hurryUntil && this.#watches.every(({ last }) => last === undefined);
     if (isDown || watch.isRefused) return PACE.calm;
@@ -342,8 +352,8 @@ export class WatchedTopology implements Topology {
     this.#primary = { epoch, serverUuid, epochTable, pool, writes };
     log.info({ epoch, primary: name }, 'Found the primary');
     if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) {
-      // Poll less often now: only the replicas remain to be found, and the held writes need the
-      // CPU.
+      // The new primary is known, so poll the members less often. Finding the replicas is less
+      // urgent, and the writes that were queued during the failover now need the CPU.
       [this.#hurryUntil, this.#slowUntil] = [0, now() + PACE.suspicion];
       onFailover?.();
     }

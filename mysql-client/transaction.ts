@@ -16,8 +16,9 @@ import { toJson, toParameters } from './values.ts';
 export interface Transaction {
   /**
    * Executes a statement and returns its rows.
-   * @throws InvalidInput; the driver's error. After a statement error such as a duplicate entry,
-   *   the transaction remains open
+   * @throws InvalidInput if the statement or a value is not allowed, or the transaction has ended
+   * @throws the driver's error if the statement fails. After a statement error such as a duplicate
+   * entry, the transaction remains open
    */
   query<R extends object = Row>(sql: string, values?: readonly unknown[]): Promise<readonly R[]>;
 }
@@ -46,8 +47,9 @@ export async function runTransaction<T>(
   const execute = async (session: Session): Promise<Commit> => {
     const statements = new Statements(session, attempt.primary.pool.member);
     const isKnown = await statements.begin(claim);
-    // If the key is already stored, skip the callback. A NULL result makes `commitOnce` return the
-    // stored result, and must not itself be stored.
+    // A stored idempotency key means that this transaction has already committed. In that case,
+    // skip `work` and pass NULL as the result, so that `commitOnce` returns the original result.
+    // Also omit the second key (`claim.alias`), so that the NULL is not stored under that key.
     const result = isKnown ? null : await statements.during(work);
     const { key, request } = claim;
     const sql = commitClaim(attempt.primary, isKnown ? { key, request } : claim, '?');
@@ -76,7 +78,10 @@ class Statements {
     this.#member = member;
   }
 
-  /** @returns whether the idempotency key is already stored */
+  /**
+   * Begins the transaction.
+   * @returns whether the idempotency key is already stored
+   */
   async begin({ key }: Claim): Promise<boolean> {
     const sql = `${BEGIN}; SELECT 1 FROM idempotency_key WHERE key_hash = ?`;
     const { sets } = await this.send(sql, [key]);
@@ -84,8 +89,9 @@ class Statements {
   }
 
   /**
+   * Runs the caller's callback `work` in the open transaction.
    * @returns the result of `work`, as JSON
-   * @throws the error that aborted the transaction, or {@link Thrown}
+   * @throws the error that aborted the transaction, or {@link Thrown} if `work` itself threw
    */
   async during<T>(work: (tx: Transaction) => Promise<T>): Promise<string> {
     let isOpen = true;
@@ -113,7 +119,10 @@ class Statements {
     }
   }
 
-  /** Serializes statements, because the driver would send a queued one even after a deadlock. */
+  /**
+   * Sends statements one at a time. Otherwise, the driver would send a queued statement even after
+   * a deadlock has rolled back the transaction.
+   */
   send(sql: string, values: readonly unknown[]): Promise<Results> {
     const results = this.#queue.then(() => this.#sendNow(sql, values));
     this.#queue = results.catch(() => undefined);

@@ -1,8 +1,9 @@
 import { InvalidInput } from './errors.ts';
 
 /*
- * The driver turns any value into SQL: NaN into a column name, an invalid Date into NULL, an object
- * into '[object Object]'. These functions let through only what MySQL receives unchanged.
+ * Validates query values. The driver silently converts invalid values: NaN to a column name, an
+ * invalid Date to NULL, and an object to '[object Object]'. These functions accept only values that
+ * reach MySQL intact.
  */
 
 /** Returns a value's built-in type name, such as `Object`, `Map` or `Date`. */
@@ -38,9 +39,10 @@ function check(value: unknown, where: string): void {
 }
 
 /**
- * JSON text of a value.
- * @param where names the value in an error
- * @throws InvalidInput for what JSON would lose: BigInt, NaN, Map, Set, functions, cycles
+ * Serializes a value as JSON.
+ * @param where the name of the value in error messages
+ * @throws InvalidInput if the value contains something that JSON cannot represent: a BigInt, NaN, a
+ * Map, a Set, a function or a cycle
  */
 export function toJson(value: unknown, where: string): string {
   function replacer(this: Readonly<Record<string, unknown>>, key: string, part: unknown): unknown {
@@ -61,7 +63,7 @@ export function toJson(value: unknown, where: string): string {
   }
 }
 
-/** Parses a result. Integers beyond 2^53 become strings, as they do in rows. */
+/** Parses a JSON result. Integers beyond 2^53 become strings, as they do in query results. */
 export const fromJson = (text: string): unknown =>
   /\d{16}/.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
 
@@ -93,8 +95,9 @@ function toParameter(value: unknown, where: string): unknown {
   const isRecord =
     value instanceof Map || (tagOf(value) === 'Object' && !isScalar(value as object));
   if (!isRecord) return toCell(value, where);
-  // After SET the driver expands an object into assignments. Elsewhere it converts the object to a
-  // string, so make that conversion return JSON.
+  // For a placeholder that follows the keyword SET, the driver expands an object into assignments.
+  // For any other placeholder, the driver converts the object to a string, so make that conversion
+  // return JSON.
   const columns = value instanceof Map ? (Object.fromEntries(value) as object) : (value as object);
   return { ...toRow(columns), [Symbol.toPrimitive]: () => toJson(value, where) };
 }

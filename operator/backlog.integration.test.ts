@@ -54,13 +54,14 @@ test(
 );
 
 test(
-  'in a failover, the only remaining replica receives its backlog without syncing each transaction to disk',
+  'during a failover, the only remaining replica fetches its missing transactions without syncing each one to disk',
   TRACED,
   async () => {
     const { primary, first, second } = await roles();
     await leaveBehind(primary, second, 1000);
     await takeDown(cluster, primary);
-    // Delay each sync. On a fast disk, the backlog can arrive before the operator has measured it.
+    // Delay each sync. Otherwise, on a fast disk, the replica could receive the whole backlog
+    // before the operator notices that there is one.
     const detach = await traceSyncs(second, 'relay', 10);
     replaceOperator();
     const load = startLoad(cluster);
@@ -105,14 +106,14 @@ test(
 );
 
 test(
-  'a promotion does not time out while its only replica receives transactions slowly but steadily',
+  "a promotion does not time out while the new primary's only replica is catching up slowly but steadily",
   TRACED,
   async () => {
     const { primary, first, second } = await roles();
     await leaveBehind(primary, second, 20);
     await takeDown(cluster, primary);
-    // Two 200 ms syncs for each of 20 transactions take 8 s, which exceeds the epoch row's
-    // no-progress timeout of 5 s.
+    // Slow the replica down, so that catching up takes 8 s: 20 transactions, with two 200 ms syncs
+    // each. That exceeds the 5 s that the new primary's first commit may wait without progress.
     const detach = await traceSyncs(second, 'relay', 200);
     replaceOperator();
     assert.equal(await anotherPrimary(operator, primary.name), first.name);

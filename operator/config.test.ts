@@ -10,7 +10,7 @@ const GOOD = {
   INITIALISED_MARK: '/tmp/mark',
 };
 
-test('uses defaults for optional settings', () => {
+test("the operator's configuration uses defaults for omitted optional settings", () => {
   const { name, host, logLevel } = operatorConfig(GOOD);
   assert.deepEqual([name, host, logLevel], ['operator', '127.0.0.1', 'info']);
 });
@@ -33,7 +33,7 @@ test('reports all invalid settings in one error, without revealing secrets', () 
   );
 });
 
-test('on Kubernetes, the passwords are optional and the pod name is required', () => {
+test("on Kubernetes, the operator's configuration requires the pod name but not the passwords", () => {
   const config = operatorConfig({
     OPERATOR_PORT: '8080',
     MYSQL_MEMBERS: 'mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062',

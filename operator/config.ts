@@ -73,8 +73,8 @@ const LOCAL = {
 const MAKERS = ['operator', 'others'] as const;
 
 /**
- * The passwords are read from the Secret. The environment variables are a fallback for when the API
- * server is unavailable.
+ * The operator's settings on Kubernetes. The password variables are optional: the operator reads
+ * the passwords from the Secret, and uses the variables only when the API server is unavailable.
  */
 const KUBERNETES = {
   ...COMMON,

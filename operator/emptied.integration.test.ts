@@ -28,8 +28,9 @@ import {
 const LIMIT = { timeout: 150_000 };
 
 /**
- * Waits until the operator sees a primary. Copying a data directory blocks this process, including
- * the operator, which must then poll again.
+ * Waits until the operator sees a primary. The operator shares the test's process, and stalls
+ * whenever the test copies a data directory. After a stall, the operator must poll the members
+ * again to find the primary.
  */
 const primary = async (): Promise<TestMember> => {
   await waitFor('a primary', () => primaryOf(operator) !== undefined, STRICT);
@@ -107,7 +108,7 @@ test('a wiped primary is replaced, and rejoins as a replica', LIMIT, async () =>
 });
 
 slowTest(
-  'after an outage of all members, a wiped one is cloned instead of replaying thousands of transactions',
+  'after an outage of all members, a member that lost its data is cloned instead of replicating thousands of transactions',
   LIMIT,
   async () => {
     const victim = await primary();
@@ -120,8 +121,9 @@ slowTest(
     await sameEverywhere(cluster.members);
     await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
     rmSync(victim.directory.data, { recursive: true });
-    // Start the others first. Without a healthy replica to acknowledge commits, the wiped member
-    // would replay the binary logs instead of being cloned.
+    // Start the two members with data first. The operator chooses to clone the wiped member only if
+    // another replica can acknowledge commits meanwhile. Otherwise, the wiped member would catch up
+    // from the binary logs.
     const others = cluster.members.filter((member) => member !== victim);
     bringBack(...others);
     await anotherPrimary(operator, victim.name);
@@ -137,7 +139,7 @@ slowTest(
 );
 
 test(
-  'a replica that lacks purged transactions is re-seeded, and again after kill -9 during the clone',
+  'a replica is re-seeded if the binary logs that it needs are purged, and a re-seed interrupted by kill -9 is repeated',
   LIMIT,
   async () => {
     const source = await primary();
@@ -177,7 +179,7 @@ test(
 );
 
 test(
-  'after an outage of all members, two replicas resume writes without the last primary',
+  'after an outage of all members, the two replicas restart and one is promoted while the old primary is still down',
   LIMIT,
   async () => {
     const load = await runningLoad();

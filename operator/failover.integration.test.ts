@@ -48,7 +48,7 @@ const LEAVING = { leaving: true, outdated: true };
 const OUTDATED = { leaving: false, outdated: true };
 
 test(
-  'a primary that is about to be stopped switches over to an already updated member',
+  'when a rollout is about to stop the primary, the operator switches over to the replica that is already updated',
   LIMIT,
   async () => {
     const load = await runningLoad();
@@ -68,7 +68,7 @@ test(
 );
 
 test(
-  'a switchover stays pending until it completes, even if the old primary freezes midway',
+  'the operator reports a switchover as pending until there is a new primary, even if the old primary freezes midway',
   LIMIT,
   async () => {
     assert.equal(await waitUntilHealthy(operator), 'mysql-2');
@@ -158,7 +158,7 @@ test(
 );
 
 test(
-  'a commit whose acknowledgment was lost completes even if no other client writes',
+  'if a replica receives a commit but never acknowledges it, the operator unblocks that commit even though no other client writes',
   LIMIT,
   async () => {
     const source = primary();
@@ -175,8 +175,9 @@ test(
       async () => (await rowsOn(left)).has('received-and-not-acknowledged'),
       STRICT,
     );
-    // Lock the operator's epoch row, as its own unacknowledged commit would, to check that the
-    // repair does not need that row.
+    // Lock the row that stores the epoch, as if the operator's own update of that row were waiting
+    // for an acknowledgment. The operator must still unblock the client's commit, although it
+    // cannot write that row.
     const other = await source.connect('operator');
     await other.query('BEGIN');
     await other.query('SELECT * FROM holdfast_operator.epoch FOR UPDATE');
@@ -210,8 +211,8 @@ test('a failover releases the row locks of a partially received transaction', LI
       allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
     STRICT,
   );
-  // Disable compression, so that the transaction is sent as many events and the kill can interrupt
-  // it midway.
+  // Disable compression, so that the transaction is sent as many binlog events. The primary can
+  // then be killed when only some of those events have arrived.
   await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query('UPDATE holdfast.large SET n = 1').catch(() => undefined);
   while (

@@ -20,7 +20,7 @@ const healthyPrimary = async (): Promise<TestMember> =>
   cluster.member(await waitUntilHealthy(operator, HEALTHY_MS));
 
 test(
-  'root cannot reset binary or relay logs without SET ROLE, and the attempts lose no write',
+  'without SET ROLE, root is denied RESET BINARY LOGS and RESET REPLICA, and no write is lost',
   LIMIT,
   async () => {
     const load = startLoad(cluster, 2);
@@ -63,7 +63,7 @@ test('a GTID reset on an idle primary causes a failover, and loses no write', LI
 });
 
 test(
-  'a GTID reset is detected even if commits follow it, and those commits are saved',
+  'the operator detects a GTID reset on a primary that keeps committing, and saves the binary logs of the commits after the reset',
   LIMIT,
   async () => {
     const old = await healthyPrimary();
@@ -73,8 +73,9 @@ test(
     const load = startLoad(cluster, 12);
     await load.more(100);
 
-    // Freeze a replica so that its acknowledgments arrive after the reset, with binary log positions
-    // that are ahead of all new commits.
+    // Freeze a replica so that its acknowledgments arrive after the GTID reset. The reset restarts
+    // the binary log numbering, so those late acknowledgments carry higher positions than any new
+    // commit, and appear to cover the new commits.
     await slow.freeze();
     await sleep(100);
     const earlier = [...load.acknowledged];

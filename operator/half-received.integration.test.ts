@@ -74,8 +74,9 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
 }
 
 /**
- * Restarts with SIGTERM. In MySQL 9.7.4 an incomplete transaction survives a restart only if the
- * shutdown was clean, and nothing but its GTID was received.
+ * Restarts a member cleanly, with SIGTERM, so that it keeps a partially received transaction. MySQL
+ * 9.7.4 keeps such a transaction only after a clean shutdown, and only if nothing beyond the
+ * transaction's GTID was received.
  */
 async function restart(member: TestMember): Promise<void> {
   await member.kill('SIGTERM');
@@ -121,8 +122,8 @@ async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof r
   await meanwhile(members[1]);
 
   const operator = cluster.operate();
-  // The timeout is below the 60 seconds that STOP REPLICA hangs on an incomplete transaction, so
-  // such a hang fails the test.
+  // STOP REPLICA hangs for 60 seconds on an incomplete transaction. This timeout is shorter, so
+  // that such a hang fails the test.
   await waitUntilHealthy(operator, 55_000);
   assert.match(textsOf(operator), /mysql-1 was re-seeded/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
@@ -134,15 +135,15 @@ test('re-seeds a replica that has an errant row and a partially received transac
 );
 
 test(
-  'a re-seed does not wait for a partially received transaction that the applier has begun',
+  'a replica is re-seeded promptly even if its applier thread is stuck in a partially received transaction',
   LIMIT,
   (t) =>
     reseedsWithPart(t, 'sent', (member) => member.run("START REPLICA SQL_THREAD FOR CHANNEL ''")),
 );
 
 /**
- * An update hangs on the first member. The second takes over, and acknowledges a newer update of
- * the same row. No operator runs afterwards.
+ * Leaves an unacknowledged update on the first member. The second member then becomes the primary,
+ * and acknowledges a newer update of the same row. No operator runs afterward.
  */
 async function deposeWithHungUpdate(t: TestContext, followers: readonly (0 | 2)[]) {
   const { cluster, members } = await start(t);
@@ -181,7 +182,7 @@ async function noteOn(member: TestMember): Promise<string | null> {
 }
 
 test(
-  "a new primary that rolls back a partially received transaction does not pick up an old primary's unacknowledged commit",
+  "rolling back a partially received transaction during a promotion does not let an old primary's unacknowledged update overwrite an acknowledged one",
   LIMIT,
   async (t) => {
     const {

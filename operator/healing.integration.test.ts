@@ -161,7 +161,7 @@ test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () 
 });
 
 test(
-  'an old primary that restarts wins an election that is waiting for blocked replicas',
+  'a restarted old primary is promoted again if table locks keep both replicas from catching up during the failover',
   LIMIT,
   async () => {
     const lagging = replicas();
@@ -180,7 +180,7 @@ test(
 );
 
 test(
-  "an election disconnects readers whose row locks block a replica's applier",
+  "a failover disconnects readers whose row locks block a replica's applier",
   LIMIT,
   async () => {
     const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
@@ -241,7 +241,7 @@ test('re-seeds a member whose data was partly removed by an interrupted clone', 
 });
 
 test(
-  'restarts mysqld when a demotion hangs, even while another member is down',
+  "restarts a member's mysqld if making that member read-only hangs, even while another member is down",
   LIMIT,
   async () => {
     const [victim, away] = replicas();

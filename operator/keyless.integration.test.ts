@@ -31,16 +31,20 @@ async function everywhere(sql: string): Promise<unknown[]> {
 const columnsOf = (table: string): string => `SELECT GROUP_CONCAT(column_name ORDER BY column_name)
   FROM information_schema.columns WHERE table_schema = 'shop' AND table_name = '${table}'`;
 
-test('an insert into a table without a key leaves LAST_INSERT_ID() alone', LIMIT, async () => {
-  await root.query(`CREATE TABLE post (id INT AUTO_INCREMENT PRIMARY KEY, title VARCHAR(20));
+test(
+  'an insert into a table without a primary key does not change LAST_INSERT_ID()',
+  LIMIT,
+  async () => {
+    await root.query(`CREATE TABLE post (id INT AUTO_INCREMENT PRIMARY KEY, title VARCHAR(20));
     CREATE TABLE post_tag (post_id INT NOT NULL, tag VARCHAR(20) NOT NULL,
       FOREIGN KEY (post_id) REFERENCES post (id));
     INSERT INTO post (title) VALUES ('first'), ('second');
     INSERT INTO post (title) VALUES ('third')`);
-  for (const tag of ['a', 'b', 'c'])
-    await root.query('INSERT INTO post_tag VALUES (LAST_INSERT_ID(), ?)', [tag]);
-  assert.deepEqual(await rowsOf('SELECT * FROM post_tag ORDER BY tag'), ['3 a', '3 b', '3 c']);
-});
+    for (const tag of ['a', 'b', 'c'])
+      await root.query('INSERT INTO post_tag VALUES (LAST_INSERT_ID(), ?)', [tag]);
+    assert.deepEqual(await rowsOf('SELECT * FROM post_tag ORDER BY tag'), ['3 a', '3 b', '3 c']);
+  },
+);
 
 test(
   'ALTER TABLE can add, drop and replace primary keys, with the same result on all members',
@@ -59,7 +63,7 @@ test(
 );
 
 test(
-  "a table gets a generated invisible primary key only if the primary's setting asks for one, not a replica's",
+  'sql_generate_invisible_primary_key adds a key when enabled on the primary, but not when enabled only on a replica',
   LIMIT,
   async () => {
     const generate = 'sql_generate_invisible_primary_key = ON';
@@ -80,7 +84,7 @@ test(
 );
 
 test(
-  'the status lists large tables without a primary key, with SQL that adds the same key values on all members',
+  "the operator's status lists large tables without a primary key, and suggests SQL that gives each row the same key on all members",
   LIMIT,
   async () => {
     const odd = "`shop`.`it's ``é```";

@@ -10,7 +10,7 @@ import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';
 import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 
-/** Timeout for the extra poll of the replicas when the primary is silent, ms. */
+/** The timeout for polling the replicas again when the primary does not respond, in ms. */
 const REPOLL_TIMEOUT_MS = 50;
 /** Backoff after a failed primary change, ms. It doubles with each failure, up to the maximum. */
 const FIRST_PAUSE_MS = 250;
@@ -20,8 +20,8 @@ const LONGEST_PAUSE_MS = 5000;
 export type Decided = Decision & { readonly at: string };
 
 /**
- * The control loop: observe, decide, act. `observe/cluster.ts` nudges it as soon as a member has
- * changed, and at least four times a second.
+ * The control loop: observe, decide, act. `observe/cluster.ts` triggers an iteration as soon as a
+ * member's state changes, and at least four times a second.
  */
 export class ControlLoop {
   readonly repairs: Repairs;
@@ -49,7 +49,9 @@ export class ControlLoop {
     this.repairs = new Repairs(context, () => this.nudge());
   }
 
-  /** Something may have changed: runs the loop once more. Never rejects. */
+  /**
+   * Runs the control loop once more. Call this when the cluster may have changed. Never rejects.
+   */
   nudge(): void {
     this.#again = true;
     if (!this.#running) void this.#run();
@@ -67,7 +69,8 @@ export class ControlLoop {
   /** Observes the cluster, decides, and acts if this operator may. */
   async #round(): Promise<void> {
     const { clock, locks, platform } = this.#context;
-    // The active operator decides immediately. A standby first tries to take the locks.
+    // The active operator decides immediately. A standby first tries to take the locks that would
+    // make it the active operator.
     const maintenance = locks.needCare ? locks.maintain() : undefined;
     if (!locks.leads) await maintenance;
     const observation = await this.#lookTwice(this.observe());
@@ -85,14 +88,15 @@ export class ControlLoop {
   }
 
   /**
-   * Polls the replicas again when the primary is silent, because their last status may predate the
-   * silence.
+   * Polls the replicas again if the primary does not respond. The replicas' last status may predate
+   * the primary's failure, and so is too old for a failover decision.
    */
   async #lookTwice(observation: ClusterObservation): Promise<ClusterObservation> {
     const primary = lastPrimary(observation.members);
     if (primary?.contact.kind !== 'silent') return observation;
-    // Skip the extra poll until the primary's timeout has expired. A crash looks like silence until
-    // a connection is refused, and this poll must not delay that failover.
+    // Do not poll the replicas again while the primary's response timeout is still running
+    // (`suspected`). If the primary has crashed, a refused connection is about to reveal the crash,
+    // and waiting for the replicas would delay the failover.
     const isLeaving = observation.leaving.includes(primary.name);
     if (!isLeaving && decide(observation).situation === 'suspected') return observation;
     const others = observation.members
@@ -140,8 +144,9 @@ export class ControlLoop {
       await this.#change('the primary is changing', async (context) => {
         winner = await failover(context, plan);
         tally.writeGap(clock.now() - lastResponse);
-        // Poll the winner again. A slow poll that began before the promotion would make the
-        // promotion look interrupted.
+        // Refresh the new primary's status. The latest result may come from a slow poll that began
+        // before the promotion, and the control loop would then conclude that the promotion was
+        // interrupted.
         if (!responding(watch.known()).some(({ name }) => name === winner))
           await watch.refresh([winner]);
       });
@@ -156,8 +161,8 @@ export class ControlLoop {
   }
 
   /**
-   * Clears a pending switchover request if the new primary satisfies it, whatever caused the
-   * change.
+   * Clears a pending switchover request if the requested member has become the primary, even
+   * through a failover. Any new primary satisfies a request that names no member.
    */
   #fulfilled(from: string | undefined, winner: string): void {
     const { to = winner } = this.#switchover ?? {};
@@ -165,8 +170,9 @@ export class ControlLoop {
   }
 
   /**
-   * Runs a primary change, after canceling all repairs and any earlier change. The loop takes no
-   * other action until it finishes, because its intermediate states look like other failures.
+   * Runs a change of the primary, after canceling all repairs and any earlier change. The loop
+   * takes no other action until the change finishes, because a half-finished change looks like a
+   * new failure.
    */
   async #change(reason: string, change: (context: Context) => Promise<unknown>): Promise<void> {
     this.repairs.abort(reason);
@@ -178,7 +184,8 @@ export class ControlLoop {
       this.#failures = 0;
       this.#notBefore = 0;
       this.#refused = undefined;
-      // Poll only the responding members. Waiting for a frozen one would delay the next change.
+      // Poll only the responding members. Waiting for a frozen member would delay the next failover
+      // or switchover.
       const reachable = responding(this.#context.watch.known()).map(({ name }) => name);
       await this.#context.watch.refresh(reachable);
     } finally {
@@ -205,7 +212,10 @@ export class ControlLoop {
     );
   }
 
-  /** Stores a changed decision for the status, and logs a new refusal as an event. */
+  /**
+   * Stores a changed decision, for display in the operator's status. If the decision is a refusal
+   * to act that has not been logged yet, also writes it to the event log.
+   */
   #record(decision: Decision): void {
     const before = this.#decided;
     const isSame =
@@ -257,12 +267,14 @@ export class ControlLoop {
   /**
    * Plans a forced failover that may lose data.
    * @param id the ID of the plan that an administrator has reviewed
-   * @throws Error when the plan has changed, no failover is being refused, or no member has data
+   * @throws Error if the plan has changed, if the operator has not refused an automatic failover,
+   * or if no member has data
    */
   planLoss(id?: string): LossPlan {
     const { members } = this.observe();
-    // A serving primary makes a forced failover unnecessary, except in the `emptied` situation: it
-    // is then an outdated primary, which lacks writes that were acknowledged later.
+    // Reject a forced failover while a primary is serving, except in the `emptied` situation. In
+    // that situation, the serving member is a former primary, and lacks writes that a later primary
+    // acknowledged.
     const isServed =
       servingPrimary(members) !== undefined && this.#decided?.situation !== 'emptied';
     if (this.#refused === undefined || isServed) {
@@ -288,7 +300,7 @@ export class ControlLoop {
 
   /**
    * Runs the forced failover whose plan an administrator has reviewed.
-   * @throws Error as {@link planLoss} does, or when a step fails
+   * @throws Error if {@link planLoss} rejects the plan, or if a step of the failover fails
    */
   async acceptLoss(id: string): Promise<LossPlan> {
     const { locks, journal } = this.#context;
@@ -308,8 +320,8 @@ export class ControlLoop {
   }
 
   /**
-   * Whether a change of the primary is running or needed: this operator should finish it before it
-   * stops.
+   * Whether a change of the primary is running or needed. The operator should finish such a change
+   * before shutting down.
    */
   get isChangePending(): boolean {
     if (this.#changes > 0) return true;

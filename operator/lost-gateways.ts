@@ -6,8 +6,8 @@ import type { AdminSession } from './mysql/session.ts';
 
 const POLL_MS = 1000;
 /**
- * How long a gateway's revoked lease is remembered, so that its sessions can still be killed if a
- * member is unreachable, or this operator is paused or on standby.
+ * How long the operator keeps trying to kill the MySQL sessions of a failed gateway. The kill can
+ * be delayed while a member is unreachable, or while this operator is paused or on standby.
  */
 const RETAIN_MS = 600_000;
 
@@ -18,9 +18,12 @@ interface Revocation {
 }
 
 /**
- * Kills the sessions that outlast the revocation of a gateway's lease (`gateway/lease.ts`): those on
- * replicas, and those with SYSTEM_USER. MySQL requires that privilege of the killing session itself,
- * not of a procedure's definer, and the gateway's account lacks it.
+ * Kills the leftover MySQL sessions of a failed gateway, after the other gateways have revoked its
+ * lease (`gateway/lease.ts`). Two kinds of session are left over: those on replicas, and those with
+ * the SYSTEM_USER privilege.
+ * Killing a SYSTEM_USER session requires the same privilege, which the gateways' account lacks. A
+ * stored procedure cannot lend the privilege, because MySQL checks the caller instead of the
+ * definer.
  */
 export class LostGateways {
   readonly #context: Context;
@@ -55,8 +58,9 @@ export class LostGateways {
   }
 
   /**
-   * Finds revoked gateway leases on the primary. A replica's data could be stale, because a lost
-   * gateway's session may be blocking its applier.
+   * Finds the gateways whose leases were revoked because they stopped sending heartbeats. Only the
+   * primary is queried. A replica might not have the revocation yet, because a failed gateway's
+   * session can hold a lock that blocks replication.
    */
   async #findRevoked(member: string, session: AdminSession): Promise<void> {
     const now = this.#context.clock.now();

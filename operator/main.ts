@@ -19,8 +19,8 @@ import { localHost } from './local/platform.ts';
 import { startOperator, type Host } from './operator.ts';
 
 /**
- * At shutdown: how long to wait for a primary change to finish, and then for the operator to stop,
- * ms.
+ * At shutdown, how long to wait for a failover or switchover to finish (`FINISH_MS`), and then for
+ * the operator to stop (`STOP_MS`), ms.
  */
 const FINISH_MS = 10_000;
 const STOP_MS = 5000;

@@ -40,7 +40,7 @@ export interface Host {
   readonly passwords: { readonly operator: string; readonly replication: string };
   /** The CA certificate (PEM) for the members' TLS certificates; '' if they have none. */
   readonly ca: string;
-  /** Whether a member that offers no TLS is accepted although there is a CA. Default: false. */
+  /** Whether to accept a member that offers no TLS even though `ca` is set. Default: false. */
   readonly allowPlaintext?: boolean;
   /** Publishes an event on the platform, such as a Kubernetes Event, if possible. Never throws. */
   readonly report: (event: OperatorEvent) => void;
@@ -72,8 +72,8 @@ export interface OperatorOptions {
 }
 
 /**
- * Starts an operator: it polls the members, and acts once it holds the leader election locks on a
- * quorum of them.
+ * Starts an operator, which polls the members. The operator makes changes only once it holds the
+ * leader election locks on a quorum of members.
  */
 export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const { platform, passwords } = host;

@@ -22,7 +22,9 @@ const ports = {
 const logIn = (length: number, port: number) =>
   Promise.all(Array.from({ length }, () => stack.logIn({ ...shop, port })));
 
-/** Asserts that a load causes no failover, and that every write beside it succeeds. */
+/**
+ * Asserts that `load` causes no failover, and that all concurrent writes by other clients succeed.
+ */
 async function tolerates(port: number, load: () => Promise<unknown>): Promise<void> {
   const epoch = await stack.query(`SELECT epoch FROM ${EPOCH_TABLE}`);
   const over = new AbortController();
@@ -37,12 +39,12 @@ async function tolerates(port: number, load: () => Promise<unknown>): Promise<vo
 }
 
 for (const [route, port] of Object.entries(ports)) {
-  test(`500 CPU-heavy queries ${route} cause no failover`, LIMIT, async () => {
+  test(`500 CPU-heavy queries sent ${route} cause no failover`, LIMIT, async () => {
     const sessions = await logIn(500, port);
     await tolerates(port, () => Promise.all(sessions.map((session) => session.query(HEAVY))));
   });
 
-  test(`2,000 logins at once ${route} cause no failover`, LIMIT, () =>
+  test(`2,000 simultaneous logins made ${route} cause no failover`, LIMIT, () =>
     tolerates(port, () => logIn(2000, port)),
   );
 }

@@ -16,21 +16,25 @@ export interface Platform {
    * fast.
    */
   readonly paused: () => boolean;
-  /** Pauses or resumes all operators. @throws Error */
+  /**
+   * Pauses or resumes all operators.
+   * @throws Error if the change cannot be recorded
+   */
   readonly recordPause: (paused: boolean) => Promise<void>;
   /**
-   * Whether this operator may kill another operator's sessions to take their locks. A fresh read
-   * must confirm that it holds the lease. Always false on a single machine, which has no lease.
+   * Whether this operator may kill another operator's sessions to take their leader election locks.
+   * True only if a fresh read of the Kubernetes Lease shows this operator as the holder. Always
+   * false on a single machine, which has no Lease.
    */
   readonly mayTakeLocks: () => Promise<boolean>;
   /**
-   * Whether another operator holds the Kubernetes Lease, and so should get free leader election
-   * locks first.
+   * Whether another operator holds the Kubernetes Lease. If so, this operator waits before taking
+   * free leader election locks in MySQL, so that the Lease holder can take them first.
    */
   readonly yields: () => boolean;
   /**
-   * Whether a member is about to be stopped, or awaits a rollout. Called for every decision, so it
-   * must be fast.
+   * Whether a member is about to be stopped, or has yet to be updated by a rollout. The operator
+   * calls this function before every decision, so the function must be fast.
    */
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
@@ -67,7 +71,7 @@ export interface Clock {
   readonly now: () => number;
   /**
    * Resolves after `ms` milliseconds.
-   * @param signal ends the wait early; the promise then rejects with its reason
+   * @param signal ends the wait early; the promise then rejects with the signal's reason
    */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>;
   /**

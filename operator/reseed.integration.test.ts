@@ -76,8 +76,8 @@ test(
     const copied = backup
       .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
       .catch(() => undefined);
-    // Cut the backup's network link once its clone has started, to keep the donor busy. Even at the
-    // lowest bandwidth, that clone could otherwise finish before the re-seed begins.
+    // Stall the backup's clone by cutting its network link, so that the donor stays busy. Otherwise
+    // the clone could finish before the re-seed begins, even at the lowest bandwidth.
     const progress = await primary.connect('operator');
     await waitFor(
       'the first data of the clone',
@@ -98,7 +98,7 @@ test(
 );
 
 test(
-  'a member keeps its data and stays in the quorum while CLONE would fail with every donor',
+  "the operator postpones a re-seed whose CLONE would fail with every donor, and leaves the member's data intact meanwhile",
   LIMIT,
   async () => {
     const events = watchEvents();

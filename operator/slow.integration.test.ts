@@ -14,7 +14,10 @@ const TRACED = { ...LIMIT, skip: NEEDS_STRACE };
 
 await primary().run('CREATE TABLE holdfast.slow (id INT AUTO_INCREMENT PRIMARY KEY, data BLOB)');
 
-/** Waits for a healthy cluster. `events` returns what the operator has reported since. */
+/**
+ * Waits for a healthy cluster. The returned `events` function gives what the operator has reported
+ * since then.
+ */
 async function begin() {
   const primary = cluster.member(await waitUntilHealthy(operator, 90_000));
   await sameEverywhere(cluster.members);
@@ -26,21 +29,25 @@ async function begin() {
   };
 }
 
-test('a large commit that takes 4 s to sync causes no failover', TRACED, async (t) => {
-  const { primary, connection, events } = await begin();
-  await connection.query('SET SESSION cte_max_recursion_depth = 50000');
-  await connection.beginTransaction();
-  await connection.query(`INSERT INTO slow (data)
+test(
+  'a large commit causes no failover when the primary needs 4 s to sync its binary log',
+  TRACED,
+  async (t) => {
+    const { primary, connection, events } = await begin();
+    await connection.query('SET SESSION cte_max_recursion_depth = 50000');
+    await connection.beginTransaction();
+    await connection.query(`INSERT INTO slow (data)
     WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)
     SELECT RANDOM_BYTES(1000) FROM n`);
-  const detach = await traceSyncs(primary, 'binlog', 4000);
-  t.after(detach);
-  await connection.commit();
-  await detach();
-  assert.doesNotMatch(events(), /A new primary is needed/);
-  await connection.query('TRUNCATE slow');
-  await sameEverywhere(cluster.members, 90_000);
-});
+    const detach = await traceSyncs(primary, 'binlog', 4000);
+    t.after(detach);
+    await connection.commit();
+    await detach();
+    assert.doesNotMatch(events(), /A new primary is needed/);
+    await connection.query('TRUNCATE slow');
+    await sameEverywhere(cluster.members, 90_000);
+  },
+);
 
 test('replicas that are slow to sync a transaction cause no failover', TRACED, async (t) => {
   const { replicas, connection, events } = await begin();
@@ -51,7 +58,7 @@ test('replicas that are slow to sync a transaction cause no failover', TRACED, a
 });
 
 test(
-  'the operator counts a prepared statement that waits for its acknowledgment as a waiting commit',
+  "the operator's count of commits that await a replica's acknowledgment includes writes sent as prepared statements",
   TRACED,
   async (t) => {
     const { primary, replicas, connection } = await begin();
@@ -87,8 +94,9 @@ test(
     await connection.query(locking);
     for (let count = 0; count < 40; count += 1)
       (await clientOf(primary)).query(locking).catch(() => undefined);
-    // Make the primary look overloaded with clients that do not read their results. Unlike sessions
-    // that wait for a row lock, these count as running.
+    // Make the primary look overloaded by adding clients that never read their query results. The
+    // operator measures load by running sessions. These clients count as running, unlike the
+    // sessions above, which wait for a row lock.
     for (let count = 0; count < 40; count += 1) {
       const reader = await clientOf(primary);
       t.after(() => reader.destroy());
@@ -99,8 +107,9 @@ test(
     }
     const running = () => observed(primary).load?.running ?? 0;
     await waitFor('the readers to count', () => running() >= 40 && running() < 60, STRICT);
-    // 15 s is less than the timeout for a busy primary, so only detecting the hung disk can cause the
-    // failover.
+    // Stall the disk for 15 s. The operator waits longer than 15 s before it replaces a primary
+    // that is merely overloaded. A failover within that time therefore proves that the operator
+    // detected the stalled disk.
     t.after(await traceSyncs(primary, 'binlog', 15_000));
     await Promise.race([
       connection.commit().catch(() => undefined),
@@ -110,20 +119,24 @@ test(
   },
 );
 
-test('a failover waits for an applier that needs 13 s, and reports no error', LIMIT, async () => {
-  const { primary, connection, events } = await begin();
-  const id = await value<number>(connection, 'SELECT @@server_id');
-  await connection.query("SET SESSION binlog_format = 'STATEMENT'");
-  await connection.query(
-    `INSERT INTO slow VALUES (900000, SLEEP(IF(@@global.server_id = ${id}, 0, 13)))`,
-  );
-  await takeDown(cluster, primary);
-  const next = cluster.member(await anotherPrimary(operator, primary.name));
-  assert.doesNotMatch(events(), /Changing the primary failed|cannot apply/);
-  const count = 'SELECT COUNT(*) FROM holdfast.slow WHERE id = 900000';
-  assert.equal(await value(await next.connect('operator'), count), 1);
-  cluster.down.clear();
-});
+test(
+  'a failover waits, without reporting an error, while the replicas need 13 s to apply a transaction',
+  LIMIT,
+  async () => {
+    const { primary, connection, events } = await begin();
+    const id = await value<number>(connection, 'SELECT @@server_id');
+    await connection.query("SET SESSION binlog_format = 'STATEMENT'");
+    await connection.query(
+      `INSERT INTO slow VALUES (900000, SLEEP(IF(@@global.server_id = ${id}, 0, 13)))`,
+    );
+    await takeDown(cluster, primary);
+    const next = cluster.member(await anotherPrimary(operator, primary.name));
+    assert.doesNotMatch(events(), /Changing the primary failed|cannot apply/);
+    const count = 'SELECT COUNT(*) FROM holdfast.slow WHERE id = 900000';
+    assert.equal(await value(await next.connect('operator'), count), 1);
+    cluster.down.clear();
+  },
+);
 
 test('an idle root session does not block a switchover', LIMIT, async () => {
   const { primary } = await begin();
@@ -135,7 +148,7 @@ test('an idle root session does not block a switchover', LIMIT, async () => {
 });
 
 test(
-  'no write by root succeeds on a replaced primary, however often root reconnects',
+  'after a failover, root cannot complete a write on the old primary, however often root reconnects',
   LIMIT,
   async () => {
     const { primary } = await begin();

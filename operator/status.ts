@@ -56,8 +56,8 @@ export function statusOf(
 }
 
 /**
- * The control loop's last decision for the status, extended with any blocked writes or replication
- * lag.
+ * Returns the control loop's last decision for the operator's status. Adds any findings about
+ * blocked writes or replication lag.
  */
 function shown(decided: Decided, findings: Findings): Summary & { readonly at: string } {
   const { seconds, ...summary } = summarize(decided, findings);
@@ -125,8 +125,8 @@ function evidenceOf(
   const { name, contact, status, stalledMs, errantMs } = member;
   const evidence = [describeContact(contact)];
   const error = (text: string): string => (text === '' ? '' : `: ${text}`);
-  // Omit the receiver's state for a primary: it is off, and its last error is from before the
-  // promotion.
+  // Omit the receiver's state for a primary, whose receiver is off. Any receiver error dates from
+  // before the promotion.
   if (status?.source === false && status.receiver.host !== '' && name !== primary?.name) {
     evidence.push(`receiver ${status.receiver.state}${error(status.receiver.error)}`);
   }

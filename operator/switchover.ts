@@ -8,8 +8,9 @@ import type { ControlLoop } from './loop.ts';
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 10;
 /**
- * A switchover is retried because one late response can let the wrong member win. Each attempt
- * pauses writes, so there are few.
+ * The maximum number of switchover attempts. A retry is needed if the requested member responds
+ * late, and another member is promoted instead. The number is low because each attempt pauses
+ * writes.
  */
 const ATTEMPTS = 2;
 
@@ -17,8 +18,9 @@ const primaryOf = (loop: ControlLoop): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
 /**
- * Requests a switchover to a member, or to any, and waits until the new primary accepts writes.
- * @param check may refuse each attempt, by throwing
+ * Requests a switchover to the member `to`, or to any member if `to` is undefined. Waits until the
+ * new primary accepts writes.
+ * @param check called before each attempt, and may throw to refuse the switchover
  */
 export async function switchover(
   context: Context,
@@ -50,8 +52,9 @@ export async function switchover(
 }
 
 /**
- * Requests one switchover, and waits for a serving primary. None may be visible yet when the loop
- * has handled the request: a poll can be late, or a failed change may still have to be completed.
+ * Requests one switchover, and waits until a primary accepts writes. Waiting only until the control
+ * loop has handled the request is not enough: the members' polled status may be stale, or the
+ * operator may still have to finish a switchover that failed midway.
  * @returns the member that accepts writes afterward
  */
 async function changePrimary(
@@ -66,8 +69,8 @@ async function changePrimary(
       const primary = primaryOf(loop);
       const isHandled = !loop.isSwitchoverPending || (primary === to && !loop.isChangePending);
       if (primary === undefined || !isHandled) continue;
-      // Confirm with a new poll. After a failed change, the primary's last status may predate the
-      // drain.
+      // Poll again to confirm that the primary accepts writes. After a failed switchover, its
+      // cached status may date from before its clients were disconnected.
       await watch.refresh([primary]);
       if (primaryOf(loop) === primary) return primary;
     }
@@ -82,8 +85,8 @@ async function changePrimary(
 }
 
 /**
- * Refuses a switchover that cannot run now. It is not queued, because it could then run when the
- * administrator no longer expects it.
+ * Refuses a switchover that cannot run now. The request is not queued, because a delayed switchover
+ * could surprise the administrator.
  * @throws RequestError
  */
 function checkSwitchover(
@@ -121,8 +124,8 @@ function checkSwitchover(
 }
 
 /**
- * Refuses a switchover to an older MySQL release series, or to a newer one that no other member
- * runs yet.
+ * Refuses a switchover to a member that runs an older MySQL release series than the primary, or
+ * that is the only member on a newer series.
  * @throws RequestError
  */
 function checkSeries(loop: ControlLoop, to: string | undefined): void {

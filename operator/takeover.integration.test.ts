@@ -27,37 +27,41 @@ const settled = async (operator: OperatorProcess): Promise<string> => {
   return (await operator.status())?.primary ?? '';
 };
 
-test('an operator dies during a failover, and the next one finishes it', LIMIT, async () => {
-  const load = startLoad(cluster, 2);
-  for (const statements of [1, 4, 7, 9, 12, 15]) {
-    const mortal = cluster.operate(`dies after ${statements}`);
-    const old = await waitUntilHealthy(mortal, 60_000);
-    let left = statements;
-    const controls = mortal.context.controls as Map<string, MemberControl>;
-    for (const [name, control] of controls) {
-      controls.set(
-        name,
-        control.guardedBy(() => {
-          left -= 1;
-          if (left < 0) throw new Error('the operator is dead');
-        }),
-      );
+test(
+  'when an operator dies during a failover, the next operator finishes the failover',
+  LIMIT,
+  async () => {
+    const load = startLoad(cluster, 2);
+    for (const statements of [1, 4, 7, 9, 12, 15]) {
+      const mortal = cluster.operate(`dies after ${statements}`);
+      const old = await waitUntilHealthy(mortal, 60_000);
+      let left = statements;
+      const controls = mortal.context.controls as Map<string, MemberControl>;
+      for (const [name, control] of controls) {
+        controls.set(
+          name,
+          control.guardedBy(() => {
+            left -= 1;
+            if (left < 0) throw new Error('the operator is dead');
+          }),
+        );
+      }
+      await cluster.member(old).kill('SIGKILL');
+      await waitFor('it to die', () => left < 0, {
+        ...STRICT,
+        why: () => JSON.stringify(mortal.loop.decided),
+      });
+      await mortal.stop();
+      const heir = cluster.operate('heir');
+      await load.more(10, { timeoutMs: 30_000, why: () => `${statements}: ${textsOf(heir)}` });
+      await heir.stop();
     }
-    await cluster.member(old).kill('SIGKILL');
-    await waitFor('it to die', () => left < 0, {
-      ...STRICT,
-      why: () => JSON.stringify(mortal.loop.decided),
-    });
-    await mortal.stop();
-    const heir = cluster.operate('heir');
-    await load.more(10, { timeoutMs: 30_000, why: () => `${statements}: ${textsOf(heir)}` });
-    await heir.stop();
-  }
-  await nothingLost(load);
-});
+    await nothingLost(load);
+  },
+);
 
 test(
-  'only one of two operators is active, and the standby takes over when it is killed',
+  'only one of two operators is active, and the standby takes over when the active operator is killed',
   LIMIT,
   async () => {
     const load = startLoad(cluster, 2);

@@ -26,8 +26,8 @@ import {
 
 const LIMIT = { timeout: 300_000 };
 /**
- * Timeout for the cluster to become healthy. It is long because, under load, a partially received
- * transaction can delay each of two re-seeds by over a minute.
+ * Timeout for the cluster to become healthy. A test may re-seed two replicas. Under load, each
+ * re-seed can be delayed by over a minute if the replica has received only part of a transaction.
  */
 const HEALTHY_MS = 180_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
@@ -139,8 +139,8 @@ test(
     await victim.kill('SIGKILL');
     replaceOperator();
     await reported(new RegExp(`${victim.name} may have data .* set sql_log_bin`));
-    // Stop the replica's applier with a duplicate key. Without the unlogged rows, that would lead to
-    // a re-seed.
+    // Break the replica's applier with a duplicate key. The operator would normally re-seed the
+    // replica, but must refuse because the replica has rows that are in no binary log.
     await asRoot(primary(), 'INSERT INTO shop.item VALUES (3)');
     await refusedToWipe(victim);
     assert.deepEqual(await valueOnEach([victim], countOf(4)), [1]);
@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  'an errant transaction whose binary log was purged blocks the re-seed, and is not reported as saved',
+  'the operator neither re-seeds a replica nor claims to have saved its errant transaction, if that transaction was purged from the binary log',
   LIMIT,
   async () => {
     const victim = replica();
@@ -199,7 +199,7 @@ test(
 );
 
 test(
-  'a re-seed copies tables with backticks in their names, and a switchover is refused while it is pending',
+  'a re-seed copies tables with backticks in their names, and a switchover to a member that awaits a re-seed is refused',
   LIMIT,
   async () => {
     await asRoot(
@@ -265,8 +265,8 @@ slowTest(
     ROW_FORMAT = FIXED; INSERT INTO shop.legacy VALUES (1), (2), (3)`,
     );
     await reported(/`shop`.`legacy` \(MyISAM, rows on/);
-    // Wait until the primary itself is marked for its MyISAM rows. Each member is inspected on its
-    // own schedule, so a replica may be reported first.
+    // Wait until the operator has marked the primary itself as having MyISAM rows. Each member is
+    // inspected on its own schedule, so a replica may be reported first.
     await within(
       HEALTHY_MS,
       'the mark of the primary',

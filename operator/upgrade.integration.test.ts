@@ -7,8 +7,8 @@ import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { startLoad } from './testing/load.ts';
 import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
 
-// Tests a rolling update from version 0.1.0, whose operator kept the epoch row in the service's
-// database: see mysql/epoch-row.ts.
+// Tests a rolling update from version 0.1.0. That version kept the epoch row, which records the
+// current primary, in the API's database instead of the operator's. See mysql/epoch-row.ts.
 
 const LIMIT = { timeout: 120_000 };
 
@@ -65,15 +65,15 @@ const OLD_WRITE = `INSERT INTO holdfast.epoch (id, epoch, member, server_uuid, p
     epoch = GREATEST(new.epoch, epoch.epoch)`;
 
 test(
-  "an upgrade from 0.1.0 moves the epoch row to the operator's database, while old and new clients lose no write",
+  "an upgrade from 0.1.0 moves the epoch (failover counter) to the operator's database, and clients of both releases lose no write",
   LIMIT,
   async () => {
     await makeOld();
     const loads = [startLoad(cluster, 2, OLD_EPOCH_TABLE)];
     await loads[0]?.more();
 
-    // The new version has not started this member yet, so the operator lacks the privileges to move
-    // the row.
+    // mysql-1 has not been restarted since the upgrade, so the operator lacks the privileges there
+    // to move the epoch row.
     await switchTo('mysql-1');
     assert.equal(placeOn('mysql-1'), 'old');
 
@@ -86,8 +86,8 @@ test(
     await run('operator', OLD_WRITE);
     await waitFor('its epoch to be seen', () => epochOf(operator) === 100, STRICT);
 
-    // Promote a member that the new version never started, to check that it got the privileges for
-    // the new table through replication.
+    // Promote a member that has not been restarted since the upgrade. The operator's privileges on
+    // the new epoch table must have reached that member through replication.
     await switchTo('mysql-2');
     assert.equal(placeOn('mysql-2'), 'new');
     await Promise.all(loads.map((load) => load.more()));
@@ -96,7 +96,7 @@ test(
 );
 
 test(
-  "the API service's account cannot write the epoch row through either the old or the new table name",
+  "the API's MySQL account cannot change the epoch (failover counter) under either the current table name or that of release 0.1.0",
   LIMIT,
   async () => {
     for (const table of [EPOCH_TABLE, OLD_EPOCH_TABLE]) {

@@ -13,23 +13,24 @@ export interface MemberView {
    */
   readonly lagSeconds?: number | null;
   /**
-   * Time since the member last received a transaction or heartbeat. Null for the primary, and if it
-   * has never received one.
+   * Time since the member last received a transaction or heartbeat. Null for the primary, and for a
+   * replica that has received neither.
    */
   readonly heardSeconds?: number | null;
   /** The number of transactions that the member has received but not applied. */
   readonly unappliedCount?: number | null;
   /** A transaction that the member has been applying for a second or more. */
   readonly applying?: Applying | null;
-  /** The conditions that block writes on the primary, or the applier on a replica. */
+  /** The conditions that block a primary's writes or a replica's applier. */
   readonly blockers?: MemberDiagnosis['blockers'];
   /** The member has errant transactions, and has not been repaired yet. */
   readonly markedErrant?: boolean;
   /** Milliseconds since the member last responded to the operator. */
   readonly lastContactMs?: number;
   /**
-   * The epoch of the last promotion that the member has applied. `promised` is the highest epoch
-   * that it has recorded in a failover, finished or not.
+   * Each promotion has an increasing number, its epoch. `epoch` is the last promotion that the
+   * member has applied. `promised` is the highest epoch of any failover that the member has taken
+   * part in, even an unfinished failover.
    */
   readonly epoch?: number;
   readonly promised?: number;
@@ -65,8 +66,8 @@ export interface OperatorView {
   readonly decision?: DecisionView | null;
   readonly members: readonly MemberView[];
   /**
-   * The estimated pause of writes if the primary crashed now; null if it could not be replaced.
-   * Operators up to 0.3.0 omit it.
+   * An estimate of how long writes would pause if the primary crashed now; null if no failover is
+   * possible. Operators up to 0.3.0 omit this field.
    */
   readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. Operators up to 0.3.0 send none. */

@@ -24,7 +24,10 @@ const tarball = (): Promise<string> =>
     .run(user.home, 'git clone -q repository packed && cd packed && npm pack --silent')
     .then(({ stdout }) => join(user.home, 'packed', stdout.trim())));
 
-/** Installs into a new directory. Returns an empty working directory, and the command. */
+/**
+ * Installs the package into a new directory. Returns an empty working directory, and the installed
+ * holdfast command.
+ */
 async function install(name: string, source: string, scope: 'local' | 'global') {
   const cwd = user.directory(name);
   const prefix = join(user.home, `${name}-prefix`);
@@ -140,7 +143,7 @@ async function checkQuickStart(
 }
 
 test(
-  'a project install of the npm tarball supports start, the dashboard, synth and library imports',
+  'after the npm tarball is installed into a project, holdfast start, the dashboard, holdfast synth and library imports work',
   LONG,
   async (t) => {
     const installed = await install('tarball-local', await tarball(), 'local');
@@ -148,22 +151,25 @@ test(
     await checkSynth(installed);
     await checkStart(t, installed, (env) => checkExports(cwd, env));
 
-    await t.test('does not add a node binary to the project', () => {
+    await t.test('installing the npm package does not add a node binary to the project', () => {
       assert.equal(existsSync(join(cwd, 'node_modules/.bin/node')), false);
     });
-    await t.test('ships every file that the Dockerfile copies, and no tests', () => {
-      const files = { cwd: join(cwd, 'node_modules/holdfast') };
-      assert.deepEqual(globSync('!(node_modules)/**/*.test.*', files), []);
-      const copied = [
-        ...readFileSync(join(ROOT, 'Dockerfile'), 'utf8').matchAll(/^COPY (\w.*) /gm),
-      ];
-      const sources = copied.flatMap(([, names = '']) => names.split(' '));
-      assert.ok(sources.includes('operator'));
-      assert.deepEqual(
-        sources.filter((name) => globSync(name, files).length === 0),
-        [],
-      );
-    });
+    await t.test(
+      'the npm package contains every file that the Dockerfile copies, and no tests',
+      () => {
+        const files = { cwd: join(cwd, 'node_modules/holdfast') };
+        assert.deepEqual(globSync('!(node_modules)/**/*.test.*', files), []);
+        const copied = [
+          ...readFileSync(join(ROOT, 'Dockerfile'), 'utf8').matchAll(/^COPY (\w.*) /gm),
+        ];
+        const sources = copied.flatMap(([, names = '']) => names.split(' '));
+        assert.ok(sources.includes('operator'));
+        assert.deepEqual(
+          sources.filter((name) => globSync(name, files).length === 0),
+          [],
+        );
+      },
+    );
     const root = join(cwd, 'node_modules/holdfast');
     const packed = globSync('{*,!(node_modules)/**/*}', { cwd: root });
     await t.test(
@@ -177,7 +183,7 @@ test(
         );
       },
     );
-    await t.test('ships every module that its code imports or starts', () => {
+    await t.test('the npm package contains every module that its code imports or starts', () => {
       const modules = packed.filter((file) => /^lib\/.*\.js$/.test(file));
       const needed = modules.flatMap((file) => modulesUsedBy(root, file));
       assert.ok(needed.includes('lib/operator/main.js'));
@@ -205,14 +211,20 @@ test(
   },
 );
 
-slowTest('a local install from the tarball runs the quick start', LONG, async (t) => {
-  const installed = await install('quick-start', await tarball(), 'local');
-  await checkStart(t, installed, (env) => checkQuickStart(installed.cwd, installed.holdfast, env));
-});
+slowTest(
+  "the README's quick start works after the npm tarball is installed into a project",
+  LONG,
+  async (t) => {
+    const installed = await install('quick-start', await tarball(), 'local');
+    await checkStart(t, installed, (env) =>
+      checkQuickStart(installed.cwd, installed.holdfast, env),
+    );
+  },
+);
 
 for (const scope of ['global', 'local'] as const)
   slowTest(
-    `a ${scope} install from a git URL supports start, the dashboard and synth`,
+    `after a ${scope} install from a git URL, holdfast start, the dashboard and holdfast synth work`,
     LONG,
     async (t) => {
       const installed = await install(`git-${scope}`, GIT_URL, scope);
@@ -222,7 +234,7 @@ for (const scope of ['global', 'local'] as const)
   );
 
 slowTest(
-  'a global install from the tarball supports start, the dashboard, synth, drill and simulate',
+  'after a global install of the npm tarball, the dashboard and the commands start, synth, drill and simulate work',
   LONG,
   async (t) => {
     const installed = await install('tarball-global', await tarball(), 'global');

@@ -4,7 +4,8 @@ import { globSync } from 'node:fs';
 import { test } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 
-// .ci/run fails without shellcheck, so CI never skips this.
+// Skip the test if shellcheck is not installed. CI never skips it, because .ci/run requires
+// shellcheck.
 const isMissing = spawnSync('shellcheck', ['--version']).error !== undefined;
 
 test('shell scripts pass shellcheck', { skip: isMissing && 'shellcheck is not installed' }, () => {

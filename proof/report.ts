@@ -17,7 +17,7 @@ interface ChaosReport {
   readonly seed: number;
   readonly sums: Sums & { readonly rounds: number };
   readonly complaints: readonly string[];
-  /** Violations for rows that changed after their round had been verified. */
+  /** Violations for rows that changed after the chaos round that wrote them had been verified. */
   readonly changedRows: readonly string[];
 }
 
@@ -32,7 +32,11 @@ interface BenchReport {
 /** The machine-readable result of a command. */
 export type Report = DrillReport | ChaosReport | BenchReport;
 
-/** Applied in order to every report. cli/compat/ adds old field names and `--json FILE` here. */
+/**
+ * Functions that transform every report, in order, before the report is printed. For backward
+ * compatibility, cli/compat/ registers filters that support the field names and the `--json FILE`
+ * option of earlier releases.
+ */
 export const reportFilters: ((report: Report) => Report)[] = [];
 
 /** Passes a report through the filters, and prints it if `json` is set. */

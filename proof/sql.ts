@@ -25,7 +25,8 @@ export async function openSession(
     dateStrings: true,
     ...streamOptions(tls),
   });
-  // A member can fail while the connection is idle. The next statement reports the error.
+  // Ignore errors on an idle connection, such as a member failure. The next statement reports the
+  // error.
   sql.on('error', () => undefined);
   return sql;
 }

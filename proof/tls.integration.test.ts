@@ -137,9 +137,9 @@ async function streamBinlogs(port: number, without = EMPTY_GTID_SET): Promise<vo
 }
 
 /**
- * Runs a query through the pods' shell client, mysql-client.sh.
- * @param variable the shell variable for the host: ASK for another member, POD_IP for the pod
- * itself
+ * Runs a query through mysql-client.sh, the script that the MySQL pods use.
+ * @param variable the shell variable in which to pass the host. The script uses `ASK` to reach
+ * another member, and `POD_IP` to reach its own pod.
  */
 async function podScript(port: number, variable: string): Promise<void> {
   write(USERS.supervisor, passwords.supervisor);
@@ -217,7 +217,7 @@ for (const [client, [message, attempt]] of Object.entries(CLIENTS)) {
 }
 
 test(
-  "requireTls sets, keeps and removes an existing account's TLS requirement",
+  'on an existing account, requireTls: true adds REQUIRE SSL, false removes it, and omitting the option changes nothing',
   LIMIT,
   async () => {
     async function declare(requireTls: boolean | undefined, port?: number): Promise<string> {
@@ -232,8 +232,8 @@ test(
     assert.equal(await declare(undefined, source.port), 'ANY');
     assert.equal(await declare(false, source.port), '');
     assert.equal(await declare(true, source.port), 'ANY');
-    // requireTls is ignored on a local stack, which connects in plaintext, because it would lock
-    // the account out.
+    // A local stack connects in plaintext, so requiring TLS would lock the account out. requireTls
+    // is therefore ignored there.
     assert.equal(await declare(true), '');
   },
 );

@@ -20,7 +20,10 @@ export interface Certificate {
 const refusal = (reason: string, cause?: unknown): Problem =>
   new Problem(`The TLS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
 
-/** @throws Problem with the reason, when `step` throws */
+/**
+ * Runs one step of reading or validating the certificate.
+ * @throws Problem if `step` throws. `reason` turns the original error message into the explanation
+ */
 function orRefuse<T>(step: () => T, reason: (message: string) => string): T {
   try {
     return step();
@@ -88,8 +91,8 @@ export function readCertificate(files: PemFiles): Certificate {
   const cert = [leaf, ...chain.filter((one) => one !== leaf)].map((one) => one.toString()).join('');
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   orRefuse(
-    // Validate at OpenSSL security level 2, the default of current Linux distributions. Their nginx
-    // would fail every handshake with a weaker certificate.
+    // Validate at OpenSSL security level 2, the default of current Linux distributions. At that
+    // level, nginx would fail every handshake with a certificate that is too weak.
     () => createSecureContext({ cert, key, ciphers: 'DEFAULT:@SECLEVEL=2' }),
     (message) =>
       `OpenSSL rejects ${files.certificate} (${message}). Use SHA-256, and ECDSA or RSA with at least 2048 bits`,

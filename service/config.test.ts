@@ -25,7 +25,7 @@ test('validates the deprecated tuning variables of holdfast 0.1.0, and lists tho
   assert.match(deprecationHint({ COLD_START_MS: '0' }), /^COLD_START_MS is ignored/);
 });
 
-test('CACHE determines which Redis addresses are required, and all errors are reported together', () => {
+test('the CACHE variable determines which Redis settings are required, and all missing settings are reported together', () => {
   for (const cache of [undefined, '', 'sentinel'])
     assert.equal(
       readServiceConfig({ ...SETTINGS, ...SENTINELS, CACHE: cache }).cacheLayer,

@@ -38,9 +38,12 @@ import { checkPlacements, homeOf, resourcesOn } from './shards/placement.ts';
 import { announcedShards } from './shards/routing-row.ts';
 
 const FAILURE = 1;
-/** Interval for checking whether the migrations are applied. */
+/** The interval for checking whether the schema migrations have been applied. */
 const POLL_MS = 200;
-/** Maximum wait for the migrations at startup. Existing processes serve requests meanwhile. */
+/**
+ * The maximum wait at startup for the schema migrations. The API processes that are already running
+ * serve requests meanwhile.
+ */
 const MIGRATIONS_MS = 30_000;
 
 const config = orExit(readServiceConfig);
@@ -93,8 +96,9 @@ watchCoverage(
 );
 
 /**
- * Exits if this process is configured for one shard but the data has several. Nothing else detects
- * that mismatch, so writes wait for this check.
+ * Exits if this process is configured for one shard, but the database records that there are
+ * several. API writes wait until this check has passed, because no later step would detect the
+ * misconfiguration.
  */
 async function requireOneShard(): Promise<void> {
   const announced = await announcedShards(db);
@@ -134,8 +138,9 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   });
 }
 
-// Wait for migrate.ts, a separate process, because reads would fail on the old schema. Without a
-// primary, start serving immediately, since replicas may still be readable.
+// Wait for the separate migrate.ts process to apply the schema migrations, because reads would fail
+// on the old schema. If there is no primary, start serving immediately, since the replicas may
+// still be readable.
 const isOld = async (): Promise<boolean> => (await db.isMigrated(MIGRATIONS)) === false;
 while (performance.now() < MIGRATIONS_MS && (await isOld())) {
   log.debug('Waiting for the migrations');
@@ -150,8 +155,8 @@ try {
 }
 log.info({ port: config.port, metricsPort: config.metricsPort }, 'The service is listening');
 
-// Start each shard's change feed once it is migrated. Until then, writes wait and responses may be
-// stale.
+// Start each shard's change feed once the shard's schema migrations are applied. Until then, writes
+// wait and responses may be stale.
 for (const shard of shards) void followWhenMigrated(shard);
 
 async function followWhenMigrated(shard: Shard): Promise<never> {

@@ -62,7 +62,7 @@ function clientEvents(registry: Registry, shards: number): ServiceMetrics['event
   });
   return (shard) => {
     const labels = label.of(shard);
-    // Without a first sample of 0, increase() would miss the first event.
+    // Initialize each series to 0, or Prometheus's increase() would miss the first increment.
     failovers.inc(labels, 0);
     held.zero(labels);
     together.zero(labels);
@@ -146,7 +146,7 @@ export function watchTopology(registry: Registry, shards: readonly Topology[]): 
   );
 }
 
-/** Registers a gauge for the tables of each shard that currently bypass the cache. */
+/** Registers a gauge that shows, for each shard, which tables currently bypass the cache. */
 export function watchCoverage(
   registry: Registry,
   shards: readonly { readonly tables: readonly string[]; readonly feed: Pick<Feed, 'covers'> }[],

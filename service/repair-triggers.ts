@@ -13,8 +13,9 @@ const RETRY_MS = 200;
 const ER_SP_DOES_NOT_EXIST = 1305;
 
 /**
- * Migrations that restore the change feed triggers of tables that have lost them, for example
- * through a dump made with `--skip-triggers`. Waits for a primary.
+ * Returns schema migrations that recreate missing change feed triggers, which record row changes
+ * for cache invalidation. A table can lose those triggers if it is restored from a dump made with
+ * `--skip-triggers`. Waits until there is a primary.
  */
 export async function triggerRepairs(
   topology: Topology,
@@ -27,7 +28,8 @@ export async function triggerRepairs(
       name: `${name}-triggers-${new Date().toISOString()}`,
       statements: [
         TRIGGERS_PROCEDURE,
-        // Drop the triggers first: RENAME TABLE may have left them on the old table, which the
+        // Drop the triggers before the migration locks the resource's table. If RENAME TABLE has
+        // replaced that table, the triggers are still attached to the old table, which the
         // migration does not lock.
         ...triggerNames(name).map((trigger) => `DROP TRIGGER IF EXISTS ${trigger}`),
         ...migration.statements,

@@ -27,7 +27,10 @@ let web: TestWeb;
 /** Hashes a request the way version 0.1.0 does. */
 const sha256 = (parts: readonly unknown[]): Buffer =>
   hash('sha256', JSON.stringify(parts), 'buffer');
-/** A body with every field set, because version 0.1.0 also hashed omitted fields. */
+/**
+ * Returns a request body with every field set, so that its hash is the same in all releases.
+ * Release 0.1.0 also hashed omitted fields, as nulls.
+ */
 const bodyOf = (address: string): object => ({
   address,
   suburb_name: 'Paddington',
@@ -83,7 +86,7 @@ for (const statement of OLD.split(/;\n\n(?=CREATE|INSERT)/)) await owner.query(s
 owner.destroy();
 const old = await stack.connect(0, 'service');
 
-test('upgrades the data of version 0.1.0 while its processes keep writing', LIMIT, async () => {
+test('upgrades the data of holdfast 0.1.0 while 0.1.0 processes keep writing', LIMIT, async () => {
   const first = await oldPost('before');
   assert.deepEqual([first.status, first.replay], [201, 0]);
   web = await stack.startWeb('web-0');
@@ -118,7 +121,7 @@ const send = (method: string, path: string, key: string, address: string): Retur
   ask(web.url, path, { method, body: { address }, headers: { 'idempotency-key': key } });
 
 test(
-  'recognizes the retry of a POST or PUT whose request hash holdfast 0.1.0 stored with null fields',
+  'recognizes the retry of a POST or PUT first handled by holdfast 0.1.0, whose request hashes include null fields',
   LIMIT,
   async () => {
     const [[created]] = await old.query<RowDataPacket[][]>('CALL create_property_v1(?)', [
@@ -154,7 +157,7 @@ test(
 );
 
 test(
-  'hashes a request without its null fields, as holdfast 0.2.0 does, and recognizes its retry',
+  'the request hash stored with an idempotency key omits null fields, as in holdfast 0.2.0, and a retry gets the original response',
   LIMIT,
   async () => {
     const first = await send('POST', PATH, '45', '5 Main Street');

@@ -1,13 +1,15 @@
 import { KeyReused, type Migration } from '../mysql-client/index.ts';
 
 /**
- * The migration from version 0.1.0. Processes of 0.1.0 may still run during a rolling update. They
- * use their own procedures but the same `idempotency_key` table, so a request is applied once
- * whichever version handles it. Delete this file when upgrades from 0.1.0 are no longer supported.
+ * The schema migration from holdfast 0.1.0. Processes of 0.1.0 may still run during a rolling
+ * update. Each version has its own stored procedures, but both share the `idempotency_key` table,
+ * so a request is applied once whichever version handles it. Delete this file when upgrades from
+ * 0.1.0 are no longer supported.
  */
 
 /**
- * Adds defaults, so that rows from 0.1.0 get a `result`, and rows from newer versions a `status`.
+ * Adds the `result` column. holdfast 0.1.0 writes `status` and newer versions write `result`, so
+ * both columns need a default.
  */
 const RESULTS = `ALTER TABLE idempotency_key
   ADD COLUMN result JSON NOT NULL
@@ -15,8 +17,8 @@ const RESULTS = `ALTER TABLE idempotency_key
   ALTER COLUMN status SET DEFAULT 0`;
 
 /**
- * The procedure with which holdfast 0.1.0 returns a retried write's stored outcome, changed to read
- * the new `result` column.
+ * The procedure that holdfast 0.1.0 calls to get the stored outcome of a retried write. This
+ * version of the procedure reads the new `result` column.
  */
 const REPLAY = `CREATE PROCEDURE replay_write_v1(IN the_key BINARY(32), IN the_body BINARY(32))
 BEGIN
@@ -39,8 +41,9 @@ BEGIN
 END`;
 
 /**
- * The procedure that 0.1.0 calls to commit a write. It also returns which Redis server may hold
- * cached responses. Returning none makes 0.1.0 bypass its cache.
+ * The procedure that holdfast 0.1.0 calls to commit a write. A 0.1.0 process expects the result to
+ * name the Redis server that holds its cached responses. This replacement procedure names no
+ * server, which makes the 0.1.0 process bypass its cache.
  */
 const FINISH = `CREATE PROCEDURE finish_write_v1(
   IN the_status SMALLINT UNSIGNED, IN the_id BIGINT UNSIGNED, IN the_etag BINARY(16),
@@ -71,9 +74,10 @@ const OLD_FIELDS = new Set([
 ]);
 
 /**
- * Executes a write whose key may have been stored by 0.1.0, which also hashed null fields.
- * @param write receives the fields for the request fingerprint. Null fields are omitted, so that a
- * client can retry across a deployment that adds an optional field
+ * Executes a write, and accepts either format of the request fingerprint that is stored with an
+ * idempotency key. holdfast 0.1.0 included null fields in the fingerprint. The current format omits
+ * them, so that a client can retry across a deployment that adds an optional field.
+ * @param write receives the fields for the request fingerprint
  * @throws KeyReused when the stored fingerprint matches neither format
  */
 export async function withEitherHash<T>(
@@ -102,8 +106,9 @@ export const UPGRADE: readonly Migration[] = [
       'DROP PROCEDURE IF EXISTS finish_write_v1',
       FINISH,
       'DROP TABLE IF EXISTS cache_generation',
-      // Drop the batch procedure of 0.1.0, which cannot read the new `result` column. Processes of
-      // 0.1.0 then write rows one by one.
+      // Drop the batch insert procedure of holdfast 0.1.0, because that procedure cannot read the
+      // new `result` column. Any 0.1.0 process that is still running falls back to writing rows one
+      // by one.
       'DROP PROCEDURE IF EXISTS create_properties_v1',
     ],
   },

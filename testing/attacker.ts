@@ -21,8 +21,8 @@ const ON_MYSQL = [
 ];
 
 /**
- * Attempts to modify the epoch row, which records the current primary, in its current and legacy
- * tables.
+ * Statements that try to modify the epoch row, which records the current primary. They target both
+ * the current epoch table and the legacy one.
  */
 const EPOCH = [EPOCH_TABLE, OLD_EPOCH_TABLE].flatMap((table) => [
   `UPDATE ${table} SET epoch = 1000`,

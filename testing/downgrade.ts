@@ -27,7 +27,10 @@ function clearTlsFlag(greeting: Buffer): void {
   greeting.writeUInt16LE(greeting.readUInt16LE(at) & ~SSL, at);
 }
 
-/** @param options.hidesTls removes the TLS capability from the server's greeting */
+/**
+ * Starts a TCP proxy in front of the MySQL server on a loopback port.
+ * @param options.hidesTls removes the TLS capability from the server's greeting
+ */
 export async function startProxy(port: number, { hidesTls = false }): Promise<Proxy> {
   const sockets = new Set<Socket>();
   let sent = 0;

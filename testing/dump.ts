@@ -8,8 +8,9 @@ import { findPrograms } from '../platform/local/programs/programs.ts';
 import { runCli } from '../proof/harness/cli.ts';
 
 /**
- * SQL that recreates release 0.1.0's `epoch` table naming a different primary, as an old dump
- * would. It then reads the operator's real epoch table, which must be unaffected.
+ * SQL that imitates a dump from release 0.1.0: it creates that release's `epoch` table, with a row
+ * that names a different primary. The last statement reads the operator's real epoch table, which
+ * must be unaffected.
  */
 const OLD_EPOCH = `
   CREATE TABLE epoch (id INT, epoch INT, member VARCHAR(64), server_uuid CHAR(36), promoted_at INT);

@@ -31,9 +31,9 @@ export interface Machine {
 }
 
 /**
- * Starts a machine, which is a network namespace. Needs Linux and root.
- * @param target the server's port on loopback
- * @throws Error where this system does not allow it
+ * Simulates a separate machine with a network namespace. Needs Linux and root.
+ * @param target the loopback port to which the machine's port 3306 is forwarded
+ * @throws Error if this system does not allow creating the namespace
  */
 export async function startMachine(target: number): Promise<Machine> {
   const socket = join(tmpdir(), `holdfast-machine-${process.pid}-${target}.sock`);
@@ -42,8 +42,8 @@ export async function startMachine(target: number): Promise<Machine> {
   const end = (): void => {
     for (const child of [door, relay]) child.kill('SIGKILL');
     rmSync(socket, { force: true });
-    // Delete the link explicitly. Dead connections would keep the namespace, and so the local
-    // address, alive for minutes.
+    // Delete the veth link explicitly. Otherwise dead connections would keep the network namespace
+    // alive for minutes, and the link's IP address would stay in use.
     spawn('ip', ['link', 'del', linkOf(relay.pid)], { stdio: 'ignore' }).on(
       'error',
       () => undefined,
@@ -74,7 +74,10 @@ const run = (program: string, ...args: readonly string[]): string =>
 
 const linkOf = (pid = 0): string => `holdfast${pid}`.slice(0, 15);
 
-/** @param ip runs `ip` in the namespace of the process */
+/**
+ * Links this host to the network namespace of process `pid` with a veth pair.
+ * @param ip runs the `ip` command in that namespace
+ */
 function connectTo(pid: number, ip: (...args: readonly string[]) => string): void {
   const link = linkOf(pid);
   run('ip', 'link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', String(pid));

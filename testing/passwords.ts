@@ -17,8 +17,9 @@ interface Running {
 }
 
 /**
- * Changes all passwords under load. Two commands start concurrently, and one is killed midway.
- * @throws AssertionError when a request fails, a new password is refused, or an old one is accepted
+ * Changes all passwords under load. Starts two `holdfast passwords change` commands concurrently,
+ * and kills one midway.
+ * @throws AssertionError if a request fails, a new password is refused, or an old one is accepted
  */
 export async function changeUnderLoad({ dataDir, basePort, url }: Running): Promise<void> {
   const { secrets } = pathsIn(dataDir);
@@ -41,13 +42,16 @@ export async function changeUnderLoad({ dataDir, basePort, url }: Running): Prom
   await assertRotated({ dataDir, basePort, url }, before);
 }
 
-/** @throws AssertionError unless every server accepts the stored passwords, and none the old ones */
+/**
+ * Asserts that every server accepts the stored passwords and rejects the old ones.
+ * @throws AssertionError otherwise
+ */
 export async function assertRotated(
   { dataDir, basePort }: Running,
   before: Secrets,
 ): Promise<void> {
   const { secrets } = pathsIn(dataDir);
-  // The replicas apply the revocation asynchronously.
+  // Wait, because the replicas apply the removal of the old passwords asynchronously.
   await waitFor(
     'the old passwords to be refused',
     async () => (await opened(basePort, before)).length === 0,

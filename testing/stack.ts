@@ -108,7 +108,10 @@ export class TestStack extends CliStack {
 
   readonly status = (): Promise<StackStatus> => requireStatus(this.dataDir);
 
-  /** @returns the first status that meets the condition */
+  /**
+   * Polls the stack's status.
+   * @returns the first status that meets the condition
+   */
   until(what: string, isMet: (status: StackStatus) => boolean): Promise<StackStatus> {
     return until({ ...SLOW, what: `Waiting for ${what}` }, async () => {
       const status = await this.status();
@@ -165,12 +168,15 @@ export class TestStack extends CliStack {
   async query(sql: string, member?: string): Promise<readonly string[]> {
     using connection = await this.connect(member);
     const [rows] = await connection.query(sql);
-    // The result of CALL ends with a status that is not a row.
+    // Keep only rows, because the result of a CALL ends with a status object.
     const all: readonly unknown[] = Array.isArray(rows) ? rows : [];
     return all.filter(Array.isArray).map((row) => row.join(' '));
   }
 
-  /** Asserts the result of a query on every member, once it has applied everything. */
+  /**
+   * Asserts the result of a query on every member, after waiting for that member to apply all of
+   * the primary's transactions.
+   */
   async assertEverywhere(sql: string, expected: readonly string[]): Promise<void> {
     const [executed] = await this.query('SELECT @@global.gtid_executed');
     for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {

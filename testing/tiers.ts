@@ -24,8 +24,8 @@ export const ESSENTIAL_FILES: readonly string[] = [
 ];
 
 /**
- * Patterns of the files that only the release check loads. A file that has top-level hooks and only
- * slow tests belongs here, because hooks run even if every test is skipped.
+ * Patterns of the test files that only the release check loads. List a file here if all its tests
+ * are slow and it has top-level hooks, because hooks run even when every test is skipped.
  */
 const RELEASE_FILES: readonly string[] = [
   '**/*.mutants.test.ts',

@@ -47,9 +47,12 @@ export async function suspicionOf(
 interface Options {
   /** Working directory of the backup process. */
   readonly directory: string;
-  /** Called only when the working directory has no archive. */
+  /** Opens the backup repository. Called only when the working directory has no binlog archive. */
   readonly openRepository: () => Promise<Repository>;
-  /** Instructions for restoring to just before a transaction. Default: the local command. */
+  /**
+   * Instructions for restoring to just before a transaction. The default shows the restore command
+   * for a local stack.
+   */
   readonly remedy?: string;
   readonly from: number;
   readonly to: number;

@@ -28,7 +28,10 @@ export async function copyNow(port: number, password: string): Promise<number> {
   }
 }
 
-/** @throws Problem with the reason if the backup fails */
+/**
+ * Requests a full backup, waits for it to finish, and returns the backup process's message.
+ * @throws Problem with the reason if the backup fails
+ */
 export async function requestBackup(port: number, token: string): Promise<string> {
   const headers = { authorization: `Bearer ${token}` };
   const request = { method: 'POST', path: BACKUP_API.copy, headers } as const;

@@ -10,8 +10,8 @@ export type Plain<T> = Pick<T, keyof T>;
 /** Adds the token file to a web pod, if the API needs tokens. */
 export function withTokens({ api }: Settings, pod: Plain<V1PodSpec>): V1PodSpec {
   if (api.auth === 'none') return pod;
-  // The Secret is optional, so that deleting it revokes its tokens. Otherwise the kubelet would
-  // keep the last content mounted.
+  // Mark the Secret volume as optional, so that deleting the Secret revokes the API tokens. With a
+  // required volume, the kubelet would keep the deleted tokens mounted.
   const secret = { secretName: api.tokensSecret, defaultMode: 0o440, optional: true };
   const guarded = (web: Plain<V1Container>): V1Container => ({
     ...web,

@@ -42,13 +42,16 @@ import {
 
 /*
  * Backups need MySQL, restic and Node in one container, and no image has all three. To avoid
- * building one, init containers copy Node, our code and restic to a shared volume, and a container
- * of the MySQL image runs them from there.
+ * building such an image, init containers copy Node, holdfast's code and restic to a shared volume.
+ * A container with the MySQL image then runs the programs from that volume.
  */
 
 /** The UID of the mysql user in the MySQL image. */
 const USER = 999;
-/** The directory with the copied programs. The holdfast image has its code at the same path. */
+/**
+ * The directory to which the init containers copy the backup programs. The path matches the
+ * location of the code in the holdfast image.
+ */
 const TOOLS = '/holdfast';
 const TOOLS_MOUNT: V1VolumeMount = { name: 'tools', mountPath: TOOLS };
 const TMP_MOUNT: V1VolumeMount = { name: 'tmp', mountPath: '/tmp' };
@@ -69,8 +72,8 @@ const CREDENTIALS_MOUNT: V1VolumeMount = {
 };
 
 /**
- * The pod fields and labels that give a pod the cloud workload identity of a ServiceAccount. Only
- * Azure needs the label.
+ * The pod fields and labels that let a pod access cloud storage through its ServiceAccount
+ * (workload identity). The labels are empty unless the backup repository is on Azure.
  */
 export function identityOf({ repository, serviceAccount }: Settings['backup' | 'restore']): {
   readonly spec: Pick<V1PodSpec, 'serviceAccountName'>;
@@ -177,7 +180,8 @@ const STATE_PATH = '/etc/holdfast-state';
 
 /**
  * The init containers and volumes that restore a backup into the first MySQL pod of a new
- * installation, before mysqld starts. They do nothing once the cluster has had data.
+ * installation, before mysqld starts. The containers skip the restore if the cluster has ever had
+ * data.
  */
 export function restoring(
   settings: Settings,

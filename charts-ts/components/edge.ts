@@ -35,23 +35,23 @@ const RUN = '/run/nginx';
 
 /**
  * Seconds for which a stopping nginx keeps listening after it starts to report itself unhealthy.
- * New connections still arrive in this time, and closing the socket would reset them. It covers
- * three failed probes, one second apart, and the update of the endpoints and kube-proxy.
+ * Closing the socket earlier would reset the connections that still arrive. The delay covers three
+ * failed probes, one second apart, and the update of the endpoints and kube-proxy.
  */
 const LEAVING_S = 8;
 
 /**
- * Seconds for which a terminating nginx stays ready, before `LEAVING_S` begins. A load balancer
- * needs this time to deregister the pod, and kube-proxy sends traffic to a terminating pod only
- * while it is ready.
+ * Seconds for which a terminating nginx pod keeps reporting itself ready, so that a load balancer
+ * has time to deregister the pod. If the pod became unready, kube-proxy would stop delivering the
+ * traffic that still arrives. The `LEAVING_S` delay follows this one.
  */
 const drainSeconds = ({ edge }: Settings): number =>
   edge.service === 'LoadBalancer' ? edge.drainSeconds : 0;
 
 /**
  * The tolerated difference, in seconds, between the start times of new nginx pods on different
- * nodes. As soon as one new pod is available, a rollout terminates an old pod on any node, even a
- * node whose new pod is not ready yet.
+ * nodes. The difference matters because a rollout terminates an old pod as soon as any new pod is
+ * available, possibly on a node whose new pod is not ready yet.
  */
 const START_SKEW_S = 20;
 
@@ -89,8 +89,9 @@ const containerOf = (settings: Settings): V1Container => ({
   ],
   readinessProbe: httpProbe('/healthz', 'health', {
     periodSeconds: 1,
-    // The timeout is long, because on busy nodes all pods are slow at once. The operator takes an
-    // unresponsive pod out of service sooner than this probe does.
+    // With a short timeout, busy nodes could make all nginx pods unready at once. A long timeout is
+    // safe, because the operator takes an unresponsive pod out of service without waiting for this
+    // probe.
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),

@@ -16,8 +16,9 @@ import { configMap, type Manifest } from '../objects.ts';
 import { SETTINGS_MOUNT } from '../pods.ts';
 
 /*
- * The settings that a running gateway reloads from its volume. They list every possible shard, so
- * adding a shard changes no pod spec: the gateway uses a shard once its Secret appears.
+ * The settings that a running gateway reloads from its volume. The settings list every possible
+ * shard, so adding a shard changes no pod spec. The gateway starts using a shard when that shard's
+ * Secret appears.
  */
 
 const POSSIBLE_SHARDS = furtherShards(MAX_SHARDS);

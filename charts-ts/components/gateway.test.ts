@@ -39,7 +39,7 @@ test("in a gateway pod, only the init container has the operator's MySQL passwor
   );
 });
 
-test("terminationGracePeriodSeconds covers the gateway's grace period and hold time", () => {
+test("the pod's terminationGracePeriodSeconds covers both gateway.graceSeconds and gateway.holdSeconds", () => {
   const pod = podOf({ holdSeconds: 100, graceSeconds: 1000 });
   const drain = pod.containers[0]?.env?.find(({ name }) => name === 'GATEWAY_DRAIN_SECONDS');
   assert.deepEqual([drain?.value, pod.terminationGracePeriodSeconds], ['110', 1125]);
@@ -94,7 +94,7 @@ test('any pod may connect to the gateway, unless gateway.clients restricts acces
   assert.throws(() => ruleOf({ namespaces: ['*'] }), /gateway\.clients\.namespaces/);
 });
 
-test("with several shards, the operator's pods install the stored procedures on every shard", () => {
+test("with several shards, the operator's pods install the gateway's stored procedures on every shard", () => {
   const settings = settingsFrom([{ mysql: { shards: 2 } }]);
   const all = (Object.values(manifestsOf(settings)).flat() as V1StatefulSet[]).filter(
     ({ metadata }) => metadata?.namespace !== 'holdfast-shard-1',

@@ -40,7 +40,7 @@ import { GATEWAY_SETTINGS_VOLUME, gatewayConfigMap } from './gateway-settings.ts
 const USER = 1000;
 
 /**
- * Seconds for which a terminating pod keeps serving. Meanwhile kube-proxy removes it from the
+ * Seconds for which a terminating pod keeps serving. Meanwhile kube-proxy removes the pod from the
  * Service, and short-lived connections finish.
  */
 const PRE_STOP_S = 5;
@@ -71,9 +71,9 @@ const installerVariables = (settings: Settings): V1EnvVar[] => [
 ];
 
 /**
- * With several shards, a container in the operator's pods creates the stored procedures and then
- * idles. If this ran in the gateway's pod, one shard that is down would keep the gateway from
- * serving the others.
+ * Returns a sidecar container for the operator's pods, if there are several shards. The sidecar
+ * creates the gateway's stored procedures on all shards, and then idles. If the gateway's pod did
+ * this at startup, one unavailable shard would keep the gateway from serving the other shards.
  */
 export function procedureContainers(settings: Settings): V1Container[] {
   if (settings.mysql.shards === 1) return [];
@@ -94,8 +94,8 @@ export function procedureContainers(settings: Settings): V1Container[] {
 }
 
 /**
- * The init container that creates the stored procedures on shard 0. It holds the operator's
- * password, and exits before any client connects.
+ * The init container that creates the gateway's stored procedures on shard 0. Only this container
+ * of the pod gets the operator's password, and it exits before any client connects.
  */
 const installerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.gateway.resources),

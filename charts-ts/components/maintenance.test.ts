@@ -10,7 +10,7 @@ const secretRules = (settings: object): readonly string[] =>
     .filter(({ resources }) => resources?.includes('secrets'))
     .map(({ verbs, resourceNames = ['*'] }) => `${verbs.join()} ${resourceNames.join()}`);
 
-test('the reconciler may create Secrets only if databases or accounts are declared, and reads Secrets only by name', () => {
+test('the maintenance reconciler can read only specific Secrets, and can create Secrets only if the settings declare databases or accounts', () => {
   const always = [
     'get,patch holdfast-passwords',
     'get holdfast-tls',

@@ -77,8 +77,8 @@ export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
 ];
 
 /**
- * The environment contains no passwords. The reconciler reads them from the Secrets, so a rotation
- * does not restart it.
+ * Returns the reconciler's environment variables, which contain no passwords. The reconciler reads
+ * passwords from the Secrets, so it needs no restart during a password rotation.
  */
 function environmentOf(settings: Settings): V1EnvVar[] {
   const { databases, accounts, gateway, mysql, backup, databaseOnly } = settings;

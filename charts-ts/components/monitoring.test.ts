@@ -83,7 +83,7 @@ for (const [what, layer, expected] of [
     ['maintenance:9090', 'operator:8080', 'web:9090'],
   ],
 ] as const) {
-  test(`with ${what}, the PodMonitor and the policies cover exactly the metrics ports`, () => {
+  test(`with ${what}, the PodMonitor and the NetworkPolicies cover exactly the metrics ports`, () => {
     const all = objects(layer);
     assert.deepEqual(scraped(all).toSorted(), expected);
     assert.deepEqual(admitted(all).toSorted(), expected);

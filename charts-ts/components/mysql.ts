@@ -82,15 +82,16 @@ no_accounts="${NO_ACCOUNTS}"
 }
 
 /**
- * Peak memory of a replica for each byte of an incompressible transaction: 200 MiB took 629 MiB
- * (9.7.4). MySQL sends a transaction uncompressed, in small events, if it would exceed 1 GiB.
+ * A replica's peak memory per byte of an incompressible transaction. On MySQL 9.7.4, a 200 MiB
+ * transaction took 629 MiB. The factor applies only up to 1 GiB, because MySQL sends a larger
+ * transaction uncompressed, in small binlog events.
  */
 const MEMORY_PER_BYTE = 3.25;
 const LARGEST_COMPRESSED_MIB = 1024;
 
 /**
- * The option that rejects transactions large enough to get every replica OOM-killed, which would
- * recur after each restart.
+ * Returns the my.cnf line that limits the size of a transaction. A larger transaction would get
+ * every replica OOM-killed, and again after each restart.
  */
 function transactionLimit({ mysql }: Settings): string {
   const largestMiB = Math.floor(mysql.burstMemoryMiB / MEMORY_PER_BYTE);
@@ -148,8 +149,8 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
 
 /**
  * Passes the user's mysqld options (`mysql.config`) in the pod's environment, instead of the
- * ConfigMap that all members share. If mysqld rejects them, the rollout stops at the first member,
- * and the others can still restart with their old options.
+ * ConfigMap that all members share. If mysqld rejects the options, the rollout stops at the first
+ * member, and the other members can still restart with their old options.
  */
 function optionsOf({ mysql: { config } }: Settings): V1EnvVar[] {
   const text = renderOptions(config);
@@ -190,8 +191,9 @@ const containerOf = (settings: Settings): V1Container => ({
     exec: { command: ['sh', `${SETTINGS_PATH}/mysql-ready.sh`] },
     initialDelaySeconds: 2,
     periodSeconds: 3,
-    // The timeout is long, because a slow primary must stay in its Service. The operator takes an
-    // unresponsive pod out of service much sooner.
+    // The timeout is long so that a slow primary is not marked as unready. A pod that stops
+    // responding does not keep its traffic for this long, because the operator removes it from the
+    // Services much sooner.
     timeoutSeconds: 10,
     failureThreshold: 2,
   },
@@ -266,8 +268,8 @@ export function mysql(settings: Settings, isFurtherShard = false): readonly Mani
   const inRole = (role: string) => ({ [LABELS.role]: role, [LABELS.inService]: 'yes' });
   return [
     service('mysql', [sql, servicePort('mysql-admin', PORTS.mysqlAdmin)], HEADLESS),
-    // This Service ignores readiness. The operator sets the role label as soon as the primary is
-    // ready, which is earlier than the probe would report it.
+    // The primary's Service ignores pod readiness, and relies on the role label. The operator sets
+    // that label as soon as the primary is ready, before the readiness probe would succeed.
     service('mysql', [sql], {
       name: ROLE_SERVICES.primary,
       selector: inRole('primary'),

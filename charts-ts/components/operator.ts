@@ -50,8 +50,8 @@ import { procedureContainers } from './gateway.ts';
 const USER = 1000;
 
 /**
- * The operator's RBAC permissions in its namespace; docs/reference/rbac.md has the reasons.
- * Kubernetes cannot restrict `create` to a resource name.
+ * The operator's RBAC permissions in its namespace, explained in docs/reference/rbac.md. The
+ * `create` rules list no resource names, because Kubernetes cannot restrict that verb by name.
  */
 export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('', 'pods', ['list', 'watch', 'patch', 'delete']),
@@ -89,8 +89,9 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('OPERATOR_PORT', PORTS.operator),
   variable('LOG_LEVEL', settings.logLevel),
   membersVariable(settings),
-  // Optional, because the operator generates these passwords at its first start. Later, having them
-  // in the environment lets it start without the API server.
+  // These variables are optional, because the passwords do not exist until the operator's first
+  // start generates them. On later starts, the variables let the operator run without the
+  // Kubernetes API server.
   secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator, 'optional'),
   secretVariable('MYSQL_REPLICATION_PASSWORD', USERS.replication, 'optional'),
   ...(settings.tls.secret === ''
@@ -112,17 +113,17 @@ const containerOf = (settings: Settings): V1Container => ({
 const migrationScript = ({ databaseOnly }: Settings, shard?: number): string =>
   [
     ...(databaseOnly && shard === undefined ? [] : ['node service/migrate.ts']),
-    // During an upgrade, loading the time zones fails until the primary is updated. The loop keeps
-    // that from restarting the container.
+    // During a holdfast upgrade, loading MySQL's time zone tables fails until the primary has been
+    // upgraded too. Retry in a loop, because exiting with an error would restart the container.
     'until node servers/mysql/time-zones-process.ts; do sleep 10; done',
     'exec env -i sleep infinity',
   ].join(' && ');
 
 /**
- * The container that migrates the schema and loads the time zones at each start. It then sleeps,
- * holding almost no memory and no password. It runs in the operator's pod instead of the API's,
- * because no client can reach this pod. A Job would have to be deleted before each change of its
- * image.
+ * The container that migrates the schema and loads MySQL's time zone tables at each start. It then
+ * sleeps, with almost no memory and with its passwords cleared. To protect those passwords, the
+ * container runs in the operator's pod, which clients cannot reach, instead of an API pod. A Job is
+ * not used, because a Job would have to be deleted before each image change.
  */
 const migrationsOf = (settings: Settings, shard?: number): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),

@@ -172,7 +172,8 @@ const sentinelContainer = (settings: Settings): V1Container => ({
   command: ['sh', `${SETTINGS_PATH}/sentinel.sh`],
   env: environmentOf(settings),
   ports: [{ name: 'sentinel', containerPort: PORTS.sentinel }],
-  // No probe: on a busy node, it would use up the small CPU share that the Sentinel needs to respond.
+  // The Sentinel container has no Kubernetes probes. On a busy node, running a probe would use up
+  // the container's small CPU share, and delay the Sentinel's own responses.
   volumeMounts: [{ name: 'state', mountPath: '/data' }, ...MOUNTS],
 });
 

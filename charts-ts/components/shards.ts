@@ -75,8 +75,9 @@ const policies = ({ namespace }: Settings, shard: number): readonly Manifest[] =
 
 /**
  * The Roles and NetworkPolicies that give the main namespace access to an additional shard. Objects
- * that name no namespace go into the shard's. Each shard has separate objects, so applying older
- * manifests with fewer shards does not revoke the access.
+ * without an explicit namespace are created in the shard's namespace. No object is shared between
+ * shards, so applying older manifests that omit this shard does not overwrite the objects that give
+ * access to it.
  */
 export const shardAccess = (settings: Settings, shard: number): readonly Manifest[] => [
   ...roles(settings, shard),

@@ -19,7 +19,7 @@ const withoutRecord = (files: object) =>
     ({ metadata }) => metadata?.name !== SETTINGS_CONFIG_MAP,
   );
 
-test('enabling the virtual IP adds one file, and otherwise changes only the settings ConfigMap', () => {
+test('enabling the virtual IP adds one manifest file, and changes no existing object except the settings ConfigMap', () => {
   const { [FILE]: added, ...others } = filesWith({ virtualIp });
   assert.notEqual(added, undefined);
   assert.deepEqual(withoutRecord(others), withoutRecord(filesWith({})));
@@ -43,7 +43,7 @@ test('the Holdfast cdk8s construct puts keepalived in a separate namespace from 
   ]);
 });
 
-test('keepalived has three capabilities, no host files, and read-only API access', () => {
+test('the keepalived pod has only three Linux capabilities, no host volumes, and read-only access to the Kubernetes API', () => {
   const { containers, volumes = [] } = podWith({ virtualIp });
   assert.deepEqual(containers[0]?.securityContext, {
     allowPrivilegeEscalation: false,

@@ -27,8 +27,8 @@ const SELECTOR = { [LABELS.name]: APP, [LABELS.component]: KEEPALIVED } as const
 const RBAC = 'rbac.authorization.k8s.io';
 
 /**
- * The ports of the virtual IP that are forwarded to nginx. They include the NodePorts, so that
- * those keep working when the virtual IP moves to another node.
+ * The ports of the virtual IP that are forwarded to nginx. The NodePorts are included, so that they
+ * keep working when the virtual IP moves to another node.
  */
 const forwardedPorts = ({ edge }: Settings): AgentSettings['ports'] => [
   { port: VIRTUAL_PORTS.http, target: PORTS.edge },
@@ -142,7 +142,7 @@ function grant(
 }
 
 /**
- * The manifests that run keepalived, which holds the virtual IP, on the nginx nodes. It gets a
+ * The manifests that run keepalived on the nginx nodes to hold the virtual IP. keepalived runs in a
  * separate, privileged namespace.
  */
 export function virtualIp(settings: Settings): readonly Manifest[] {

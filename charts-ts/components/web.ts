@@ -42,8 +42,8 @@ import { withTokens } from './access.ts';
 const USER = 1000;
 
 /**
- * Seconds that a starting process may wait for the database. It is long, because a restart would
- * not help.
+ * How long a starting process may wait for the database, in seconds. The limit is high, because
+ * restarting the process would not help.
  */
 const WAIT_FOR_DATA_S = 3600;
 
@@ -55,9 +55,10 @@ const discovered = ({ redis }: Settings): 'redis' | 'sentinel' =>
   redis.layer === 'sentinel' ? 'sentinel' : 'redis';
 
 /**
- * The cache's environment variables. They must not depend on the configured replica counts, or
- * scaling Redis would restart the web pods. The topology's default address list applies until the
- * operator has written the discovery file.
+ * The environment variables for the Redis cache. They list the addresses for the default number of
+ * Redis or Sentinel pods. Using the configured number would restart the web pods whenever Redis is
+ * scaled. The API uses these addresses only until the operator publishes the current ones in
+ * `DISCOVERY_PATH`.
  */
 function cacheOf(settings: Settings): V1EnvVar[] {
   const { layer } = settings.redis;
@@ -105,8 +106,9 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },
   ],
-  // A rollout waits until the new pod has served a response from the database. With shards, the
-  // probe uses /startupz, because a list request fails while any shard is down.
+  // The startup probe requests one row from the API, so a rollout waits until the new pod can read
+  // from the database. The probe uses /startupz instead if reads need a token. It also does so with
+  // several shards, because the request for a row fails while any shard is down.
   startupProbe: httpProbe(
     settings.api.auth === 'all' || settings.mysql.shards > 1 ? '/startupz' : `${API_PATH}?limit=1`,
     'web',
@@ -118,13 +120,15 @@ const containerOf = (settings: Settings): V1Container => ({
   ),
   readinessProbe: httpProbe('/readyz', 'web', {
     periodSeconds: 1,
-    // The timeout is long, because on busy nodes all pods are slow at once. The operator takes an
-    // unresponsive pod out of service sooner than this probe does.
+    // The timeout is long, because on busy nodes a short one would mark all pods as not ready at
+    // once. The operator detects an unresponsive pod sooner than this probe, and takes that pod out
+    // of service.
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),
   livenessProbe: liveness('web'),
-  // The pod keeps serving until kube-proxy on every node has removed it from the Service.
+  // Delay the shutdown, so that the pod keeps serving until kube-proxy on every node has stopped
+  // routing to the pod.
   lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } },
   volumeMounts: [
     { name: 'tmp', mountPath: '/tmp' },
@@ -135,15 +139,16 @@ const containerOf = (settings: Settings): V1Container => ({
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'web', USER),
   shareProcessNamespace: true,
-  // This leaves a margin, because the API process exits within ten seconds of SIGTERM.
+  // The API process exits within 10 seconds of SIGTERM, so 30 seconds leave a margin.
   terminationGracePeriodSeconds: 30,
   containers: [containerOf(settings)],
   volumes: [scratch('tmp', '64Mi'), discoveryVolume(settings)],
 });
 
 /**
- * The Koa Deployment and its two Services. nginx uses the ClusterIP Service, which has the ready
- * pods. If that fails, nginx tries each pod of the headless Service, ready or not.
+ * The Koa Deployment and its two Services. nginx first sends a request to the ClusterIP Service,
+ * which routes to ready pods. If the request fails there, nginx tries each pod of the headless
+ * Service, ready or not.
  */
 export const web = (settings: Settings): readonly Manifest[] => [
   service('web', [servicePort('web', PORTS.web)], {

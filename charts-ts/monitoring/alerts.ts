@@ -11,8 +11,9 @@ import {
 /*
  * All Prometheus alerts. Each has a section in docs/guides/monitoring.md.
  *
- * Without a quorum of members no operator is active, so the outage alerts take `min` over all
- * operators. They fire when all operators agree, but not when only a standby is partitioned.
+ * The outage alerts cannot rely on the active operator, because no operator is active without a
+ * quorum of members. These alerts take `min` over all operators instead. They therefore fire only
+ * when every operator reports the outage, and not when just a standby is partitioned.
  */
 
 /** An alert of one installation. */
@@ -33,15 +34,19 @@ export interface Scope {
   /** The `namespace` label of the installation's targets. */
   readonly namespace: string;
   readonly components: readonly Component[];
-  /** Converts minutes to seconds. All durations pass through it, so that drills can shorten them. */
+  /**
+   * Converts minutes to seconds. All alert durations use this function, so that drills can shorten
+   * the durations.
+   */
   readonly minutes: (count: number) => number;
 }
 
 function operatorAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const own = selector(namespace);
   const rowLocks = `holdfast_operator_blockers${selector(namespace, 'kind="row-lock"')}`;
-  // The needs_administrator gauge misses a failover that is refused after fencing. Such a failover
-  // is retried every few seconds, which increments this counter.
+  // Alert on the counter of refused failovers as well. The needs_administrator gauge is not set if
+  // the operator refuses a failover only after fencing the replicas. The operator retries such a
+  // failover every few seconds, so this counter keeps rising.
   const refusals = `holdfast_operator_refusals_total${selector(namespace, 'situation="failover"')}`;
   return [
     {
@@ -158,8 +163,8 @@ function processAlerts({ components, namespace, minutes }: Scope): readonly Aler
     {
       name: 'HoldfastInstanceDown',
       severity: 'warning',
-      // Uses an average, because a crash loop has some successful scrapes, which would reset an
-      // alert on `up == 0`. The `and` drops deleted pods.
+      // Uses an average instead of `up == 0`. A pod in a crash loop has some successful scrapes,
+      // which would reset the alert's timer. The `and` drops deleted pods.
       expr: `max by (job, instance) (avg_over_time(${up}[${minutes(3)}s]) and ${up}) < 0.5`,
       forSeconds: minutes(4),
       summary: '{{ $labels.instance }} is down, keeps restarting, or cannot be scraped.',
@@ -175,7 +180,8 @@ function apiAlerts({ namespace, minutes }: Scope): readonly Alert[] {
       name: 'HoldfastApiErrors',
       severity: 'warning',
       expr: `${requests('status=~"5.."')} / ${requests()} > 0.01`,
-      // Longer than the rate window, so that a single burst of errors does not fire the alert.
+      // This duration exceeds the window of `rate()`, so that a single burst of errors does not
+      // fire the alert.
       forSeconds: minutes(6),
       summary: '{{ $value | humanizePercentage }} of API requests fail with a server error.',
     },
@@ -217,8 +223,8 @@ function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const metric = (name: string): string => `holdfast_migration_${name}${selector(namespace)}`;
   const broken = `max(${metric('broken')}) == 1`;
   const stalls = [
-    // Uses an average, because a retry loop has moments without an error, which would reset an
-    // alert on `== 1`.
+    // The `waiting` gauge drops to 0 briefly whenever the migration retries. With `== 1`, each drop
+    // would reset the alert's `for` timer, so use an average.
     `avg_over_time(${metric('waiting')}[${minutes(3)}s]) > 0.5`,
     `${metric('lag_seconds')} > ${minutes(5)}`,
     `${metric('copied_bytes')} == ${metric('copied_bytes')} offset ${minutes(30)}s`,

@@ -72,9 +72,9 @@ function allPanels(rows: typeof ROWS): readonly object[] {
 }
 
 /**
- * The JSON model of the Grafana dashboard. The same dashboard serves all installations and shards,
- * which a variable selects.
- * @param shards the number of shards. With more than one, an extra first row compares them.
+ * The JSON model of the Grafana dashboard. One dashboard serves all installations and shards. A
+ * dashboard variable selects which one to show.
+ * @param shards the number of shards. With more than one, an extra first row compares the shards.
  */
 export function grafanaDashboard(shards = 1): string {
   const variables = [

@@ -67,7 +67,8 @@ const checksOf = ({ firing }: Pick<Scenario, 'firing'>, namespace = 'shop'): rea
 
 for (const scenario of SCENARIOS) {
   test(scenario.name, async () => {
-    // A healthy installation in the same Prometheus must neither mask an alert nor fire it too.
+    // Add a healthy installation, `blog`, to the same Prometheus. It must not mask the alerts of
+    // `shop`, or fire any alert of its own.
     const rules = [
       write('shop.yml', ruleFile(settingsFrom([scenario.settings ?? WITH_BACKUPS]), 'shop')),
       write('blog.yml', ruleFile(settingsFrom([WITH_BACKUPS]), 'blog')),

@@ -79,8 +79,8 @@ export const ofActiveOperator = (metric: string, namespace: string): string =>
   `${metric}${selector(namespace)} and on (instance) holdfast_operator_acting${selector(namespace)} == 1`;
 
 /**
- * A PromQL expression with one series for each operator that sees a writable primary. Row locks do
- * not count as blocking writes.
+ * A PromQL expression with one series for each operator that sees a writable primary. A primary
+ * still counts as writable if only row locks are blocking writes.
  */
 export const writablePrimary = (namespace: string): string =>
   `holdfast_operator_primary${selector(namespace)} == 1 unless on (instance, member) ` +

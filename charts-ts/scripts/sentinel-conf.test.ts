@@ -80,7 +80,7 @@ for (const shell of SHELLS) {
   });
 }
 
-test('there are per-pod Services for the maximum number of Redis servers and Sentinels', () => {
+test('the limits for scaling Redis and Sentinel equal the number of pods that have their own Kubernetes Service', () => {
   const { redis, sentinel } = MAX_COUNTS.kubernetes;
   assert.deepEqual([redis, sentinel], [MAX_REDIS_PODS, MAX_REDIS_PODS]);
 });

@@ -49,8 +49,8 @@ function startWeb(): void {
 }
 
 /**
- * Adapts the configuration to an nginx older than the image's, which resolves upstreams only at
- * startup.
+ * Removes `resolve` and `keepalive_min_timeout` from the configuration if the local nginx is older
+ * than 1.27.4. nginx then resolves upstream names only at startup.
  */
 const forThisNginx = (text: string): string =>
   nginxVersion.localeCompare('1.27.4', 'en', { numeric: true }) >= 0
@@ -58,8 +58,8 @@ const forThisNginx = (text: string): string =>
     : text.replaceAll(' resolve ', ' ').replace(/keepalive_min_timeout .*/, '');
 
 /**
- * Starts nginx with the pod's configuration. Only the paths differ, and Koa's port, because both
- * share one address here.
+ * Starts nginx with the pod's configuration, changing only the paths and Koa's port. The port must
+ * change because nginx and Koa share one address in this test.
  */
 function startEdge(): void {
   mkdirSync(join(directory, 'run'));

@@ -23,8 +23,9 @@ export class TestNamespace {
   /**
    * Creates the namespace with all settings, passwords and certificates, and applies one manifest
    * file.
-   * @param file such as `50-mysql.yaml`
-   * @param replicas the replica count of each StatefulSet, because no operator runs to set it
+   * @param file the manifest's name, such as `50-mysql.yaml`
+   * @param replicas the replica count of each StatefulSet. The operator normally sets this count,
+   * but does not run in a test namespace.
    */
   install(file: string, replicas = 3): void {
     const change = (manifest: object): object => {
@@ -107,8 +108,9 @@ export function kubectl(args: readonly string[], objects?: readonly unknown[]): 
 }
 
 /**
- * Kills the pods of a namespace, and deletes it and its PriorityClasses without waiting. With pods
- * left, the deletion would pause for half of their longest grace period.
+ * Deletes a namespace and its PriorityClasses without waiting. Also force-deletes the pods. If any
+ * pods remained, Kubernetes would delay the namespace's deletion by half of the longest termination
+ * grace period.
  */
 export function removeNamespace(name: string): void {
   const remove = ['delete', '--ignore-not-found', '--wait=false'];

@@ -33,7 +33,7 @@ const NAMES_NONE = ['runAsUser', 'runAsGroup', 'fsGroup']
 
 /**
  * Creates a namespace in which the API server gives pods an arbitrary user ID, the group 0 and an
- * fsGroup. It is deleted after the test.
+ * fsGroup. The namespace is deleted after the test.
  */
 export async function assignUserIds(t: TestContext, namespace: string): Promise<void> {
   const header = { apiVersion: `${GROUP}/v1`, metadata: { name: `${namespace}-user-ids` } };

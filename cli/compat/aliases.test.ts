@@ -78,7 +78,7 @@ for (const [line, message] of [
     assert.rejects(translate(line.split(' '), {}), { name: 'UsageError', message }));
 }
 
-test('passes an option such as --json to the command even though `npm run` has consumed it', async () => {
+test('an option such as --json reaches the command even if `npm run` has consumed the option', async () => {
   for (const [line, variable, expected] of [
     ['status', 'npm_config_json', 'status --json'],
     ['logs web-0', 'npm_config_force', 'logs --follow web-0'],

@@ -3,8 +3,8 @@ import { createProgram } from '../program.ts';
 import { wordsOf, type Word } from './command-line.ts';
 
 /*
- * The command lines of release 0.1.0, translated to the current ones. A command line that is valid
- * in 0.2.0 keeps its meaning. docs/guides/upgrade.md lists these aliases.
+ * Translates command lines of release 0.1.0 to the current syntax. If a command line is also valid
+ * in release 0.2.0, the 0.2.0 meaning applies. docs/guides/upgrade.md lists these aliases.
  */
 
 /** A command line in current syntax. */
@@ -83,7 +83,10 @@ interface Draft {
   readonly isNpmScript: boolean;
 }
 
-/** @throws UsageError when an alias is used incorrectly, or cannot be translated */
+/**
+ * Translates a command line of release 0.1.0 to the current syntax.
+ * @throws UsageError when an alias is used incorrectly, or cannot be translated
+ */
 export async function translate(args: readonly string[], env: Environment): Promise<Translation> {
   const draft = draftOf(args, env);
   if (draft === undefined) return { args, env: {}, hints: [] };
@@ -152,8 +155,9 @@ function promote(draft: Draft, operand: Word): void {
 
 function npmScript(draft: Draft, script: string, env: Environment): void {
   deprecate(draft, `npm run ${script}`, `Use "npx holdfast ${draft.command}"`);
-  // program.ts refuses to run if npm has consumed --data. It checks that only when this variable
-  // equals the command name, so set it to the translated name.
+  // `npm run` can swallow the --data option instead of passing it on. program.ts detects that
+  // mistake only if `npm_lifecycle_event` equals the command name, so set the variable to the
+  // translated name.
   draft.env['npm_lifecycle_event'] = draft.command;
   const consumed = CONSUMED_BY_NPM.get(script);
   if (consumed !== undefined && env[consumed.variable] === 'true') {
@@ -268,7 +272,8 @@ function bench(draft: Draft): void {
         `The closest replacement is "npx holdfast ${REMOVED_BENCHMARKS.get(name)}".`,
     );
   }
-  // In 0.1.0, no name meant all benchmarks. Since 0.2.0, `holdfast bench` lists them.
+  // Without a benchmark name, 0.1.0 ran all benchmarks, whereas later releases only list them.
+  // Translate a call in the old style to `bench all`.
   if (names.length === 0 && (draft.isNpmScript || oldOptions.length > 0)) {
     draft.args[draft.commandWord.index] = ['bench', 'all'];
     deprecate(draft, 'bench without a name', 'Use "npx holdfast bench all" to run all benchmarks');

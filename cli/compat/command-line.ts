@@ -16,9 +16,9 @@ const configOf = ({ short, required }: Option) =>
   ({ type: required ? 'string' : 'boolean', ...(short && { short: short.slice(1) }) }) as const;
 
 /**
- * Splits a command line without validating it.
- * @param commands their options determine which arguments are option values
- * @param valueOptions further options that take a value
+ * Splits a command line into options and operands, without validating them.
+ * @param commands the command definitions, used to look up which options take a value
+ * @param valueOptions the names of further options that take a value
  */
 export function wordsOf(
   args: readonly string[],

@@ -35,7 +35,7 @@ async function interfacesOf(root: string, modules: readonly string[]): Promise<S
 
 for (const [commit, modules] of Object.entries(MODULES))
   test(
-    `keeps every command, flag and export of the release at ${commit}`,
+    `the current version still has every command, flag and export of the release at commit ${commit}`,
     requiring(commit),
     async () => {
       const released = await interfacesOf(await checkOut(commit), modules);
@@ -45,19 +45,23 @@ for (const [commit, modules] of Object.entries(MODULES))
   );
 
 for (const commit of ['033fbba', 'a998e23a'])
-  test(`keeps every setting of the release at ${commit}`, requiring(commit), async () => {
-    const schemaOf = (root: string): string =>
-      readFileSync(join(root, 'config/holdfast.schema.json'), 'utf8');
-    const missing = missingFields(schemaOf(await checkOut(commit)), schemaOf(ROOT));
-    assert.deepEqual(
-      missing.filter((path) => /properties\.\w+$/.test(path)),
-      [],
-    );
-  });
+  test(
+    `the current version still has every setting of the release at commit ${commit}`,
+    requiring(commit),
+    async () => {
+      const schemaOf = (root: string): string =>
+        readFileSync(join(root, 'config/holdfast.schema.json'), 'utf8');
+      const missing = missingFields(schemaOf(await checkOut(commit)), schemaOf(ROOT));
+      assert.deepEqual(
+        missing.filter((path) => /properties\.\w+$/.test(path)),
+        [],
+      );
+    },
+  );
 
 for (const commit of ['beffd0c', ...Object.keys(MODULES)])
   test(
-    `keeps every entry point that the release at ${commit} starts in pods`,
+    `the current version still has every script that the release at commit ${commit} runs in its pods`,
     requiring(commit),
     async () => {
       const sources = join(await checkOut(commit), '{charts-ts/components,kubectl}/!(*.test).ts');

@@ -53,31 +53,35 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
   assert.deepEqual(await rows(), before);
 });
 
-test('accepts the settings and the output directory of 0.2.0', requiring(COMMIT), async () => {
-  const main = join(await checkOut(COMMIT), 'cli/main.ts');
-  const directory = temporaryDirectory('holdfast-release-');
-  const file = join(directory, 'holdfast.yaml');
-  const out = join(directory, 'dist');
-  writeFileSync(
-    file,
-    `namespace: shop
+test(
+  '"holdfast synth" accepts a settings file from holdfast 0.2.0, and can overwrite the manifests that 0.2.0 generated',
+  requiring(COMMIT),
+  async () => {
+    const main = join(await checkOut(COMMIT), 'cli/main.ts');
+    const directory = temporaryDirectory('holdfast-release-');
+    const file = join(directory, 'holdfast.yaml');
+    const out = join(directory, 'dist');
+    writeFileSync(
+      file,
+      `namespace: shop
 mysql: { bufferPoolMiB: 64, storage: { size: 5Gi } }
 redis: { layer: double }
 edge: { cacheSeconds: 5, service: LoadBalancer }
 backup: { repository: 's3:https://backups.example.com/shop' }
 `,
-  );
-  const command = ['synth', '--settings', file, '--set', 'images.holdfast=shop:2', '--out', out];
-  await succeed(command, {}, main);
-  await succeed(command, {});
-  const manifests = manifestsIn(out);
-  for (const expected of [
-    'namespace: shop',
-    'storage: 5Gi',
-    'type: LoadBalancer',
-    's3:https://backups.example.com/shop',
-    'image: shop:2',
-  ]) {
-    assert.ok(manifests.includes(expected), expected);
-  }
-});
+    );
+    const command = ['synth', '--settings', file, '--set', 'images.holdfast=shop:2', '--out', out];
+    await succeed(command, {}, main);
+    await succeed(command, {});
+    const manifests = manifestsIn(out);
+    for (const expected of [
+      'namespace: shop',
+      'storage: 5Gi',
+      'type: LoadBalancer',
+      's3:https://backups.example.com/shop',
+      'image: shop:2',
+    ]) {
+      assert.ok(manifests.includes(expected), expected);
+    }
+  },
+);

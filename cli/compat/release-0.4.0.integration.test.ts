@@ -25,9 +25,9 @@ const SOURCE = `CREATE DATABASE shop; CREATE TABLE shop.visit (id INT PRIMARY KE
 const VISITS = 'SELECT GROUP_CONCAT(id ORDER BY id) AS ids FROM shop.visit';
 
 /**
- * Waits until both replicas have recorded the primary's name as their guarantor for
- * `mysql.durability: received`. Release 0.4.0 stores that name in SSL_CRL_PATH of the replication
- * channel `epoch`.
+ * Waits until both replicas have recorded the primary as their guarantor. With `mysql.durability:
+ * received`, the guarantor is the member that has a replica's unsynced transactions on disk.
+ * Release 0.4.0 stores the guarantor's name in SSL_CRL_PATH of the replication channel `epoch`.
  */
 function untilGuarantorsStored(data: string): Promise<void> {
   const read = async (member: string): Promise<string> => {

@@ -96,51 +96,59 @@ test(
   },
 );
 
-test('an administrator manages schemas and accounts, but not replication', LIMIT, async () => {
-  await run(
-    ops,
-    'CREATE DATABASE wiki',
-    'CREATE USER ann',
-    'GRANT ALL ON wiki.* TO ann',
-    'GRANT SELECT, INSERT ON *.* TO ann',
-    'FLUSH PRIVILEGES',
-    'CREATE DEFINER = gone VIEW wiki.v AS SELECT 1',
-    'SELECT * FROM mysql.user',
-    'SHOW REPLICAS',
-    'SHOW ENGINE INNODB STATUS',
-    'LOCK INSTANCE FOR BACKUP',
-  );
-  await assertDenied(ops, {
-    'SET sql_log_bin = 0': 1227,
-    'SET GLOBAL super_read_only = OFF': 1227,
-    'FLUSH LOGS': 1227,
-    'STOP REPLICA': 1227,
-    'GRANT holdfast_unsafe TO ops': 1227,
-    'DROP USER holdfast_operator': 1227,
-    'DELETE FROM holdfast_operator.epoch': 1142,
-    'DELETE FROM mysql.db': 1142,
-  });
-  for (const sql of ['SHOW GRANTS FOR ops', 'SHOW GRANTS FOR ann'])
-    await stack.assertEverywhere(sql, await stack.query(sql));
-});
-
-test('an administrator cannot write on a replica or bypass offline_mode', LIMIT, async () => {
-  const index = (await stack.primary()) === 'mysql-2' ? 1 : 2;
-  const at = (offset: number): string => ops.replace(/:\d+\//, `:${offset}/`);
-  const direct = at(stack.config.basePort + index);
-  await assertDenied(direct, { 'DELETE FROM shop.item': 1290, 'CREATE USER bob': 1290 });
-  // FLUSH must be rejected, because MySQL writes it to the binary log despite super_read_only.
-  await assert.rejects(run(at(Number(new URL(ops).port) + 1), 'FLUSH TABLES'), { errno: 1290 });
-  const session = await stack.logIn({ uri: direct });
-  const root = await stack.connect(`mysql-${index}`);
-  await root.query('SET GLOBAL offline_mode = ON');
-  await root.query('SET GLOBAL offline_mode = OFF');
-  root.destroy();
-  await assert.rejects(session.query('DO 1'));
-});
+test(
+  'an account with the admin role can manage schemas and accounts, but not replication',
+  LIMIT,
+  async () => {
+    await run(
+      ops,
+      'CREATE DATABASE wiki',
+      'CREATE USER ann',
+      'GRANT ALL ON wiki.* TO ann',
+      'GRANT SELECT, INSERT ON *.* TO ann',
+      'FLUSH PRIVILEGES',
+      'CREATE DEFINER = gone VIEW wiki.v AS SELECT 1',
+      'SELECT * FROM mysql.user',
+      'SHOW REPLICAS',
+      'SHOW ENGINE INNODB STATUS',
+      'LOCK INSTANCE FOR BACKUP',
+    );
+    await assertDenied(ops, {
+      'SET sql_log_bin = 0': 1227,
+      'SET GLOBAL super_read_only = OFF': 1227,
+      'FLUSH LOGS': 1227,
+      'STOP REPLICA': 1227,
+      'GRANT holdfast_unsafe TO ops': 1227,
+      'DROP USER holdfast_operator': 1227,
+      'DELETE FROM holdfast_operator.epoch': 1142,
+      'DELETE FROM mysql.db': 1142,
+    });
+    for (const sql of ['SHOW GRANTS FOR ops', 'SHOW GRANTS FOR ann'])
+      await stack.assertEverywhere(sql, await stack.query(sql));
+  },
+);
 
 test(
-  'account create rejects a role change, a name in use and a missing database',
+  'an account with the admin role cannot write on a replica or bypass offline_mode',
+  LIMIT,
+  async () => {
+    const index = (await stack.primary()) === 'mysql-2' ? 1 : 2;
+    const at = (offset: number): string => ops.replace(/:\d+\//, `:${offset}/`);
+    const direct = at(stack.config.basePort + index);
+    await assertDenied(direct, { 'DELETE FROM shop.item': 1290, 'CREATE USER bob': 1290 });
+    // FLUSH must be rejected, because MySQL writes it to the binary log despite super_read_only.
+    await assert.rejects(run(at(Number(new URL(ops).port) + 1), 'FLUSH TABLES'), { errno: 1290 });
+    const session = await stack.logIn({ uri: direct });
+    const root = await stack.connect(`mysql-${index}`);
+    await root.query('SET GLOBAL offline_mode = ON');
+    await root.query('SET GLOBAL offline_mode = OFF');
+    root.destroy();
+    await assert.rejects(session.query('DO 1'));
+  },
+);
+
+test(
+  '"holdfast account create" refuses to change an account\'s role, reuse another account\'s name, or grant access to a missing database',
   LIMIT,
   async () => {
     for (const [line, message] of [
@@ -153,7 +161,7 @@ test(
 );
 
 test(
-  "removing a database from an account's settings revokes its access on reload, and account url prints a rotated password",
+  '"holdfast reload" revokes access to a database removed from an account\'s settings, and "holdfast account url" prints the new password after a rotation',
   LIMIT,
   async () => {
     declare('test_shop', 'blog');

@@ -9,9 +9,10 @@ import { platformAt } from '../operations/running-stack.ts';
 import type { DatabaseAdapters } from './adapters.ts';
 
 /**
- * Has the maintenance reconciler create the requested databases and accounts, unless another
- * maintenance operation is running or has failed. Does nothing on Kubernetes, where the reconciler
- * may read only the Secrets of databases declared in the settings.
+ * Asks the maintenance reconciler to create databases and accounts. Leaves the creation to the
+ * caller if another maintenance operation is running or has failed. On Kubernetes, always leaves it
+ * to the caller, because the reconciler there can read only the Secrets of databases that the
+ * settings declare.
  * @returns a description of the changes; empty if there were none
  */
 async function requestCreation(where: Where, request: DatabasesRequest): Promise<string> {
@@ -21,8 +22,8 @@ async function requestCreation(where: Where, request: DatabasesRequest): Promise
   const hasOtherFailed = last?.outcome?.kind === 'failed' && last.request.kind !== request.kind;
   if (last?.outcome === null || hasOtherFailed) return '';
   const record = newRecord(request, last);
-  // The write fails if the stack runs an earlier release, which has no reconciler. The caller then
-  // creates the account itself.
+  // Storing the request fails if the stack runs an earlier release, which has no maintenance
+  // reconciler. The caller then creates the account directly.
   const isRecorded = await store.write(record, version).catch(() => false);
   return isRecorded ? follow(store, record.id, () => {}) : '';
 }
@@ -37,8 +38,9 @@ export async function createAccount(
   wanted: Wanted & { readonly shard: number },
 ): Promise<Created & { readonly change: string | undefined }> {
   const stored = await adapterAt(adapters, wanted.shard).store.read(keyOf(wanted));
-  // Only one login is stored per database. A second account is therefore created by this process,
-  // which can print its password, and not by the reconciler.
+  // The secret store holds only one login per database, so a second account's password is not
+  // stored. The CLI therefore creates that account itself, without the reconciler, so that it can
+  // print the password.
   const isStored = stored === undefined || stored.user === wanted.user;
   const change = isStored
     ? await requestCreation(where, { kind: 'databases', accounts: [wanted] })

@@ -72,7 +72,8 @@ slowTest(
     assert.deepEqual(await run(await database('rotate', 'second')), ROWS);
     assert.equal(await database('url', 'my_shop'), created);
 
-    // A rotation that is interrupted before its password is stored must not revoke the stored one.
+    // If a rotation is interrupted before the new password is stored, the previously stored
+    // password must stay valid.
     const unstored = onPrimary(adapter, 'Rotating', (primary) =>
       rotatePassword(
         interruptedAt(3, primary),
@@ -158,7 +159,8 @@ slowTest(
     await fill(shop);
     assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
 
-    // Remove the declaration of shop. The failure to create wiki must not block the next database.
+    // Stop declaring `shop`, and declare two new databases. Creating `wiki` fails because its user
+    // already exists, which must not prevent the creation of `Blog_1`.
     await stack.query('CREATE USER taken');
     declare('{wiki: {user: taken}, Blog_1: {user: writer}}');
     assert.equal(await refusal('reload'), 'DATABASE_COMMAND_FAILED');
@@ -179,8 +181,8 @@ slowTest(
     );
     await stack.stop();
 
-    // Restore the backup into a new data directory. It has no stored passwords, and two of its
-    // members get their data through CLONE.
+    // Restore the backup into a new data directory, which lacks the file of application passwords.
+    // One member is restored from the backup, and the other two are cloned.
     const copy = await TestStack.create();
     t.after(copy.kill);
     await copy.output('restore', '--of', stack.dataDir);
@@ -199,8 +201,9 @@ slowTest(
     for (const url of [await holdfast('account', 'create', 'ops', '--role', 'admin'), ops])
       assert.deepEqual(await run(at(current, url), 'SELECT id FROM shop.item'), ROWS);
 
-    // The password file of the original data directory no longer matches MySQL. A reload makes its
-    // passwords valid again.
+    // Rotate the password on the restored stack. Then overwrite its password file with the original
+    // stack's file, whose passwords no longer match MySQL. `holdfast reload` must make MySQL accept
+    // the file's passwords again.
     await holdfast('database', 'rotate', 'shop', '--discard-old');
     await assert.rejects(run(at(current, shop)), DENIED);
     const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));

@@ -43,8 +43,8 @@ export async function transferToOwners(where: Where, plan: Plan): Promise<void> 
           `${message}\nThe rows are imported, but a routine or a trigger may be missing until ${later}`,
           { code: 'IMPORT_FAILED', cause },
         );
-      // Only warn, because the import itself is complete. The user may just lack the extra RBAC
-      // permissions needed to change the objects' owner.
+      // Changing the definers failed before any object was modified, so only warn: the import
+      // itself is complete. The user may just lack the extra RBAC permissions for this step.
       print(`Warning: ${message} ${later}`);
     }
   }

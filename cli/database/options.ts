@@ -32,7 +32,8 @@ export function databasesIn(
 
 /**
  * Validates `--copy-to`.
- * @param isOtherAccount whether the stored login belongs to a different account
+ * @param isOtherAccount whether the credentials stored under `key` belong to another account than
+ * the requested one
  */
 export async function checkCopy(
   options: Options,

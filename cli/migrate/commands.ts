@@ -4,8 +4,8 @@ import { does, path } from '../options/arguments.ts';
 const YES = ['-y, --yes', 'do not prompt for confirmation'] as const;
 
 /**
- * Adds the source argument and its options. The action parses the source, because commander's
- * errors would echo the argument, including any password.
+ * Adds the argument and options for the source server. The command's handler parses the argument
+ * instead of commander, because commander's errors would echo any password in the argument.
  */
 const withSource = (command: Command): Command =>
   command

@@ -15,7 +15,7 @@ function fileWith(content: string | Buffer): string {
   return join(directory, 'file');
 }
 
-test('parses the common forms of a source address', () => {
+test("`holdfast migrate` parses the common formats of the source server's address", () => {
   for (const [text, ...expected] of [
     ['mysql://ann@db.example.com:3307/shop', 'ann', 'db.example.com', 3307, ['shop']],
     [' "MySQL://ann@DB_1/shop,Blog/"\r', 'ann', 'db_1', 3306, ['shop', 'Blog']],
@@ -28,7 +28,7 @@ test('parses the common forms of a source address', () => {
     assert.deepEqual(Object.values(parseSource(text)), expected);
 });
 
-test('rejects an invalid source without echoing it in the error', () => {
+test('`holdfast migrate` rejects an invalid source address without repeating the address in the error', () => {
   for (const [text, reason] of [
     ['mysql://ann:secret@db/shop', /password cannot be/],
     ['ann:secret/#?@x@db', /password cannot be/],
@@ -47,7 +47,7 @@ test('rejects an invalid source without echoing it in the error', () => {
   }
 });
 
-test('never echoes a password from the arguments', async () => {
+test('`holdfast migrate` never prints a password that was passed as an argument', async () => {
   for (const args of [
     ['mysql://ann:secret@localhost/shop'],
     ['strat', 'mysql://ann:secret@localhost/shop'],
@@ -63,7 +63,7 @@ test('never echoes a password from the arguments', async () => {
   }
 });
 
-test('lists the subcommands if none is given', async () => {
+test('`holdfast migrate` without a subcommand lists the subcommands', async () => {
   assert.match((await runCli(['--data', directory, 'migrate'])).stderr, /^Usage:.*cutover/s);
 });
 
@@ -79,7 +79,7 @@ test('reads a password file with any common encoding, BOM or line ending', () =>
   });
 });
 
-test('reads only the certificates of a CA file', () => {
+test('reads the certificates in a CA file, and ignores its comments and private keys', () => {
   const { certificate, key } = authority;
   const bundle = `\uFEFF# Root\n${certificate}${key}${certificate}`.replaceAll('\n', '\r\n  ');
   assert.equal(readCaFile(fileWith(bundle)), certificate + certificate);

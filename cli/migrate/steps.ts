@@ -66,8 +66,8 @@ const redirectTo = (server: string): string =>
   `Point the application at ${server}. The migrated accounts keep their passwords.`;
 
 /**
- * Returns the address that applications should use. Never throws, because an error would suggest
- * that the cutover has failed.
+ * Returns the cluster's address, to print after a successful cutover. If the lookup fails, returns
+ * a hint instead of throwing, because the user would mistake an error for a failed cutover.
  */
 async function clusterAddress({ root, shard }: Target): Promise<string> {
   const unknown = 'the MySQL address that npx holdfast status shows';

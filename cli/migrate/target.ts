@@ -5,7 +5,8 @@ import { platformAt, stackAt } from '../operations/running-stack.ts';
 
 /**
  * Opens what a migrate command needs: the running stack, the record of maintenance operations, and
- * the stored source login. All are in shard 0, whichever shard receives the data.
+ * the stored credentials for the source server. These always come from shard 0, even if another
+ * shard receives the data.
  */
 export async function targetAt(where: Where) {
   const located = await platformAt(where).locate();

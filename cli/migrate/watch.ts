@@ -26,8 +26,9 @@ function isCaughtUp({ phase, wayBack, waiting, lagSeconds }: MigrationStatus): b
 }
 
 /**
- * @returns the migration's status, a string that explains why it is unavailable, or undefined if
- * the migration has ended
+ * Reads the migration's status.
+ * @returns the status, or a string that explains why the status is unavailable, or undefined if the
+ * migration has ended
  */
 async function poll({ stack, assignment }: Target): Promise<MigrationStatus | string | undefined> {
   try {

@@ -52,9 +52,9 @@ export const logs = async (
 ): Promise<number> => await (await stackAt(where)).logs(name, where);
 
 /**
- * `holdfast mysql`.
- * @throws UsageError for a positional argument, such as a member name, which the client would treat
- * as a database name
+ * `holdfast mysql`: runs the `mysql` client.
+ * @throws UsageError for a positional argument, such as a member name, because the client would
+ * treat the argument as a database name
  */
 export async function mysql(where: Where, options: readonly string[]): Promise<number> {
   const [first = '-'] = options;
@@ -67,8 +67,8 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
 }
 
 /**
- * Prints an operator response. It is escaped, because it can contain users' table and account
- * names.
+ * Prints an operator response with control characters escaped, because the text can contain table
+ * and account names that users chose.
  */
 const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
   print(printableLines(withShard(text, shard)));
@@ -149,8 +149,8 @@ export const keepData = decideOnData(OPERATOR_API.keepData);
 export const discardData = decideOnData(OPERATOR_API.discardData);
 
 /**
- * Checks that the response lists the transactions that would be lost, which the user must see
- * before accepting the loss.
+ * Checks that the operator's response lists the transactions that a forced failover would lose. The
+ * user must see that list before confirming the failover.
  */
 function offerIn(response: OperatorResponse): FailoverOffer {
   const { plan, lost, lostCount, away } = response;

@@ -82,8 +82,9 @@ const concerns = ({ request }: OperationRecord, shard: number): boolean =>
   ['upgrade', 'rollback'].includes(request.kind) && (request as UpgradeRequest).shard === shard;
 
 /**
- * Returns the shard's unfinished upgrade, if any. Runs before any check or prompt.
- * @throws Problem when another operation is in progress
+ * Returns the shard's unfinished MySQL upgrade, if any. The command calls this function before it
+ * runs pre-upgrade checks or asks for confirmation.
+ * @throws Problem if an unrelated maintenance operation is in progress
  */
 async function pendingAt(
   { store, shard }: Upgrading,
@@ -100,8 +101,8 @@ async function pendingAt(
 }
 
 /**
- * Submits the request and waits for it. It replaces a running upgrade or rollback of the same
- * shard, which is how an upgrade is stopped or undone.
+ * Submits an upgrade or rollback request, and waits for the result. The request replaces any
+ * running upgrade or rollback of the same shard, which is how an upgrade is stopped or undone.
  */
 async function submit(
   { store }: Upgrading,

@@ -56,14 +56,14 @@ const SUPERFLUOUS: readonly (readonly [line: string, ...flags: string[]])[] = [
   ['bench backup --pairs 1 --seconds 1 --gigabytes 2', '--pairs', '--seconds'],
 ];
 
-test('warns of exactly the options that have no effect', async () => {
+test('the CLI warns about each option that has no effect on the given command, and about no other option', async () => {
   for (const [line, ...flags] of SUPERFLUOUS) {
     const warned = (await warningsOf(line)).map((text) => text.split(' has no effect ')[0]);
     assert.deepEqual(warned, flags, line);
   }
 });
 
-test('refuses to run locally when an option names an installation on Kubernetes', async () => {
+test('a command refuses to act on the local stack when given a Kubernetes option such as --namespace', async () => {
   for (const [line, message] of [
     ['reload --target kubernetes', /npx holdfast synth, then kubectl apply/],
     ['measure stack --target kubernetes', /measure stack does not support Kubernetes/],

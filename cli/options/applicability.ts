@@ -1,7 +1,8 @@
 /*
- * No option is silently ignored. An option that does not apply is refused if the command would act
- * on another installation than the one named. Otherwise it gets a warning, so that scripts that
- * pass the same options to every command keep working. shard.ts checks `--shard`.
+ * Ensures that no option is silently ignored. An option that does not apply normally causes a
+ * warning, so that scripts can pass the same options to every command. The option is refused
+ * instead if ignoring it would make the command act on the wrong installation. shard.ts checks
+ * `--shard`.
  */
 import { UsageError } from '../../common/terminal/command.ts';
 import type { Invocation } from './invocation.ts';
@@ -139,7 +140,7 @@ function refuseMissingTarget({ name, target }: Invocation, flag: string): void {
 /**
  * Checks that every option on the command line applies to the command.
  * @returns a warning for each option that has no effect
- * @throws UsageError if the command would act on another installation than the one named
+ * @throws UsageError if the options name one installation, but the command would act on another
  */
 export function checkOptions(invocation: Invocation): readonly string[] {
   refuseUnsupportedTarget(invocation);

@@ -8,8 +8,8 @@ import { parseTime } from '../../common/values/time.ts';
 
 /**
  * Creates a commander action that imports its handler lazily.
- * @param load imports the handler, which receives all options, then the arguments, and resolves to
- * the exit code
+ * @param load imports the handler. The handler receives all options followed by the arguments, and
+ * resolves to the exit code.
  */
 export const does = <O extends object, A extends readonly unknown[]>(
   load: () => Promise<(options: O, ...operands: A) => Promise<number>>,
@@ -49,8 +49,9 @@ function nonEmpty(text: string): string {
 export const path = (text: string): string => pathFrom(nonEmpty(text));
 
 /**
- * Collects path arguments that a command echoes in its output. Each is kept as typed if that form
- * already refers to the right file, and is resolved otherwise.
+ * Parses one path of a repeated argument, and appends it to `before`. Commands print these paths,
+ * so the user's spelling is kept if it names the same file relative to this process's working
+ * directory. Otherwise, the absolute path is used.
  */
 export function paths(text: string, before: readonly string[] = []): readonly string[] {
   const resolved = path(text);
@@ -58,8 +59,9 @@ export function paths(text: string, before: readonly string[] = []): readonly st
 }
 
 /**
- * Parses a data directory path. If an earlier release created the data under a literal `./~/`, that
- * directory is used, instead of starting an empty cluster in the home directory.
+ * Parses a data directory path. Earlier releases did not expand `~`, and may have created the data
+ * under a literal `./~/`. Such a directory is preferred if it exists, to avoid starting an empty
+ * cluster in the home directory.
  */
 export const dataPath = (text: string): string =>
   pathFrom(nonEmpty(text), { preferExisting: true });

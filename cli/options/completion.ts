@@ -23,7 +23,8 @@ const drills = async (): Promise<readonly string[]> => [
 ];
 
 /**
- * Loads the completions of arguments that are not declared as commander choices, by command name.
+ * Maps a command name to a function that loads the completions of the command's argument. Needed
+ * for arguments that declare no fixed choices in commander.
  */
 const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly string[]>>> = {
   drill: drills,

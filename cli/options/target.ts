@@ -58,6 +58,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
 };
 
 /**
+ * Returns a CLI command's scope, such as `local installation` or `this machine`.
  * @param name the command name, such as `backup list`
  * @returns undefined for a group of subcommands, such as `database`
  */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { resource } from '../../service/property/fields-and-order.ts';
 import { seedRow } from './rows.ts';
 
-test('generates the same property for the same seed and index, in any order', () => {
+test("a generated sample row depends only on the random seed and the row's index, not on the order of generation", () => {
   assert.deepEqual(seedRow(1, 0), {
     address: '131 Harbour Road, Westhaven',
     suburb_name: 'Westhaven',

@@ -13,7 +13,7 @@ import { seedRow } from './rows.ts';
 interface SeedOptions {
   /** The number of rows to insert. */
   readonly rows: number;
-  /** The same seed gives the same properties; a second run adds them again. */
+  /** The random seed. The same seed generates the same rows, so a second run inserts duplicates. */
   readonly seed: number;
   /**
    * The stack's data directory. Ignored if MYSQL_MEMBERS and MYSQL_SERVICE_PASSWORD are both set.

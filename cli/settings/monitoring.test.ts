@@ -21,7 +21,7 @@ async function targets(...args: string[]): Promise<readonly string[]> {
   return configs.map((one) => [...one.targets, ...Object.values(one.labels)].join(' '));
 }
 
-test('scrape-config lists the local processes, including those that scale added', async () => {
+test('scrape-config lists the local processes, including those added by the scale command', async () => {
   writeFileSync(join(data, 'scale.json'), '{"web":{"count":3,"setting":2}}');
   assert.deepEqual(await targets('--name', 'shop'), [
     '127.0.0.1:24160 shop holdfast-operator operator',

@@ -13,8 +13,9 @@ const RESIDUE = 0x21_44_df_1c;
 const corrupt = (): Error => new ProtocolError('A compressed transaction is corrupt');
 
 /**
- * Yields the still-compressed bytes of a Transaction_payload event. Its checksum is verified before
- * the last chunk, because the decompressed events get new checksums that would hide corruption.
+ * Yields the still-compressed bytes of a Transaction_payload event. Verifies the event's checksum
+ * before yielding the last chunk. Corruption could not be detected later, because the decompressed
+ * events get new checksums.
  */
 async function* stored(
   chunks: AsyncIterable<Buffer>,
@@ -43,10 +44,11 @@ async function* contents(input: AsyncIterable<Buffer>, payload: Payload): AsyncG
 }
 
 /**
- * Yields the events inside a Transaction_payload event, because some clients silently skip that
- * event type. The inner events have no file offsets, so the last gets the payload's end offset, and
- * the others get its start offset.
- * @param head the first chunk
+ * Unpacks a Transaction_payload event and yields the binlog events inside, because some binlog
+ * clients silently skip Transaction_payload events. The inner events have no file offsets of their
+ * own. The last inner event gets the payload's end offset, and the others get the payload's start
+ * offset.
+ * @param head the first chunk of the Transaction_payload event
  * @throws ProtocolError, or any error from reading the chunks
  */
 export async function* decompressed(

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import type { Connection } from 'mysql2';
 
 /*
- * Packet framing for a binlog dump. mysql2 can neither encode GTID tags nor return raw events, so
- * it only authenticates, and this module then takes over its socket.
+ * Packet framing for a binlog dump. mysql2 can neither encode GTID tags nor return raw events. So
+ * mysql2 is used only to log in, and this module then takes over the socket.
  */
 
 /** A packet with a payload of this length is continued in the next one. */

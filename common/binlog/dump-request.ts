@@ -22,14 +22,18 @@ function encodeEntry(
   const [uuid = '', tag = ''] = key.split(':');
   return Buffer.concat([
     Buffer.from(uuid.replaceAll('-', ''), 'hex'),
-    // The tag's length is a variable-length integer. A low bit of 0 marks the one-byte form.
+    // The tag's length is a variable-length integer. Its one-byte form is the value shifted left by
+    // one bit, hence the factor of 2.
     ...(hasTags ? [littleEndian(tag.length * 2, 1), Buffer.from(tag)] : []),
     littleEndian(intervals.length, 8),
     ...intervals.flatMap(({ first, last }) => [littleEndian(first, 8), littleEndian(last + 1, 8)]),
   ]);
 }
 
-/** Uses the tagged format only if the set has tags, because MySQL 8.0 does not support it. */
+/**
+ * Encodes a GTID set. Uses the format for tagged GTIDs only if the set has tags, because MySQL 8.0
+ * does not support that format.
+ */
 function encodeSet(set: GtidSet): Buffer {
   const hasTags = set.keys().some((key) => key.includes(':'));
   const format = littleEndian(TAGGED_FORMAT, 1);
@@ -50,8 +54,8 @@ export function fileDumpRequest(serverId: number, file: string, offset: number):
 }
 
 /**
- * Encodes COM_BINLOG_DUMP_GTID. The file name is empty, so the source returns an error if it has
- * purged a required transaction.
+ * Encodes COM_BINLOG_DUMP_GTID. The file name is left empty on purpose, which makes the source
+ * return an error if a required transaction has been purged.
  */
 export function dumpRequest(serverId: number, without: GtidSet): Buffer {
   const set = encodeSet(without);

@@ -5,7 +5,7 @@ import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 export interface GtidEvent {
   readonly uuid: string;
   readonly tag?: string;
-  /** 0 for an anonymous transaction. */
+  /** The transaction number of the GTID, or 0 for an anonymous transaction. */
   readonly number: number;
   /** The commit time on the originating server, which replicas preserve. */
   readonly committedAt: number;
@@ -17,13 +17,13 @@ export interface GtidEvent {
 
 export type Gtid = Pick<GtidEvent, 'uuid' | 'tag' | 'number'>;
 
-/** Returns a transaction's key in a GTID set. */
+/** Returns the key under which a GTID set lists a transaction: `uuid` or `uuid:tag`. */
 export const keyOf = ({ uuid, tag }: Gtid): string => (tag === undefined ? uuid : `${uuid}:${tag}`);
 
 /** Formats a transaction's GTID. */
 export const gtidOf = (gtid: Gtid): string => `${keyOf(gtid)}:${gtid.number}`;
 
-/** Offsets in the body of an untagged event. */
+/** Field offsets in the body of a GTID event without a tag. */
 const FIELD = { uuid: 1, number: 17, loggedAt: 42 } as const;
 const TIME_BYTES = 7;
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
@@ -37,7 +37,10 @@ export const uuidOf = (bytes: Uint8Array): string =>
     .reduce((text, byte) => text + (HEX[byte] ?? ''), '')
     .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
-/** Whether events of this type begin a transaction that is not anonymous. */
+/**
+ * Whether binlog events of this type carry the GTID that begins a transaction. False for anonymous
+ * GTID events.
+ */
 export const hasGtid = (type: number): boolean => type === EVENT.gtid || type === EVENT.taggedGtid;
 
 /** @throws Error if the body is incomplete */

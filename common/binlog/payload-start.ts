@@ -1,6 +1,9 @@
 import { HEADER } from './format.ts';
 
-/* Decompresses the first events of a Transaction_payload event, given only its first bytes. */
+/*
+ * Decompresses the first binlog events inside a Transaction_payload event, given only the beginning
+ * of the payload.
+ */
 
 const ZSTD_MAGIC = 0xfd_2f_b5_28;
 
@@ -13,7 +16,10 @@ export interface FirstBlock {
   readonly to: number;
 }
 
-/** @throws Error if the payload is not a zstd frame (RFC 8878), or its headers are incomplete */
+/**
+ * Locates the first zstd block in a Transaction_payload event.
+ * @throws Error if the payload is not a zstd frame (RFC 8878), or its headers are incomplete
+ */
 export function firstBlockOf(event: Uint8Array): FirstBlock {
   const bytes = Buffer.from(event);
   let from = HEADER;
@@ -29,7 +35,10 @@ export function firstBlockOf(event: Uint8Array): FirstBlock {
   return { from, to: block + 3 + (bytes.readUIntLE(block, 3) >> 3) };
 }
 
-/** @throws Error if the block is corrupt */
+/**
+ * Decompresses the first zstd block of a Transaction_payload event.
+ * @throws Error if the block is corrupt
+ */
 export function decompress(event: Uint8Array, { from, to }: FirstBlock): Uint8Array {
   // zlib is not imported statically, because the simulation loads this module in a browser.
   const { zstdDecompressSync, constants } = process.getBuiltinModule('node:zlib');

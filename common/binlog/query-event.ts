@@ -13,7 +13,7 @@ export interface QueryEvent {
   readonly variables: Readonly<Record<string, number>>;
   /** Seconds since 1970, with a fraction. */
   readonly timestamp: string;
-  /** The session's time zone. It is logged only if the statement used it. */
+  /** The session's time zone. MySQL logs it only for a statement that used the time zone. */
   readonly timeZone: string | undefined;
   /** The user and host of `CURRENT_USER`, if the statement has used it. */
   readonly invoker: readonly string[];
@@ -37,8 +37,9 @@ const TOO_MANY_DATABASES = 254;
 const listedDatabases = (count: number): number => (count === TOO_MANY_DATABASES ? 0 : count);
 
 /**
- * Numeric status variables by code: the size of each value in bytes, then the names of their
- * session variables.
+ * The layout of a Query event's numeric status variables, by type code. Each entry gives the size
+ * of one value in bytes, and then the names of the session variables that the values represent, in
+ * order.
  */
 const NUMBERS: Readonly<Record<number, readonly [bytes: number, ...names: string[]]>> = {
   0: [4],
@@ -55,14 +56,17 @@ const NUMBERS: Readonly<Record<number, readonly [bytes: number, ...names: string
   19: [1],
   20: [1, 'default_table_encryption'],
 };
-/** String status variables by code: the number of length-prefixed strings. */
+/**
+ * Maps the code of each string status variable to the number of length-prefixed strings that it
+ * contains.
+ */
 const STRINGS: Readonly<Record<number, number>> = { 5: 1, 6: 1, 11: 2 };
 /** Default values, which MySQL omits from the event. */
 const IMPLIED = { auto_increment_increment: 1, auto_increment_offset: 1, lc_time_names: 0 };
 
 /**
- * Parses the status variables. Like a replica, this stops at an unknown code, since MySQL writes
- * newer codes last.
+ * Parses a Query event's status variables. Stops at an unknown code, as a MySQL replica does. No
+ * known variable is missed, because MySQL writes newer codes last.
  */
 function readStatus<Bytes extends Uint8Array>(bytes: Bytes): ReadonlyMap<number, readonly Bytes[]> {
   const status = new Map<number, readonly Bytes[]>();
@@ -104,8 +108,9 @@ export function splitQuery<Bytes extends Uint8Array>(
 }
 
 /**
- * Whether a Query event's status variables include an XID, which marks atomic DDL. MySQL writes the
- * XID before variables with higher codes, so an XID that follows one of those is ignored.
+ * Whether a Query event's status variables include an XID, which marks atomic DDL. Each variable
+ * has a numeric type code. An XID is ignored if a variable with a higher code precedes it, because
+ * MySQL never writes that order.
  * @throws RangeError if the status variables are incomplete
  */
 export const hasXid = (status: Uint8Array): boolean =>
@@ -113,7 +118,10 @@ export const hasXid = (status: Uint8Array): boolean =>
 
 const numberOf = (bytes?: Buffer): number => bytes?.readUIntLE(0, Math.min(bytes.length, 6)) ?? 0;
 
-/** @param event the event's header and body, without the checksum */
+/**
+ * Parses a binlog Query event.
+ * @param event the event's header and body, without the checksum
+ */
 export function parseQueryEvent(event: Buffer): QueryEvent {
   const parts = splitQuery(event.subarray(HEADER));
   const status = readStatus(parts.status);

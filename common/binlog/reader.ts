@@ -21,8 +21,9 @@ const TEXT = 4096;
 const GTID = 256;
 
 /**
- * Event types whose checksum is verified. Corruption usually shows as an invalid event header, but
- * a compressed transaction is one large event, so only its checksum reveals a lost disk block.
+ * The binlog event types whose checksum is verified. Among small events, a lost disk block usually
+ * shows as an invalid event header. A compressed transaction is one large event, so the block can
+ * lie entirely inside it, and only the checksum reveals the loss.
  */
 const CHECKSUMMED = new Set<number>([EVENT.taggedGtid, EVENT.payload]);
 

@@ -54,7 +54,8 @@ class Message {
     for (let index = length - 1; index >= 0; index -= 1)
       value = (value << 8n) | BigInt(integerAt(this.#bytes, this.#at + index, 1));
     this.#at += length;
-    // The nine-byte form has no zero bit between the length and the value.
+    // Shift out the length prefix. The nine-byte form has only 8 prefix bits, because no zero bit
+    // separates the prefix from the value.
     return value >> BigInt(Math.min(length, 8));
   }
 
@@ -73,7 +74,10 @@ class Message {
   }
 }
 
-/** @throws Error when the body does not have the fields of MySQL 8.3 and later */
+/**
+ * Decodes the body of a Gtid_tagged_log_event.
+ * @throws Error when the body does not have the fields of MySQL 8.3 and later
+ */
 export function decodeTaggedGtid(body: Uint8Array): TaggedGtid {
   const message = new Message(body);
   // Skip the format version, the message size, and the ID of the last non-ignorable field.
@@ -81,7 +85,8 @@ export function decodeTaggedGtid(body: Uint8Array): TaggedGtid {
   message.field(FIELD.flags).unsigned();
   message.field(FIELD.uuid);
   const uuid = Uint8Array.from({ length: UUID_BYTES }, () => Number(message.unsigned()));
-  // The lowest bit of a signed integer is its sign, and transaction numbers are positive.
+  // This encoding keeps the sign in the lowest bit. Transaction numbers are positive, so drop that
+  // bit.
   const number = Number(message.field(FIELD.number).unsigned() >> 1n);
   const tag = message.field(FIELD.tag).text();
   message.field(FIELD.lastCommitted).unsigned();

@@ -99,7 +99,10 @@ const CONSUMERS = {
 
 type Exceptions = Partial<Record<string, RegExp | 'omitted'>>;
 
-/** A consumer finds one transaction, which ends at the last event, unless an exception is listed. */
+/**
+ * The test cases. Each parser must find one transaction that ends at the last binlog event, unless
+ * `exceptions` lists another result for that parser.
+ */
 const CASES: readonly (readonly [name: string, events: Buffer[], exceptions?: Exceptions])[] = [
   ['row changes', [GTID, BEGIN, ...ROWS, XID]],
   ['a tagged GTID', [TAGGED, BEGIN, ...ROWS, XID]],

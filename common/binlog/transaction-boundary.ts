@@ -7,11 +7,13 @@ import { splitQuery } from './query-event.ts';
 type Opener = 'begin' | 'xa';
 
 /**
- * How a transaction ends in the log.
- * - `commit`: with a commit, an XA PREPARE, or a compressed payload that holds all its events.
- * - `rollback`: with a rollback, which is logged if it could not undo every change.
- * - `statement`: it is a single statement, such as DDL or the second phase of an XA transaction.
- * - `incident`: the server could not log its changes.
+ * How a transaction ends in the binary log.
+ * - `commit`: with a commit, an XA PREPARE, or a compressed payload that holds the whole
+ * transaction.
+ * - `rollback`: with a rollback. MySQL logs one only if some changes could not be undone.
+ * - `statement`: the transaction is a single statement, such as DDL or the second phase of an XA
+ * transaction.
+ * - `incident`: the server could not log the transaction's changes.
  */
 export type TransactionEnd = 'commit' | 'rollback' | 'statement' | 'incident';
 
@@ -47,8 +49,9 @@ export class TransactionBoundary {
   }
 
   /**
+   * Processes the transaction's next binlog event.
    * @param readBody called only for a Query event
-   * @returns undefined unless this event ends the transaction
+   * @returns how the transaction ended, or undefined if more events follow
    */
   add(type: number, readBody: () => Buffer): TransactionEnd | undefined {
     if (type !== EVENT.query) return END_BY_TYPE.get(type);

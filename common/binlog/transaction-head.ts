@@ -16,8 +16,8 @@ export interface TransactionHead {
   /** `UUID:NUMBER` or `UUID:TAG:NUMBER`. */
   readonly gtid: string;
   /**
-   * Whether crash recovery rolls the transaction back completely if it is prepared but missing from
-   * the binary log.
+   * Whether crash recovery can undo the whole transaction. Recovery rolls a transaction back if
+   * InnoDB has prepared it (phase one of the commit) but the binary log does not contain it.
    */
   readonly isAtomic: boolean;
   /**
@@ -28,6 +28,7 @@ export interface TransactionHead {
 }
 
 /**
+ * Decodes the beginning of a transaction.
  * @returns undefined unless the bytes begin with a complete GTID event whose position is `offset`
  */
 export function decodeHead(offset: number, bytes: Uint8Array): TransactionHead | undefined {
@@ -43,7 +44,10 @@ export function decodeHead(offset: number, bytes: Uint8Array): TransactionHead |
   }
 }
 
-/** @param at the offset of the event that follows the GTID event */
+/**
+ * Determines `isAtomic` from the event that follows the GTID event.
+ * @param at that event's offset in `bytes`
+ */
 function inspect(
   bytes: Uint8Array,
   at: number,
@@ -61,14 +65,16 @@ function inspect(
 }
 
 /**
- * Statements that are safe to remove from the end of a binlog before crash recovery: they begin an
- * InnoDB transaction, or change no data. XA START is unsafe, because recovery commits an XA
- * transaction if the log has an earlier commit with the same ID.
+ * A transaction that starts with one of these statements leaves no changes behind if it is removed
+ * from the end of a binlog before crash recovery. BEGIN starts an InnoDB transaction, which
+ * recovery rolls back, and the other statements change no data. XA START is not listed, because
+ * recovery would commit the removed transaction if the binlog has an earlier commit with the same
+ * XA ID.
  */
 const HARMLESS = /^(?:BEGIN|FLUSH |OPTIMIZE )/i;
 /**
- * Statements that crash recovery may not undo completely: it does not restore a discarded
- * tablespace, and MySQL 8.4 leaves a new database's directory behind.
+ * Statements that crash recovery may not undo completely. Recovery does not restore a discarded
+ * tablespace, and on MySQL 8.4 it leaves a new database's directory behind.
  */
 const CHANGES_FILES = /(?<![a-z_])(?:DATABASE|SCHEMA|TABLESPACE)/i;
 

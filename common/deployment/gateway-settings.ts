@@ -7,7 +7,10 @@ import { join } from 'node:path';
  * like a Kubernetes volume mount, and reports which values it has applied.
  */
 
-/** The variable that holds the settings directory's path. Its files override the environment. */
+/**
+ * The environment variable that holds the settings directory's path. Files in that directory
+ * override the environment.
+ */
 export const SETTINGS_VARIABLE = 'GATEWAY_SETTINGS';
 
 /**

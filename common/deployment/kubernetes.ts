@@ -29,8 +29,9 @@ export const WORKLOADS = {
 export type Workload = keyof typeof WORKLOADS;
 
 /**
- * Label keys. Only Services select on `inService` and `role`, so a pod without these labels
- * receives no traffic but is not replaced by its controller.
+ * Label keys. `inService` and `role` appear in the selectors of Services, but not of Deployments or
+ * StatefulSets. Changing these two labels therefore redirects traffic without causing the pod to be
+ * replaced.
  */
 export const LABELS = {
   name: 'app.kubernetes.io/name',
@@ -48,8 +49,8 @@ export const ANNOTATIONS = {
   /** A workload's configured replica count. The operator scales the workload when this changes. */
   initialReplicas: 'holdfast/initial-replicas',
   /**
-   * Release 0.1.0 set this on a Deployment after applying its initial replica count. Newer
-   * operators record that in a ConfigMap.
+   * Release 0.1.0 set this annotation on a Deployment to record that the initial replica count was
+   * applied. Newer operators keep that record in a ConfigMap.
    */
   scaled: 'holdfast/scaled',
   /**
@@ -80,8 +81,8 @@ export const ROLE_SERVICES = { primary: 'mysql-primary', replicas: 'mysql-replic
 export const WEB_READY_SERVICE = 'web-ready';
 
 /**
- * The Kubernetes field manager for changes by the operator and the CLI. They use their own name
- * because the GitOps tool Flux reverts fields that kubectl manages.
+ * The Kubernetes field manager for changes by the operator and the CLI. The name must differ from
+ * kubectl's, because the GitOps tool Flux reverts fields that kubectl manages.
  */
 export const FIELD_MANAGER = 'holdfast';
 
@@ -98,15 +99,15 @@ export const SECRET = {
 } as const;
 
 /**
- * The Secret in which the operator stores and renews the certificates of the {@link CERTIFIED}
- * servers, and the CA's certificate and key. If cert-manager issues MySQL's certificate, that
- * certificate is in a separate Secret.
+ * The Secret with the CA's certificate and key, and the certificates of the {@link CERTIFIED}
+ * servers. The operator stores and renews the certificates. If cert-manager issues MySQL's
+ * certificate, that certificate is in a separate Secret.
  */
 export const CERTIFICATE_SECRET = { name: 'holdfast-tls', ca: 'ca.crt', caKey: 'ca.key' } as const;
 
 /**
- * The Secret keys of each server's certificate and private key. Each kind of server has its own, so
- * that an attacker who compromises one cannot impersonate another.
+ * The Secret keys of each server's certificate and private key. Each kind of server has a separate
+ * certificate, so that an attacker who compromises one server cannot impersonate another kind.
  */
 export const CERTIFIED = {
   mysql: { certificate: 'tls.crt', key: 'tls.key' },
@@ -195,8 +196,9 @@ export const PORTS = {
 export const COUNTS = { mysql: 3, redis: 3, sentinel: 3 } as const;
 
 /**
- * The maximum number of Redis servers, and of Sentinels. Services and certificates cover this many
- * from the start, so that scaling waits for neither a DNS cache nor a new certificate.
+ * The maximum number of Redis servers, and of Sentinels. Services and certificates are created for
+ * the maximum in advance, so that scaling up need not wait for a DNS cache to expire or for a new
+ * certificate.
  */
 export const MAX_REDIS_PODS = 9;
 
@@ -218,7 +220,7 @@ export const generationsOf = (
 ): string =>
   workloads.map(({ metadata }) => `${metadata.uid}/${metadata.generation ?? 0}`).join(' ');
 
-/** The label of the nodes that run an nginx (edge) pod when it is exposed through a NodePort. */
+/** The label of the nodes that run an nginx (edge) pod when nginx is exposed through a NodePort. */
 export const EDGE_NODE_LABEL = { key: 'holdfast/edge', value: 'yes' } as const;
 
 /** The label with the zone of a node. */
@@ -241,7 +243,8 @@ export const podNames = (
 
 /**
  * Returns a Service's fully qualified domain name.
- * @param domain the cluster domain. Here and below, it defaults to the current pod's
+ * @param domain the cluster's DNS domain. In this and the following functions, the default is the
+ * current pod's domain
  */
 export const serviceHost = (service: string, namespace: string, domain = ownDomain()): string =>
   `${service}.${namespace}.svc.${domain}`;
@@ -260,7 +263,7 @@ export const membersIn = (namespace: string, domain?: string): readonly MemberAd
   }));
 
 /**
- * Returns the endpoints of the Redis servers or Sentinels. Each pod has its own Service, so its
+ * Returns the endpoints of the Redis servers or Sentinels. Each pod has its own Service, whose DNS
  * name resolves even while the pod is down.
  */
 export const redisEndpoints = (

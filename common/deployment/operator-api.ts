@@ -12,8 +12,9 @@ export const OPERATOR_API = {
   /** Makes another member the primary. The optional body `{ "to": "mysql-1" }` selects it. */
   switchover: '/switchover',
   /**
-   * Forces a failover with data loss. Without a body, it only returns a {@link FailoverOffer}. With
-   * that offer's `{ "plan": … }`, it performs the failover unless the state has changed since.
+   * Forces a failover with data loss, in two requests. A request without a body changes nothing,
+   * and returns a {@link FailoverOffer}. A second request with the offer's `{ "plan": … }` performs
+   * the failover, unless the cluster's state has changed since the offer.
    */
   failover: '/failover',
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */

@@ -9,12 +9,15 @@ export const furtherShards = (count: number): readonly number[] =>
 
 /**
  * Returns a shard's backup repository. Additional shards use subdirectories of shard 0's
- * repository, which restic ignores.
+ * repository. That is safe, because restic ignores those subdirectories.
  */
 export const shardRepository = (repository: string, shard: number): string =>
   shard === 0 ? repository : `${repository.replace(/\/+$/, '')}/shard-${shard}`;
 
-/** Each shard has a namespace of its own, in which all objects have their usual names. */
+/**
+ * Returns a shard's Kubernetes namespace. Each shard has its own, so object names are the same in
+ * all shards.
+ */
 export const shardNamespace = (namespace: string, shard: number): string =>
   shard === 0 ? namespace : `${namespace}-shard-${shard}`;
 
@@ -25,13 +28,14 @@ export const SHARD_OF_LABEL = 'holdfast/shard-of';
 export const shardSecret = (shard: number): string => `holdfast-shard-${shard}`;
 
 /**
- * The ConfigMap in which the maintenance reconciler reports its progress in adding shards. Its keys
- * include the shard count, because pods can be configured with different counts during a rollout.
+ * The ConfigMap in which the maintenance reconciler reports its progress in adding shards. Each key
+ * ends with the requested shard count, as in `pending-3`, because old and new pods can expect
+ * different counts during a rollout.
  */
 export const SHARDS_CONFIG_MAP = 'holdfast-shards';
 /**
- * The ConfigMap key that describes the pending or failing step toward this shard count. Its value
- * is empty if there is none.
+ * The ConfigMap key that reports which step of scaling to `shards` shards is pending or failing.
+ * The value is empty if no step is.
  */
 export const pendingKey = (shards: number): string => `pending-${shards}`;
 /** The ConfigMap key that records that the installation has run with this number of shards. */

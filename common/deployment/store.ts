@@ -7,6 +7,9 @@ export interface Versioned<T> {
 /** A durable value with compare-and-swap. */
 export interface Store<T> {
   readonly read: () => Promise<Versioned<T>>;
-  /** @returns false, without writing, when the value no longer has that version */
+  /**
+   * Writes the value if the stored version still equals `version`.
+   * @returns false if the version has changed, in which case nothing is written
+   */
   readonly write: (value: NonNullable<T>, version: string) => Promise<boolean>;
 }

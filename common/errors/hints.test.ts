@@ -14,7 +14,7 @@ test('adds --target kubernetes and the namespace to each command that an error m
   );
 });
 
-test('adds no --target to a suggested command that runs locally or already has the option', () => {
+test('does not add --target to a command in an error message if the command runs locally or already has --target', () => {
   const local = { target: 'local', namespace: 'shop' } as const;
   assert.equal(withTarget('Run npx holdfast status.', local), 'Run npx holdfast status.');
   for (const text of ['Run npx holdfast --target kubernetes status.', 'Run npx holdfast start.'])

@@ -1,16 +1,22 @@
 import type { Where } from '../terminal/command.ts';
 
-/** Matches a suggested command that acts on an installation but has no `--target`. */
+/**
+ * Matches a holdfast command that a message suggests, if the command acts on an installation but
+ * has no `--target`.
+ */
 const SUGGESTED =
   /npx holdfast (?=(?:backup|data|database|doctor|failover|kill|logs|migrate|passwords|pause|resume|status|switchover)\b)/g;
 
-/** Matches a suggested command that acts on one shard but has no `--shard`. */
+/**
+ * Matches a holdfast command that a message suggests, if the command acts on one shard but has no
+ * `--shard`.
+ */
 const SUGGESTED_FOR_SHARD =
   /npx holdfast (?=(?:backup|data|failover|kill|logs|mysql|pause|resume|status|switchover|upgrade-mysql)\b)/g;
 
 /**
- * Adds `--shard` to the commands that a message suggests. The processes that write the messages do
- * not know their shard number.
+ * Adds `--shard` to each holdfast command that a message suggests. The option must be added
+ * afterward, because the process that wrote the message does not know its own shard number.
  */
 export const withShard = (text: string, shard: number | undefined): string =>
   shard === undefined
@@ -18,8 +24,9 @@ export const withShard = (text: string, shard: number | undefined): string =>
     : text.replaceAll(SUGGESTED_FOR_SHARD, `npx holdfast --shard ${shard} `);
 
 /**
- * Adds the user's target options to the commands that a message suggests. Code that runs on both
- * platforms, such as the operator, always suggests the local form.
+ * Adds the options that select the user's installation, such as `--target`, to the commands that a
+ * message suggests. This is needed because code that runs both locally and on Kubernetes, such as
+ * the operator, always suggests the local command.
  */
 export const withTarget = (
   text: string,

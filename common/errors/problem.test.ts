@@ -18,13 +18,13 @@ test('converts a file system error into a Problem with a remedy', () => {
   );
 });
 
-test('returns errors that are not file system errors unchanged', () => {
+test('an error that does not come from the file system is returned unchanged', () => {
   const error = refused('ECONNREFUSED');
   assert.equal(diskProblem(error, 'x', 'y'), error);
   assert.equal(diskProblem('text', 'x', 'y'), 'text');
 });
 
-test('detects a full disk in the output of apt, dpkg and mysqld', () => {
+test('a full disk is recognized from the error messages of apt, dpkg and mysqld', () => {
   assert.ok(saysDiskFull('Error writing to file - write (28: No space left on device)'));
   assert.ok(saysDiskFull("E: You don't have enough free space in /x/."));
   assert.ok(

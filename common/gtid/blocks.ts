@@ -2,10 +2,11 @@ import { memoize } from '../async/memoize.ts';
 import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSet } from './map.ts';
 
 /*
- * MySQL never forgets a GTID tag, so a set can have tens of thousands of keys, of which few change
- * between two polls. As a map it would take ten times the memory of its text. It is therefore kept
- * as text, in blocks. A hash of the tag decides where a block starts (content-defined chunking), so
- * similar sets share most blocks, and an operation parses only those that differ.
+ * MySQL never forgets a GTID tag, so a GTID set can have tens of thousands of `UUID:TAG` keys. Few
+ * keys change between two polls. A Map would take ten times as much memory as the set's text, so
+ * the set is kept as blocks of text. A hash of the tag decides where a block starts
+ * (content-defined chunking). Similar sets therefore share most blocks, and an operation parses
+ * only the blocks that differ.
  */
 
 /**
@@ -51,11 +52,14 @@ const blockOf = memoize(3_000_000, (text): Block => {
 });
 
 /**
- * The most recently parsed block, by its first `UUID:TAG` key. The GTID set from the next poll of a
- * member usually contains the same block.
+ * Caches parsed blocks of GTID text, because the next poll of a member usually returns the same
+ * blocks. The key is a block's first `UUID:TAG`, and only the latest block is kept for each key.
  */
 const latest = new Map<string, Block>();
-/** Caches the results of block subtractions by block IDs, because each poll repeats them. */
+/**
+ * Caches the results of block subtractions, keyed by block IDs, because each poll repeats the same
+ * subtractions.
+ */
 const differences = new Map<string, readonly Block[]>();
 const MOST_REMEMBERED = 5000;
 
@@ -74,7 +78,8 @@ function nextBoundary(text: string, from: number): number {
     const code = text.charCodeAt(at);
     hash = Math.imul(hash ^ code, 0x9e_37_79_b1);
     if (code !== COLON) continue;
-    // Split only before a tag. In ASCII, digits sort before ':', and letters and '_' after it.
+    // Split only before a tag, not before an interval. A tag starts with a letter or '_', which
+    // follow ':' in ASCII. An interval starts with a digit, which precedes ':'.
     if (hash >>> (32 - BLOCK_BITS) === 0 && text.charCodeAt(colon + 1) > COLON) return colon;
     colon = at;
     hash = 0;
@@ -180,7 +185,10 @@ export class BlockSet implements GtidSet {
     return remember(differences, key, split(writeSet(missing)));
   }
 
-  /** Merges each key of another set into the block where it belongs. */
+  /**
+   * Returns the union of this set and `other`. Only the blocks that receive keys from `other` are
+   * rebuilt.
+   */
   add(other: GtidSet): BlockSet {
     if (other.size === 0) return this;
     if (this.size === 0) return BlockSet.from(other);

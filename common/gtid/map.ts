@@ -16,7 +16,10 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 const TAG = /^[a-z_][a-z0-9_]{0,31}$/;
 const NUMBERS = /^(\d+)(?:-(\d+))?$/;
 
-/** @throws Error that names the invalid part of the text */
+/**
+ * Parses the text of a GTID set.
+ * @throws Error that names the invalid part of the text
+ */
 export function readSet(text: string): GtidSet {
   const set = new Map<string, Interval[]>();
   const parts = text

@@ -14,7 +14,10 @@ import {
   type GtidSet,
 } from './set.ts';
 
-/** The keys for the reference model, which stores each GTID as a string in a plain Set. */
+/**
+ * The `UUID` and `UUID:TAG` prefixes of the generated GTIDs. The reference model stores each GTID
+ * as a string in a plain Set.
+ */
 const KEYS = [
   'aaaaaaaa-0000-0000-0000-000000000001',
   'aaaaaaaa-0000-0000-0000-000000000001:tag',
@@ -36,8 +39,9 @@ const toModel = (set: GtidSet): Set<string> =>
   );
 
 /**
- * Enough keys for a set to be stored in blocks. The generated sets share most of their blocks,
- * share few of them, or are small.
+ * A large GTID set stores its `UUID:TAG` keys in several blocks. This list has enough keys to
+ * exercise that case. The test generates large sets with mostly equal blocks, large sets with
+ * mostly different blocks, and small sets.
  */
 const MANY = [KEYS[0], KEYS[2]].flatMap((uuid) =>
   Array.from({ length: 400 }, (_, index) => `${uuid}:t${index}`),

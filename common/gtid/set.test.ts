@@ -44,14 +44,14 @@ test('distinguishes tagged from untagged transactions with the same number', () 
   assert.equal(highest(union(plain, tagged), A.toUpperCase()), 3);
 });
 
-test('a large set is normalized and validated like a small one', () => {
+test('a large GTID set is normalized and validated like a small one', () => {
   const text = largeGtidSet(A);
   assert.equal(formatGtidSet(parseGtidSet(text)), text);
   assert.equal(count(parseGtidSet(`${text.toUpperCase()}:g1a2b3c4d_0_17:2-3`)), 50_001);
   assert.throws(() => parseGtidSet(`${text}:5-3`), /no range .* is "5-3"/);
 });
 
-test('abbreviates a long set at an interval boundary', () => {
+test('abbreviateGtidSet shortens a long GTID set without cutting an interval in half', () => {
   assert.equal(abbreviateGtidSet(parseGtidSet(`${A}:1-5`)), `${A}:1-5`);
   assert.match(
     abbreviateGtidSet(parseGtidSet(largeGtidSet(A))),

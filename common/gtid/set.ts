@@ -102,8 +102,8 @@ export const sameGtidSet = (a: GtidSet, b: GtidSet): boolean => contains(a, b) &
 export const count = (set: GtidSet): number => (set instanceof BlockSet ? set.count : sumOf(set));
 
 /**
- * The highest untagged transaction number of one server, 0 when it has none here.
- * @param uuid its `server_uuid`
+ * Returns one server's highest untagged transaction number in the set, or 0 if there is none.
+ * @param uuid the server's `server_uuid`
  */
 export const highest = (set: GtidSet, uuid: string): number =>
   set.get(uuid.toLowerCase())?.at(-1)?.last ?? 0;

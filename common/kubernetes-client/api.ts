@@ -26,7 +26,7 @@ export class ApiError extends Problem {
   }
 }
 
-/** An object, or a merge patch. */
+/** A request body: a Kubernetes object, or a JSON merge patch. */
 export type Body = Readonly<Record<string, unknown>>;
 
 /** A request to the API server. */
@@ -39,7 +39,7 @@ export interface Call {
   /** Path with its query, such as `/api/v1/namespaces/…`. */
   readonly path: string;
   readonly body?: object;
-  /** Default: `merge`. */
+  /** The patch format for the `patch` verb. Default: `merge`. */
   readonly patchType?: 'merge' | 'strategic-merge' | 'json' | undefined;
   /** The media type of the response. */
   readonly accept?: string;
@@ -78,14 +78,17 @@ export class Api {
   }
 
   /**
+   * Sends a request, and parses the JSON response.
    * @returns the object or list that the server returns
-   * @throws ApiError with the HTTP status, or 0 when there was no response in time
+   * @throws ApiError with the HTTP status, or with status 0 if there was no response in time
    */
   call<T>(call: Call): Promise<T> {
     return this.#read(call, json) as Promise<T>;
   }
 
-  /** As {@link call}, for a response that is not JSON. */
+  /**
+   * Sends a request like {@link call}, but returns the response as text instead of parsing JSON.
+   */
   text(call: Call): Promise<string> {
     return this.#read(call, text);
   }
@@ -109,7 +112,8 @@ export class Api {
   }
 
   /**
-   * Yields the events of a watch over a dedicated connection, until the server ends it.
+   * Yields the events of a Kubernetes watch over a dedicated connection, until the server ends the
+   * watch.
    * @throws ApiError if the watch is rejected, the connection breaks, or the signal is aborted
    */
   async *watch<T>(path: string, signal: AbortSignal): AsyncGenerator<T, void> {
@@ -173,7 +177,8 @@ export class Api {
       signal,
       method: METHODS[verb],
     });
-    // Errors after the response has started are thrown to the code that reads its body.
+    // Ignore errors here once the response has started. The code that reads the response body
+    // receives them.
     sent.on('error', () => undefined);
     sent.end(content);
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
@@ -196,6 +201,6 @@ function reasonOf(response: string): string {
   }
 }
 
-/** Whether the server responded with that HTTP status. */
+/** Whether `error` is a response from the API server with the given HTTP status. */
 export const hasStatus = (error: unknown, status: number): boolean =>
   error instanceof ApiError && error.status === status;

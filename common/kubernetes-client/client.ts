@@ -22,8 +22,9 @@ export interface RequestOptions {
 }
 
 /**
- * Typed requests in one namespace, from a pod or from the CLI. Every method throws ApiError.
- * Idle connections do not keep the process alive, so there is nothing to close.
+ * A typed Kubernetes API client for one namespace, usable from a pod or from the CLI. Every method
+ * throws ApiError if its request fails. The client need not be closed, because idle connections do
+ * not keep the process alive.
  */
 export class Kube {
   readonly namespace: string;
@@ -136,7 +137,10 @@ export class Kube {
     return await exec(this, where, argv, { timeoutMs: TIMEOUT_MS, ...options });
   }
 
-  /** Whether RBAC allows a request. The API server does not store the review. */
+  /**
+   * Whether RBAC allows a request. The check creates an access review, which the API server does
+   * not store.
+   */
   async may(resourceAttributes: V1ResourceAttributes): Promise<boolean> {
     const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
     const body = { spec: { resourceAttributes } };

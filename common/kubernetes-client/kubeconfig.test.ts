@@ -73,7 +73,7 @@ test('passes cluster details to a credential plugin only with provideClusterInfo
   assert.deepEqual(await headersOf(false), {});
 });
 
-test('impersonates a user with its groups', async () => {
+test('the client impersonates the user and the groups that the kubeconfig names', async () => {
   const KUBECONFIG = write('a', 'https://a.test', { as: 'dba', 'as-groups': ['one', 'two'] });
   const api = new Api(defaultKubeConfig({ KUBECONFIG }));
   const { headers } = await api.credentials(new AbortController().signal);

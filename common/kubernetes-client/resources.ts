@@ -22,7 +22,7 @@ export interface List<T> {
   readonly items: readonly T[];
 }
 
-/** The type of each resource's objects. */
+/** Maps each Kubernetes resource name, such as `pods`, to the type of its objects. */
 export interface Objects {
   pods: K.V1Pod;
   secrets: K.V1Secret;

@@ -10,7 +10,7 @@ import { library } from './kubeconfig.ts';
 
 /*
  * Pod exec and port forwarding over WebSockets. The WebSocket handshake needs the RBAC verb `get`.
- * If the role has only `create`, kubectl is used instead, because it can fall back to SPDY.
+ * If the user's role has only `create`, this module runs kubectl, which can fall back to SPDY.
  */
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -39,7 +39,10 @@ export interface ExecOptions {
   readonly input?: string;
 }
 
-/** @throws ApiError, with the end of the standard error, unless the command exits with 0 */
+/**
+ * Runs a command in a container, and returns its standard output.
+ * @throws ApiError unless the command exits with 0; the message includes the end of standard error
+ */
 export async function exec(
   { api, namespace }: Scope,
   { pod, container }: Container,
@@ -144,7 +147,10 @@ function keepAlive(socket: WebSocket): void {
   socket.once('close', () => clearInterval(timer));
 }
 
-/** Adds a signal and a handshake timeout via the config, since the library has no such options. */
+/**
+ * Returns a KubeConfig that adds an abort signal and a handshake timeout to WebSocket requests,
+ * because the client library has no options for either.
+ */
 function configFor(api: Api, signal: AbortSignal): KubeConfig {
   const config = Object.create(api.config) as KubeConfig;
   config.applyToHTTPSOptions = async (options) => {
@@ -157,7 +163,8 @@ function configFor(api: Api, signal: AbortSignal): KubeConfig {
 }
 
 function failure(subresource: string, pod: string, error: unknown): ApiError {
-  // Do not attach the error as a cause: a handshake's error event references the credentials.
+  // Do not attach the error as a cause, because the error of a failed WebSocket handshake
+  // references the credentials, which could then leak.
   const { message } = error as Error;
   const status = Number(/^Unexpected server response: (\d+)/.exec(message)?.[1] ?? 0);
   const remedy = [401, 403].includes(status)

@@ -5,7 +5,7 @@ const BINARY = 63;
 
 /**
  * Opens a connection that sends each character of a statement as one byte, whatever the session's
- * character set is. A connection error is reported by the statement that it fails.
+ * character set is. A connection error is reported only as the failure of a statement.
  */
 export async function openBinaryConnection(options: ConnectionOptions): Promise<Connection> {
   const connection = await createConnection({
@@ -13,7 +13,8 @@ export async function openBinaryConnection(options: ConnectionOptions): Promise<
     charset: 'BINARY',
     flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
   });
-  // Pin the character set. mysql2 tracks SET character_set_client, and would re-encode the bytes.
+  // Keep the driver's character set fixed at `binary`. Otherwise, mysql2 would follow a SET
+  // character_set_client, and re-encode the bytes of later statements.
   Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
   return connection.on('error', () => undefined);
 }

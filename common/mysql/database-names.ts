@@ -31,7 +31,10 @@ export function userReason(name: string): string | undefined {
   return syntaxReason(name, 32);
 }
 
-/** @throws UsageError unless an application may have a database of this name */
+/**
+ * Validates the name of an application's database.
+ * @throws UsageError if the name is invalid or reserved
+ */
 export function checkDatabaseName(name: string): void {
   const reason = databaseReason(name);
   if (reason === undefined) return;
@@ -40,7 +43,10 @@ export function checkDatabaseName(name: string): void {
   );
 }
 
-/** @throws UsageError unless an application may have an account of this name */
+/**
+ * Validates the name of an application's account.
+ * @throws UsageError if the name is invalid or reserved
+ */
 export function checkUserName(name: string, remedy: string): void {
   const reason = userReason(name);
   if (reason === undefined) return;

@@ -1,12 +1,12 @@
 /* Conventions shared by the operator, restores and servers/mysql/rewind.sh. */
 
-/** The process that supervises mysqld kills it when this file appears in the data directory. */
+/** When this file appears in the data directory, the supervising process kills mysqld. */
 export const KILL_REQUEST_FILE = 'kill.requested';
 
 /**
- * Returns the 25 digits of a `server_uuid` that identify a member's copy of the data. They survive
- * a rewind (rolling back a failed primary's unacknowledged transactions), but change when the
- * member is cloned again.
+ * Returns the 25 hex digits of a `server_uuid` that identify a member's copy of the data. These
+ * digits change when the member's data is replaced by a clone. They stay the same in a rewind,
+ * which only drops a failed primary's unacknowledged transactions.
  * @param serverUuid with or without dashes
  */
 export function lineageOf(serverUuid: string): string {
@@ -19,9 +19,9 @@ export const isSameLineage = (one: string, other: string): boolean =>
   one === other || lineageOf(one) === lineageOf(other);
 
 /**
- * Formats a `server_uuid` without dashes, to fit the 32 characters of SOURCE_USER. A member that
- * counts toward the failover quorum stores its UUID there, in the unused replication channel
- * `epoch`.
+ * Removes the dashes from a `server_uuid`, so that it fits the 32 characters of SOURCE_USER. A
+ * member records that it counts toward the failover quorum by storing its UUID as the SOURCE_USER
+ * of `epoch`, an otherwise unused replication channel.
  */
 export const promiserOf = (serverUuid: string): string =>
   serverUuid.replaceAll('-', '').toLowerCase();

@@ -1,6 +1,7 @@
 /*
- * Timeouts of the two phases in which gateways drain their sessions before a planned switchover.
- * The operator waits for at most their sum.
+ * Timeouts for the gateways' preparation for a planned switchover. The gateways first close idle
+ * sessions on the primary, and then let open transactions finish. The operator waits for at most
+ * the sum of the two timeouts.
  */
 
 /**
@@ -9,5 +10,8 @@
  */
 export const releaseMs = (sessions: number): number => Math.min(3 * sessions, 5000);
 
-/** The time allowed for open transactions to finish. The gateways replay those that do not. */
+/**
+ * The time allowed for open transactions to finish. The gateways replay any unfinished transaction
+ * on the new primary.
+ */
 export const FINISH_MS = 2000;

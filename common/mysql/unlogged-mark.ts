@@ -1,19 +1,20 @@
 import { isSameLineage } from './lineage.ts';
 
 /*
- * Stores the mark that a member may have data that bypassed the binlog. It is kept in
- * SOURCE_SSL_CAPATH of an unused replication channel, because that setting is durable, is not
- * replicated, can be written under super_read_only, and holds 511 characters.
+ * Stores a member's mark: the record that the member may have data that bypassed the binlog. The
+ * mark is kept in SOURCE_SSL_CAPATH of an unused replication channel. That setting is durable, is
+ * not replicated, can be written under super_read_only, and holds 511 characters.
  */
 
 /**
- * A member's durable record that it may have data that is in no binary log. CLONE copies the mark
- * along with that data.
+ * A durable record on a member, which says that the member may have data that is in no binary log.
+ * CLONE copies this record along with the data.
  */
 export interface UnloggedMark {
   /**
-   * - `held`: the member is not re-seeded until an administrator decides about its data.
-   * - `keep`: an administrator chose to keep the data, and not all members have it yet.
+   * What happens to the member's unlogged data.
+   * - `held`: the member is not re-seeded until an administrator decides.
+   * - `keep`: an administrator chose to keep the data, and not all members have the data yet.
    * - `discard`: an administrator allows the re-seed.
    * - `none`: there is nothing to resolve.
    */
@@ -27,8 +28,9 @@ export interface UnloggedMark {
    */
   readonly seen: string;
   /**
-   * An ID that changes whenever an administrator adopts unlogged data with `holdfast data keep`;
-   * initially empty. Members with different IDs differ in data that replication cannot transfer.
+   * An ID that changes whenever an administrator runs `holdfast data keep` to keep data that is in
+   * no binary log. It is initially empty. Members with different IDs differ in data that
+   * replication cannot transfer.
    */
   readonly generation: string;
 }
@@ -52,7 +54,7 @@ const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'disca
 const SEPARATOR = '|';
 const CAUSE_LENGTH = 300;
 
-/** Stores on a member the record of whether it may have data that bypassed the binlog. */
+/** Durably records on a member whether that member may have data that bypassed the binlog. */
 export async function writeMark(
   control: { readonly writePromise: (setting: string) => Promise<unknown> },
   { state, origin, seen, generation, cause }: UnloggedMark,
@@ -76,8 +78,9 @@ export function readMark(text: string, serverUuid: string): UnloggedMark {
   // member's clock.
   const copy = { ...mark, seen: '' };
   if (state === 'none' || state === 'keep') return copy;
-  // CLONE does not copy non-InnoDB rows, so clear a mark with that cause. Any other mark becomes
-  // `held` (awaiting an administrator), because a permission to discard data covered only the
-  // clone's donor.
+  // Clear the mark if its cause was non-InnoDB rows on the donor, because CLONE does not copy those
+  // rows. Otherwise set the state to `held`, which protects the data until an administrator
+  // decides. Even `discard` becomes `held`, because the administrator agreed to wipe only the
+  // donor.
   return { ...copy, state: cause === FOREIGN_ROWS ? 'none' : 'held' };
 }

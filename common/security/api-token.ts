@@ -1,12 +1,15 @@
 import { createHmac } from 'node:crypto';
 
-/** The client name of holdfast's own requests. A token file cannot use it. */
+/**
+ * The API client name for holdfast's own requests. The name is reserved, so a token file cannot use
+ * it.
+ */
 export const BUILT_IN_CLIENT = 'holdfast';
 
 /**
- * Derives the bearer token for holdfast's own API requests, from `holdfast start`, the dashboard
- * and drills. This exposes nothing new: anyone who can read the cookie secret can also read the
- * database passwords.
+ * Derives the bearer token with which `holdfast start`, the dashboard and drills call the API.
+ * Deriving the token from the cookie secret adds no risk: anyone who can read that secret can also
+ * read the database passwords.
  * @param cookieSecret the service's `COOKIE_SECRET`
  */
 export const builtInToken = (cookieSecret: string): string =>

@@ -48,7 +48,10 @@ const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' 
 const publicKeyOf = (key: KeyObject): Buffer =>
   createPublicKey(key).export({ type: 'spki', format: 'der' });
 
-/** Stored CA certificates contain this key identifier, so its derivation must not change. */
+/**
+ * Derives a key identifier from a public key. The derivation must never change, because existing CA
+ * certificates contain the result.
+ */
 const identifierOf = (key: KeyObject): x509.KeyIdentifier =>
   new x509.KeyIdentifier(createHash('sha256').update(publicKeyOf(key)).digest().subarray(0, 20));
 
@@ -65,7 +68,7 @@ function issue(
 ): Certified {
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
-    // The first byte keeps the number positive.
+    // The leading 1 keeps the serial number positive.
     serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
     signature: ECDSA_WITH_SHA256,
     issuer: distinguishedName(CA_NAME),

@@ -70,11 +70,17 @@ export interface Edit {
   readonly text: string;
 }
 
-/** Removes tokens with one edit each, which preserves executable comment markers between them. */
+/**
+ * Returns the edits that remove the tokens. Each token gets its own edit, so that any executable
+ * comment markers between the tokens are preserved.
+ */
 export const removal = (tokens: readonly Token[]): readonly Edit[] =>
   tokens.map(({ start, end }) => ({ start, end, text: '' }));
 
-/** @param edits must not overlap */
+/**
+ * Applies edits to an SQL statement.
+ * @param edits the replacements, which must not overlap
+ */
 export function edited(sql: string, edits: readonly Edit[]): string {
   let result = '';
   let position = 0;

@@ -87,6 +87,7 @@ export function refusedIn(sql: string): readonly string[] {
 }
 
 /**
+ * Finds the accounts and stored objects that would not work in MySQL 9.7.
  * @param query runs a statement on the primary, and parses each row as JSON
  * @returns a message for each account or stored object that must be changed before the upgrade
  */

@@ -49,7 +49,7 @@ const TAG_BYTES = byteSet(/[\w\x80-\xff]/);
 const HEX_DIGITS = byteSet(/[\da-f]/i);
 const BITS = byteSet(/[01]/);
 
-/** Returns NUL past the end of the text, like the server's lexer. */
+/** Returns the byte at `at`, or NUL past the end of the text, as MySQL's lexer does. */
 export const byteAt = (sql: Buffer, at: number): number => (at < sql.length ? (sql[at] ?? 0) : 0);
 
 /** Returns the byte with its ASCII case bit set, for comparison with a lowercase letter. */
@@ -64,7 +64,7 @@ export function runEnd(sql: Buffer, start: number, set: ByteSet): number {
   return at;
 }
 
-/** Up to this distance a loop is faster than a call of `indexOf`. */
+/** For a search of up to this many bytes, a loop is faster than `indexOf`. */
 const NEAR_BYTES = 32;
 
 function find(sql: Buffer, byte: number, start: number): number {
@@ -75,7 +75,7 @@ function find(sql: Buffer, byte: number, start: number): number {
 
 /** The parts of `sql_mode` that change where a quoted string ends. */
 export interface Quoting {
-  /** False under NO_BACKSLASH_ESCAPES. */
+  /** Whether a backslash starts an escape sequence. False under NO_BACKSLASH_ESCAPES. */
   readonly hasEscapes: boolean;
   readonly hasAnsiQuotes: boolean;
 }
@@ -104,8 +104,8 @@ export function dollarTagLength(sql: Buffer, start: number): number {
 }
 
 /**
- * Returns the end of the dollar-quoted string at `start`. This takes linear time, because a tag
- * cannot contain a dollar sign.
+ * Returns the end of the dollar-quoted string (`$tag$…$tag$`) at `start`. The search takes linear
+ * time, because the tag cannot contain a dollar sign.
  */
 export function dollarQuoteEnd(sql: Buffer, start: number): number {
   const length = dollarTagLength(sql, start);

@@ -28,7 +28,7 @@ export abstract class TokenCursor {
 
   /**
    * Consumes the next token.
-   * @throws the error of {@link refuse} at the end of the statement
+   * @throws the error from {@link refuse} if no token is left
    */
   next(): Token {
     this.peek();

@@ -23,7 +23,7 @@ function tokensOf(sql: string, dialect: Dialect): readonly (readonly [TokenKind,
   return found;
 }
 
-test('terminates on any input, with ordered tokens that stay within its bounds', () => {
+test('the tokenizer terminates on any input, and returns tokens in order and within the bounds of the input', () => {
   const property = fc.property(texts, dialects, (sql, dialect) => {
     const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), dialect);
     for (let end = 0, count = 0; tokens.next() !== 'end'; end = tokens.end, count += 1) {
@@ -35,7 +35,7 @@ test('terminates on any input, with ordered tokens that stay within its bounds',
   fc.assert(property, RUNS);
 });
 
-test('reads any quoted and escaped text as one token, even in a versioned comment', () => {
+test('the tokenizer reads a quoted string or identifier as one token whatever it contains, even inside a versioned comment', () => {
   const property = fc.property(texts, dialects, fc.boolean(), (text, dialect, doubles) => {
     const escaped = dialect.hasEscapes ? text.replaceAll('\\', '\\\\') : text;
     const string = `'${escaped.replaceAll("'", doubles || !dialect.hasEscapes ? "''" : "\\'")}'`;

@@ -31,7 +31,7 @@ export interface Dialect extends Quoting {
   readonly version: number;
 }
 
-/** The default `sql_mode` on any release of the newest supported series. */
+/** The dialect of the newest supported MySQL release series, with the default `sql_mode`. */
 export const DEFAULT_DIALECT: Dialect = { hasEscapes: true, hasAnsiQuotes: false, version: 90_799 };
 
 export type TokenKind =
@@ -44,15 +44,18 @@ export type TokenKind =
   | 'number'
   /** A user variable including its `@`. The `@host` of an account name also has this kind. */
   | 'userVariable'
-  /** Only the `@@`. The scope, the dot and the name follow as tokens. */
+  /**
+   * The `@@` that begins a system variable. The scope, the dot and the name follow as separate
+   * tokens.
+   */
   | 'systemVariable'
-  /** One character, or `:=`. */
+  /** A single punctuation or operator character, or `:=`. */
   | 'symbol'
   /** A whole comment with optimizer hints. */
   | 'hint'
   /**
-   * An unterminated string or comment, a NUL, or a number such as `1.e`. It does not prove that the
-   * statement fails: a server may drop the `1.e` of `f 1.e(2)` and run the rest.
+   * An unterminated string or comment, a NUL, or a malformed number such as `1.e`. A statement with
+   * such a token may still succeed: in `f 1.e(2)`, MySQL may drop the `1.e` and run the rest.
    */
   | 'invalid'
   | 'end';
@@ -74,12 +77,13 @@ function shortName(sql: Buffer, start: number, end: number): string | undefined 
 }
 
 /**
- * Reads SQL as MySQL's lexer does, in linear time and without allocations. It skips comments, and
- * reads the content of a versioned comment as code if the server would.
+ * Reads SQL as MySQL's lexer does, in linear time and without allocations. Comments are skipped,
+ * but a versioned comment is read as code if the server would execute it.
  *
- * Every byte above 0x7f counts as a letter, as in UTF-8. The tokens can differ from the server's in
- * big5, cp932, gb18030, gbk and sjis, where a character can end with a backslash or a backtick, and
- * at an unquoted no-break space of a single-byte character set.
+ * Every byte above 0x7f counts as a letter, as in UTF-8. The tokens can therefore differ from the
+ * server's in two cases:
+ * - In big5, cp932, gb18030, gbk and sjis, a character can end with a backslash or backtick byte.
+ * - In a single-byte character set, the SQL can contain an unquoted no-break space.
  */
 export class Tokenizer {
   kind: TokenKind = 'end';
@@ -87,7 +91,9 @@ export class Tokenizer {
   start: number;
   /** The byte offset after the token. */
   end: number;
-  /** Whether a versioned comment was seen that only some supported servers execute. */
+  /**
+   * Whether the SQL so far has a versioned comment that only some supported MySQL versions execute.
+   */
   dependsOnVersion = false;
   readonly #sql: Buffer;
   readonly #dialect: Dialect;
@@ -131,7 +137,8 @@ export class Tokenizer {
 
   /** The first 256 bytes of {@link content} as latin1 text, with ASCII letters in lower case. */
   name(): string {
-    // Most tokens are short, and a loop is faster for them than decoding.
+    // Most tokens are short. For a short token, a loop over the bytes is faster than decoding the
+    // buffer.
     const margin = this.kind === 'identifier' ? 1 : 0;
     if (margin === 1 || this.kind === 'word' || this.kind === 'symbol') {
       const short = shortName(this.#sql, this.start + margin, this.end - margin);
@@ -224,7 +231,10 @@ export class Tokenizer {
     return this.#emit('symbol', at + 1);
   }
 
-  /** @param at the position after the first `@` */
+  /**
+   * Reads a user variable, or the `@@` of a system variable.
+   * @param at the position after the first `@`
+   */
   #variable(at: number): TokenKind {
     const sql = this.#sql;
     if (isAt(sql, at, QUOTES)) return this.#quoted('userVariable', at);

@@ -179,13 +179,15 @@ export const signalGroup = (group: number, signal: NodeJS.Signals): void => send
 export const signalProcess = (pid: number, signal: NodeJS.Signals): void => send(pid, signal);
 
 function send(target: number, signal: NodeJS.Signals): void {
-  // 0 would be this process's own group, and -1 every process of the user.
+  // Reject the special targets of kill(2): 0 signals this process's own group, and -1 signals every
+  // process of the user.
   if (Math.abs(target) <= 1)
     throw new RangeError(`Cannot send a signal: ${target} is not a valid process ID.`);
   try {
     process.kill(target, signal);
   } catch (error) {
-    // macOS returns EPERM for a group that contains only zombies.
+    // Ignore errors that mean that the process is gone. These include EPERM, which macOS returns
+    // for a group that contains only zombies.
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'ESRCH' && code !== 'EPERM') throw error;
   }

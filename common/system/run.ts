@@ -51,7 +51,10 @@ export class RunError extends Error {
   }
 }
 
-/** The number of stdout characters to keep with `onLine`, because the program may run for hours. */
+/**
+ * How many trailing characters of stdout are kept when `onLine` is set. The limit bounds the memory
+ * for a program that runs for hours.
+ */
 const TAIL = 65_536;
 
 /**

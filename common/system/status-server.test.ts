@@ -54,7 +54,7 @@ test('runs a command only with the correct bearer token', async () => {
   assert.equal(received.length, 1);
 });
 
-test('a failed command returns an error code and a message', async () => {
+test('the status server responds to a failed command with 409, an error code and a message', async () => {
   assert.deepEqual(await post('/switchover'), [
     409,
     { ok: false, code: 'NO_PRIMARY', text: 'There is no primary to switch from.' },

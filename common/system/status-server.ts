@@ -40,7 +40,8 @@ async function respond(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  // Not parsed as a URL: that would throw for some paths, such as //, and end this process.
+  // Split the string instead of calling `new URL()`, which throws for some paths, such as //, and
+  // would crash this process.
   const [path = '/'] = (request.url ?? '/').split('?', 1);
   const page = Object.hasOwn(options.pages, path) ? options.pages[path] : undefined;
   try {

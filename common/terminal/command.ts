@@ -40,11 +40,12 @@ export function endWithReader(): void {
 const reportedPaths = new Set<string>();
 
 /**
- * Resolves a path that a user typed. Expands `~` and removes surrounding quotes, which a shell
- * leaves in `--data=~/x` and in settings. npm changes directory, so its `INIT_CWD` is the base.
- *
- * Releases before 0.3.0 took the text literally. If that literal path exists, a warning names it.
- * @param preferExisting use the literal path if it exists and the expanded one does not
+ * Resolves a path that a user typed. Expands `~` and removes surrounding quotes, because no shell
+ * does so for `--data=~/x` or for settings. Under npm, a relative path starts at `INIT_CWD`,
+ * because npm changes the working directory.
+ * Warns if the unexpanded path exists, such as a directory named `~`. Releases before 0.3.0 did not
+ * expand paths, and may have stored data there.
+ * @param preferExisting use the unexpanded path if it exists and the expanded one does not
  */
 export function pathFrom(text: string, { preferExisting = false } = {}): string {
   const base = process.env['INIT_CWD'] ?? '.';

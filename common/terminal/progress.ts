@@ -10,8 +10,8 @@ export interface Progress {
 const QUIET_MS = 3000;
 
 /**
- * Writes each update as a new line, for output that is not a terminal. Updates of an unfinished
- * topic are limited to one per {@link QUIET_MS}.
+ * Writes each progress update as a new line, for output that is not a terminal. While a task
+ * (`topic`) is still running, at most one of its updates is written per {@link QUIET_MS}.
  */
 export function plainProgress(write: (line: string) => void): Progress {
   const written = new Map<string, { readonly line: string; readonly at: number }>();

@@ -6,7 +6,7 @@ process.env['TZ'] = 'Europe/Berlin';
 const iso = (text: string, options = {}): string =>
   new Date(parseTime(text, options)).toISOString();
 
-test('parses the same instant from common date and time formats', () => {
+test('parseTime returns the same result for one instant written in several common formats', () => {
   for (const text of [
     '2026-12-25T07:42:00Z',
     '2026-12-25 8:42',
@@ -28,21 +28,21 @@ test('parses the same instant from common date and time formats', () => {
     assert.equal(iso(text), '2026-12-25T07:42:00.000Z', text);
 });
 
-test('defaults the time zone and the time of day, and parses fractional seconds', () => {
+test('parseTime defaults to the local time zone and to midnight, and accepts fractional seconds', () => {
   assert.equal(iso('2026-7-1'), '2026-06-30T22:00:00.000Z');
   assert.equal(iso('2026-7-1', { zone: 'utc' }), '2026-07-01T00:00:00.000Z');
   assert.equal(iso('2028-02-29 12:00:01,5 am Z'), '2028-02-29T00:00:01.500Z');
   assert.equal(iso('2026-12-25 07:42:00.123999Z'), '2026-12-25T07:42:00.123Z');
 });
 
-test('interprets a time without a date as today in its time zone', (t) => {
+test("a time without a date gets today's date in the given time zone, or in the local time zone if none is given", (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 11, 24, 23, 30) });
   assert.equal(iso('0:10'), '2026-12-24T23:10:00.000Z');
   assert.equal(iso('0:10 UTC'), '2026-12-24T00:10:00.000Z');
   assert.throws(() => parseTime('0:10', { requireDate: true }), /date is missing/);
 });
 
-test('rejects impossible and ambiguous times, and names the cause', () => {
+test('parseTime rejects an impossible or ambiguous time with an error that gives the reason', () => {
   for (const [text, message] of [
     ['', /Expected a time/],
     ['5', /Expected a time/],

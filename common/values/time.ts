@@ -20,7 +20,7 @@ const FORMATS = [
   String.raw`${YEAR}(?<month>\d\d)(?<day>\d\d)t(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)?${ZONE}`,
   `${WEEKDAY}${DAY}\\.?[ -]${MONTH_NAME}[ -]${YEAR}${AND_CLOCK}`,
   `${WEEKDAY}${MONTH_NAME} ${DAY},? ${YEAR}${AND_CLOCK}`,
-  // The output of date(1).
+  // The output format of the Unix `date` command.
   `${WEEKDAY}${MONTH_NAME} ${DAY} ${CLOCK}${ZONE} ${YEAR}`,
   `${CLOCK}${ZONE}`,
 ].map((format) => new RegExp(`^${format}$`));
@@ -34,7 +34,9 @@ type Fields = Readonly<Partial<Record<string, string>>>;
 export interface TimeOptions {
   /** The time zone to assume if the text has none. Default: the machine's time zone. */
   readonly zone?: 'local' | 'utc';
-  /** Rejects a time without a date, which would mean today. Use this for stored values. */
+  /**
+   * Rejects a time without a date, instead of assuming today. Use this option for stored values.
+   */
   readonly requireDate?: boolean;
 }
 
@@ -62,7 +64,8 @@ function fieldsOf(text: string): Fields {
     .toLowerCase();
   for (const format of clean.length > MAX_LENGTH ? [] : FORMATS) {
     const fields = format.exec(clean)?.groups;
-    // In 2026-12-25-08:42, the last part could be a time of day or an offset.
+    // Treat an offset without a time of day as ambiguous: in 2026-12-25-08:42, the last part could
+    // be either.
     const isUnclear = fields?.['hour'] === undefined && /^[+-]/.test(fields?.['zone'] ?? '');
     if (fields !== undefined && !isUnclear) return fields;
   }
@@ -122,8 +125,8 @@ function timeOfDay({
 }
 
 /**
- * Converts a local wall-clock time to Unix time. Throws if a daylight saving change skips or
- * repeats it.
+ * Converts a local wall-clock time to Unix time. Throws if that local time does not exist or occurs
+ * twice because of daylight saving time.
  */
 function fromLocal(wallMs: number): number {
   const offsets = new Set([localOffset(wallMs - DAY_MS), localOffset(wallMs + DAY_MS)]);

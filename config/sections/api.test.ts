@@ -20,7 +20,7 @@ test('normalizes configured CORS origins to the form of the Origin header', () =
     assert.throws(() => originsOf(wrong), /expected origins such as/, wrong);
 });
 
-test('rejects api.auth without api.tokensSecret, and the reverse', () => {
+test('rejects a configuration that sets only one of api.auth and api.tokensSecret', () => {
   assert.throws(() => settingsFrom([{ 'api.auth': 'all' }]), /set api\.tokensSecret/);
   assert.throws(() => settingsFrom([{ 'api.tokensSecret': 'a' }]), /the API would stay open/);
 });

@@ -12,7 +12,7 @@ export interface Declaration {
    * Additional databases that the account may create. If omitted, its grants are left unchanged.
    */
   readonly also?: readonly string[];
-  /** Default: shard 0. */
+  /** The shard that holds the database. Default: shard 0. */
   readonly shard?: number;
 }
 
@@ -24,7 +24,10 @@ const KEYS = ['user', 'also', 'requireTls', 'shard'];
 
 const MAX_RANGE = 256;
 
-/** Converts booleans and numbers to strings, which is how the YAML loader returns all scalars. */
+/**
+ * Converts booleans and numbers to strings, for consistency with the YAML loader, which returns all
+ * scalars as strings.
+ */
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || typeof value === 'number' ? String(value) : value;
 

@@ -15,8 +15,8 @@ const PORTS_PER_SHARD = 100;
 const LAST_PORT = 65_535;
 
 /**
- * Returns the first of a shard's 100 local ports. The block after shard 0 is skipped, because the
- * fault injection proxies of `start --links` use it.
+ * Returns the first of a shard's 100 local ports. The 100 ports after those of shard 0 are skipped,
+ * because the fault injection proxies of `start --links` use them.
  */
 export const shardBasePort = (basePort: number, shard: number): number =>
   shard === 0 ? basePort : basePort + PORTS_PER_SHARD * (shard + 1);
@@ -70,8 +70,8 @@ export function* shardViolations(settings: Settings, platform: Platform): Genera
   const why =
     whyNoShards(count, platform) ?? (isLocal ? shardConflict(settings, count) : undefined);
   if (why !== undefined) yield ['mysql.shards', `${count} ${why}`];
-  // Reject a GTID as the recovery target of several shards. After normalization, a GTID ends in a
-  // digit and a time ends in Z.
+  // With several shards, `restore.until` must be a time, because a GTID is a position in only one
+  // shard. After normalization, a GTID ends in a digit and a time ends in Z.
   const { repository, until } = settings.restore;
   if (!isLocal && count > 1 && repository !== '' && /\d$/.test(until))
     yield [

@@ -11,7 +11,7 @@ const load = (platform: Platform, ...set: string[]) =>
     set: set.map((one) => `edge.virtualIp.${one}`),
   }).settings.edge.virtualIp;
 
-test('the virtual IP settings enabled, address and priorities accept common input formats', () => {
+test('the virtual IP settings "enabled", "address" and "priorities" accept common input formats', () => {
   assert.equal(load('local').enabled, false);
   assert.equal(load('local', 'enabled=Yes').enabled, true);
   assert.equal(load('local', 'address=10.0.0.9/32').address, '10.0.0.9');

@@ -16,7 +16,7 @@ import {
 import type { World } from '../world/world.ts';
 import { all, byId, escaped, fill, sign, write } from './elements.ts';
 
-/** The inputs for drawing the cards that are not part of the `World` view model. */
+/** The data that is needed to draw the cards, in addition to the `World` view model. */
 export interface Now {
   /** The time being displayed, which is earlier than `now` during slow motion. */
   readonly at: number;
@@ -210,7 +210,8 @@ const dutyOf = ({ epoch }: World, { role }: Part): string =>
 function lagOf({ state, role, lagSeconds, missing, alert }: Part): string {
   if (alert !== undefined) return alert;
   if (state === 'healing' && missing !== null && missing > 0) {
-    // Prefer the lag in seconds to the count, because one large transaction can take minutes.
+    // Show the lag in seconds instead of the number of unapplied transactions, because one large
+    // transaction can take minutes.
     const seconds = lagSeconds ?? 0;
     return seconds >= 1 ? `lag ${number(seconds)}\u00a0s` : `${number(missing)} to apply`;
   }

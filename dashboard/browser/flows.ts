@@ -28,8 +28,9 @@ interface Bounds {
 }
 
 /**
- * Returns the traffic lines between two layers of the diagram, such as nginx and web. The lines
- * meet at a junction, so one line per component shows that all are connected.
+ * Returns the traffic lines between two layers of the diagram, such as nginx and web. All lines
+ * pass through one junction, so one line per component is enough to show that every pair is
+ * connected.
  */
 function join(from: readonly string[], to: readonly string[], how: How): readonly Flow[] {
   if (from.length === 0 || to.length === 0) return [];
@@ -65,8 +66,8 @@ function flowsOf(world: World): readonly Flow[] {
 }
 
 /**
- * Returns the flows from each gateway that has clients. The vertical layout has none, because the
- * gateways are not beside the members there.
+ * Returns the traffic lines that start at each gateway that has clients. Returns no lines in the
+ * diagram's vertical layout, where the gateways are not drawn beside the MySQL members.
  */
 function gatewayFlows(world: World): readonly Flow[] {
   const used = world
@@ -137,8 +138,8 @@ function writesOf(world: World, webs: readonly string[], writes: How): readonly 
 }
 
 /**
- * Draws the flows. The SVG is replaced only when a flow is added, removed or moved, so that the dot
- * animation is not restarted.
+ * Draws the diagram's animated traffic lines. Replacing the SVG restarts the animation, so the SVG
+ * is replaced only when a line is added, removed or moved.
  */
 export function drawFlows(world: World): void {
   const svg = all('.flows')[0] as unknown as SVGSVGElement;

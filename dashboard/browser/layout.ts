@@ -2,8 +2,8 @@ import { byName, type World } from '../world/world.ts';
 import { all, isUpright } from './elements.ts';
 
 /**
- * A layer with more processes than this is drawn as a pool: small cards in one frame. A phone has
- * room for one row of two cards.
+ * The maximum number of full-size cards per layer. A layer with more processes is drawn as small
+ * cards in one frame. `upright` is for a phone, which fits one row of two cards.
  */
 const MOST_CARDS = { wide: 4, upright: 2 } as const;
 

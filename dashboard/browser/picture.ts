@@ -14,7 +14,7 @@ import { drawVirtualIp } from './virtual-ip.ts';
 
 const REFUSAL_MS = 6000;
 
-/** The inputs for drawing a frame that are not part of the `World` view model. */
+/** The data that is needed to draw a frame, in addition to the `World` view model. */
 export interface Look extends Now {
   readonly isSlow: boolean;
   readonly headline: Headline;

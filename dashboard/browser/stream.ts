@@ -13,7 +13,8 @@ const headers = { 'x-holdfast-token': token };
 /** Reads the event stream while the tab is visible, and reconnects after an interruption. */
 export async function listen(onEvent: (news: DashboardEvent) => void): Promise<never> {
   while (true) {
-    // A background tab stays disconnected, so that the server can stop its polls and test load.
+    // A background tab stays disconnected, so that the server can stop polling and stop generating
+    // test load.
     while (document.hidden) {
       await new Promise((resolve) => {
         document.addEventListener('visibilitychange', resolve, { once: true });
@@ -33,7 +34,8 @@ async function readOnce(onEvent: (news: DashboardEvent) => void): Promise<void> 
   document.addEventListener('visibilitychange', leave);
   try {
     const response = await fetch('/stream', { headers, signal: silent.signal });
-    // The server has restarted with a new token. Reloading the page fetches it.
+    // A 403 means that the server has restarted with a new token. Reload the page to fetch that
+    // token.
     if (response.status === 403) location.reload();
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';

@@ -5,7 +5,10 @@ import type { TrafficMemory } from '../world/traffic.ts';
 import type { World } from '../world/world.ts';
 import { byId } from './elements.ts';
 
-/** The number of columns to keep. Each frame adds one, so slow motion stretches the timeline. */
+/**
+ * The number of timeline columns to keep. Each frame adds a column, so the timeline covers less
+ * time during slow-motion playback.
+ */
 const KEPT = 600;
 /** The window over which request rates are averaged. */
 const SPAN_MS = 500;
@@ -42,8 +45,9 @@ export function markNews(news: DashboardEvent, world?: World): void {
 }
 
 /**
- * Adds a timeline column for the displayed time. Slow motion rewinds, so its columns replace those
- * already recorded for that period. Also counts the writes that wait for a failover.
+ * Adds a timeline column for the displayed time `at`. Slow-motion playback jumps back in time, so
+ * any columns after `at` are dropped first. Also updates the peak number of waiting writes for each
+ * failover in progress.
  */
 export function record(
   world: World,

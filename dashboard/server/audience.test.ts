@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Audience } from './audience.ts';
 
-test('Audience calls begin when the first dashboard viewer joins, and end a minute after the last one leaves', ({
+test('Audience calls begin() when the first dashboard viewer joins, and calls end() a minute after the last viewer leaves', ({
   mock,
 }) => {
   mock.timers.enable({ apis: ['setTimeout'] });

@@ -47,7 +47,7 @@ test("a failover that ends while no dashboard is open is not logged, and does no
   assert.equal(eventLog.said.at(-1)?.text, 'mysql-1 took over after 26 ms');
 });
 
-test("a short freeze of the primary does not add to the next failover's duration", () => {
+test('an earlier short freeze of the primary is not counted in the logged duration of the next failover', () => {
   const eventLog = new EventLog(() => undefined);
   eventLog.fault(PRIMARY, 'freeze', 1000);
   eventLog.part(PRIMARY, 1400);

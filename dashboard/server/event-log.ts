@@ -14,7 +14,10 @@ export class EventLog {
   readonly #said: Entry[] = [];
   readonly #broken = new Set<string>();
   #resumedAt = 0;
-  /** The last time of each step. Tracked per step because two steps can have the same timestamp. */
+  /**
+   * When each failover step last occurred, used to avoid reporting a step twice. Each step has its
+   * own entry, because two different steps can have the same timestamp.
+   */
   readonly #lastAt = new Map<Step, number>();
   /**
    * The start of the write outage: when the primary failed, or else when the operator detected it.
@@ -55,7 +58,7 @@ export class EventLog {
     this.say({ at, sign, text: `${name} ${done}`, more });
   }
 
-  /** Whether a step has not been reported yet. */
+  /** Whether a failover step has not been reported yet. */
   isNew({ at, step }: FailoverStep): boolean {
     return at > Math.max(this.#resumedAt, this.#lastAt.get(step) ?? 0);
   }

@@ -31,7 +31,8 @@ export function readGatewayMetrics(page: string): GatewayReading {
   );
   const value = (name: string): number => Number(series.get(name) ?? 0);
   const recoveries = (outcome: string): number => value(`recoveries_total{outcome="${outcome}"}`);
-  // Exclude connections that MySQL closed for `KILL` or `wait_timeout`: no failover caused that.
+  // Exclude connections that MySQL closed because of `KILL` or `wait_timeout`, since those were not
+  // lost in a failover.
   const closed = [...series.keys()].filter(
     (name) => name.startsWith('closed_connections_total{') && !name.includes('"member_closed"'),
   );

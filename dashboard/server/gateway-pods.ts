@@ -7,7 +7,7 @@ import { startOf, type Slot } from './slots.ts';
 
 /**
  * Polls gateway pods through port forwarding, which the network policies do not restrict.
- * @param slots the slots with a running gateway
+ * @param slots the running gateways, each with its display name and pod
  */
 export async function pollGatewayPods(
   { forwards, kube }: InstalledStack,

@@ -25,7 +25,7 @@ function watched() {
   return { watch, gateways, starts, poll };
 }
 
-test('sums the held statements and recovered sessions of all gateways into one summary per failover', async () => {
+test('the dashboard logs one summary per failover, with the total of delayed statements and recovered sessions across all gateways', async () => {
   const { watch, gateways, poll } = watched();
   await poll();
   assert.equal(await poll(), undefined);

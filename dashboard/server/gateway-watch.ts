@@ -28,9 +28,9 @@ function throttledIn({ processes }: SeenGateway): Pick<GatewayView, 'throttled'>
 }
 
 /**
- * Tracks the metrics of the gateway processes. A statement can be held for less than the polling
- * interval, so holds are detected from counter increases. An episode is the sum of the increases
- * during one failover.
+ * Tracks the metrics of the gateway processes. During a failover, a gateway holds (delays)
+ * statements. A hold can begin and end between two polls, so holds are detected from counter
+ * increases. An episode is the sum of the increases during one failover.
  */
 export class GatewayWatch {
   /** The last reading of each process. */
@@ -132,8 +132,8 @@ export class GatewayWatch {
     const isAtRest = hasOutcome && waiting === 0 && isNone(increase);
     const isOver = isAtRest || at - since >= MAX_EPISODE_MS;
     this.#episode = isOver ? undefined : { since, counts };
-    // Report nothing unless a session was recovered or closed: the gateway also briefly holds a
-    // statement that `KILL` ended, which is not a failover.
+    // Report a failover only if a session was recovered or closed. Delayed statements alone do not
+    // prove a failover, because the gateway also briefly delays a statement that `KILL` ended.
     return isOver && hasOutcome ? counts : undefined;
   }
 }

@@ -60,7 +60,7 @@ test('refuses a missing, truncated or wrong token', () => {
   }
 });
 
-test('refuses a non-ASCII token with the right number of characters', () => {
+test('the dashboard refuses a non-ASCII token that has as many characters as the valid token', () => {
   const headers = { ...GOOD, 'x-holdfast-token': 'é123456789abcdef' };
   assert.match(refusal(headers, TOKEN) ?? '', /token is missing/);
 });

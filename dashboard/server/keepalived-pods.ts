@@ -11,7 +11,10 @@ import type { Slot } from './slots.ts';
 
 const TIMEOUT_MS = 3000;
 
-/** Replaces edge pod names with component names. Nodes without an edge pod are omitted. */
+/**
+ * Replaces the names of nginx pods with their dashboard component names. Nodes without an nginx pod
+ * are omitted.
+ */
 export function namedAsParts(
   { address, holder, nodes }: VirtualIpOnNodes,
   slots: readonly Slot[],
@@ -45,8 +48,8 @@ export class KeepalivedPods {
   }
 
   /**
-   * Polls the virtual IP. Never rejects, because the user may lack RBAC permissions in keepalived's
-   * namespace.
+   * Polls the status of the virtual IP. On an error, keeps the previous status instead of throwing.
+   * Errors are expected if the user lacks RBAC permissions in keepalived's namespace.
    */
   async look(pods: readonly Pod[]): Promise<void> {
     const signal = AbortSignal.timeout(TIMEOUT_MS);

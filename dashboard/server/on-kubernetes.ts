@@ -22,7 +22,8 @@ const STRIKE_MS = 20_000;
 /** How long a killed server is shown as dead, unless its restart is observed earlier. */
 const DEAD_MS = 20_000;
 /**
- * A server that is ready this long after it was frozen is assumed to have been resumed externally.
+ * If a server that the dashboard froze is ready this many milliseconds later, the dashboard assumes
+ * that someone else has resumed the server.
  */
 const THAWED_MS = 15_000;
 
@@ -149,8 +150,9 @@ export class OnKubernetes implements Platform {
       const found = await stack.leader(signal).catch(() => null);
       [this.#leader, this.#view] = [found?.pod, found?.status ?? null];
     }
-    // Stop tracking a kill once the operator has noticed it. mysqld restarts without a container
-    // restart, so only the operator can report its recovery.
+    // After killing a member, the dashboard shows it as dead. Clear that override once the operator
+    // reports the member as unreachable, and use the operator's status from then on. The pod's
+    // status would not show the recovery, because mysqld restarts inside the same container.
     for (const { name, role } of this.#view?.members ?? []) {
       if (role === 'unreachable' && this.#struck.get(name)?.fault === 'kill') this.#mended(name);
     }
@@ -265,7 +267,11 @@ export class OnKubernetes implements Platform {
     return Date.now();
   }
 
-  /** @returns when the signal was sent, by the pod's clock, which operator events also use */
+  /**
+   * Sends a signal to a component's server.
+   * @returns the time of the signal on the pod's clock, so that it is comparable with the times of
+   * operator events
+   */
   async #signal(name: string, signal: 'KILL' | 'STOP' | 'CONT'): Promise<number> {
     const { pod, server } = this.#found(name);
     const { container, process } = SERVERS[server];
@@ -287,7 +293,8 @@ export class OnKubernetes implements Platform {
     const broken = this.#struck.get(name)?.broken;
     if (broken !== undefined) this.#options.edgeBroken({ ...broken, untilMs: sharedNow() });
     this.#struck.delete(name);
-    // Kubernetes restarts a paused nginx, and its keepalived must not stay paused.
+    // Also resume the node's keepalived, which would otherwise stay frozen after Kubernetes
+    // restarts a frozen nginx.
     void this.#keepalived.resume(name).catch(() => undefined);
   }
 

@@ -22,14 +22,14 @@ const seenAs = (seen: Partial<Seen>, operator: OperatorView | null, before = PRI
   return `${state} ${role}`.trim();
 };
 
-test('a briefly unreachable member keeps its previous state', () => {
+test('the dashboard keeps showing a member as up if the member is only briefly unreachable', () => {
   assert.equal(seenAs({}, view('unreachable', 300)), 'up primary');
   assert.equal(seenAs({}, view('unreachable', 1500)), 'starting');
   assert.equal(seenAs({}, view('unreachable', 300), { ...PRIMARY, state: 'dead' }), 'starting');
   assert.equal(seenAs({}, null), 'up primary');
 });
 
-test('the process state takes precedence over the role that the operator reports', () => {
+test('the dashboard shows a killed or frozen member as such, even while the operator still reports it as the primary', () => {
   assert.equal(seenAs({ process: 'gone' }, view('primary')), 'dead');
   assert.equal(seenAs({ process: 'stopped' }, view('primary')), 'frozen');
   assert.equal(seenAs({ process: 'ending' }, view('primary')), 'ending');

@@ -49,7 +49,8 @@ export function partOf(seen: Seen, { operator, before, isNew }: Known): Part {
   }
   if (isCut) return { ...part, state: 'cut' };
   if (process !== 'runs') return { ...part, state: AWAY[process], role: '' };
-  // Keep the previous state if the operator is unavailable or has only briefly lost contact.
+  // Keep showing a member's previous state if the operator is unavailable, or has only briefly lost
+  // contact with the member.
   const isSilent = member?.role === 'unreachable' && (member.lastContactMs ?? 0) < GRACE_MS;
   if (isMember && (member === undefined || (isSilent && before?.state === 'up'))) {
     return { ...part, role: before?.role ?? '', state: before?.state ?? 'starting' };

@@ -5,13 +5,16 @@ import type { ProcessView } from '../../platform/status/process.ts';
 import type { Details, Fault, GatewayView, Hello, VirtualIp } from '../protocol.ts';
 import type { Entry } from './event-log.ts';
 
-/** A component as observed by its platform. */
+/**
+ * A component of the stack, such as a MySQL member or an nginx, as observed locally or on
+ * Kubernetes.
+ */
 export interface Seen {
   readonly name: string;
   readonly kind: ProcessView['kind'];
   /**
    * The process is `starting` until it serves requests, and `ending` during a graceful shutdown.
-   * After `exited`, the next poll shows whether it failed or was scaled down.
+   * After `exited`, the next poll shows whether the process failed or was scaled down.
    */
   readonly process: 'runs' | 'starting' | 'stopped' | 'ending' | 'exited' | 'gone';
   readonly isCut: boolean;
@@ -25,7 +28,10 @@ export interface Seen {
 export interface SeenGateway extends Pick<GatewayView, 'address' | 'readAddress'> {
   readonly processes: readonly {
     readonly name: string;
-    /** Changes when the process is restarted, which resets its counters. */
+    /**
+     * Identifies one run of the gateway process. A new value means that the process has restarted,
+     * and its counters were reset.
+     */
     readonly start: string;
     /** The body of `/metrics`, or null if the process does not respond. */
     readonly metrics: string | null;
@@ -36,7 +42,7 @@ export interface SeenGateway extends Pick<GatewayView, 'address' | 'readAddress'
 export interface Happened {
   /** The servers that were killed, from the dashboard or externally. */
   readonly ended: readonly { readonly name: string; readonly at: number }[];
-  /** Other events for the event log. */
+  /** Entries for the event log, other than the kills in `ended`. */
   readonly said: readonly Entry[];
 }
 
@@ -61,8 +67,9 @@ export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
   /** Fetches the status of the backup process. Null if it does not exist or does not respond. */
   readonly backup: () => Promise<BackupView | null>;
   /**
-   * Fetches the migration's status.
-   * @throws Error when the process that supervises the migration's follower does not respond
+   * Fetches the status of the online migration.
+   * @throws Error if the supervisor of the follower (the process that copies the data) does not
+   * respond
    */
   readonly migration: () => Promise<Report>;
   /**
@@ -73,7 +80,7 @@ export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
   readonly strike: (part: string, fault: Fault) => Promise<number>;
   /**
    * Resumes a frozen component, or reconnects a partitioned one.
-   * @throws Error as `strike` does
+   * @throws Error with a message for the user if the fault cannot be undone
    */
   readonly bringBack: (part: string) => Promise<void>;
   /** Fetches a component's details and last log lines. Undefined for an unknown component. */

@@ -39,7 +39,7 @@ export interface ShardOrder {
   readonly access: ShardAccess;
 }
 
-/** A command for the load thread. */
+/** A command for the worker thread that runs the test clients. */
 export type LoadOrder =
   | ShardOrder
   /** Sets the load. With `isFresh`, new clients start immediately even if the load is unchanged. */
@@ -49,7 +49,10 @@ export type LoadOrder =
 /** A message from the load thread. `at` is in Unix milliseconds. */
 export type LoadReport =
   | { readonly kind: 'traffic'; readonly at: number; readonly moments: readonly Moment[] }
-  /** `isIdle` means that the clients have stopped and all their rows are deleted. */
+  /**
+   * The history checker's result. `isIdle` means that the test clients have stopped and all their
+   * rows are deleted.
+   */
   | { readonly kind: 'verdict'; readonly verdict: Verdict; readonly isIdle: boolean }
   /** The API's access control has refused a request, with this HTTP status. */
   | { readonly kind: 'refused'; readonly status: number }
@@ -58,9 +61,12 @@ export type LoadReport =
 
 /** An nginx that was killed or frozen. */
 export interface EdgeFault {
-  /** When the fault started, by {@link sharedNow}. */
+  /** When the fault started, on the {@link sharedNow} clock. */
   readonly fromMs: number;
-  /** When the nginx exited or resumed. Infinity until then, when the fault is reported again. */
+  /**
+   * When the fault ended, because the killed nginx exited or the frozen nginx resumed. An ongoing
+   * fault is first reported with Infinity, and later reported again with its end time.
+   */
   readonly untilMs: number;
   /** The client ports connected to the nginx at the time of the fault, or null if unavailable. */
   readonly ports: ReadonlySet<number> | null;
@@ -75,11 +81,11 @@ export interface EdgeFault {
 const TAKEOVER_MS = 2000;
 
 /**
- * Describes an nginx fault behind a virtual IP, where clients cannot tell which nginx they use. A
- * failed request is attributed to the fault only if it started before the address should have
- * moved.
+ * Describes a fault of an nginx behind a virtual IP. Clients cannot tell which nginx served a
+ * request, so failures are matched to the fault by time. A failed request matches only if it
+ * started before the virtual IP was due to move ({@link TAKEOVER_MS}).
  * @param url the URL of the virtual IP
- * @param struckMs the latest time at which the fault took effect
+ * @param struckMs the latest time at which the fault can have taken effect
  */
 export const behindVirtualIp = (url: string, fromMs: number, struckMs = fromMs): EdgeFault => ({
   fromMs,
@@ -154,8 +160,9 @@ export class Proof {
   }
 
   /**
-   * Starts new clients when the virtual IP has moved. Every client of a frozen nginx waits for its
-   * timeout, so without them the dashboard would show no traffic through the new holder.
+   * Starts new test clients when the virtual IP moves to another nginx. The old clients hang on a
+   * frozen nginx until they time out, so the dashboard would otherwise show no traffic after the
+   * move.
    */
   followHolder(holder: string | null): void {
     if (holder === null) return;
@@ -165,8 +172,8 @@ export class Proof {
   }
 
   /**
-   * Gives the history checker access to a shard. Until then, it cannot verify test writes that went
-   * to that shard.
+   * Gives the history checker access to a shard, so that the checker can verify the test writes on
+   * that shard.
    */
   addShard(shard: number, access: ShardAccess): void {
     const order = { kind: 'shard', shard, access } as const;

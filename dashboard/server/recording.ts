@@ -25,7 +25,7 @@ export class Recording {
   #news: DashboardEvent[] = [];
   readonly #listeners = new Set<Listener>();
 
-  /** The events since the last `hello`, in order. */
+  /** The recorded dashboard events, in order. Each `hello` event starts the list over. */
   get news(): readonly DashboardEvent[] {
     return this.#news;
   }

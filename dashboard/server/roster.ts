@@ -5,7 +5,11 @@ export class Roster {
   #names: ReadonlySet<string> = new Set();
   readonly #new = new Set<string>();
 
-  /** @returns the changes since the last call. The first call reports nothing as `added`. */
+  /**
+   * Updates the list of components.
+   * @returns the names that were added or removed since the last call. The first call reports
+   * nothing as `added`.
+   */
   update(parts: readonly Seen[]): { readonly added: string[]; readonly gone: string[] } {
     const before = this.#names;
     const names = new Set(parts.map(({ name }) => name));
@@ -18,7 +22,8 @@ export class Roster {
   }
 
   /**
-   * Whether a component was added and has not run yet, so that its missing process is not a fault.
+   * Whether a component was just added and has not started yet. For such a component, a missing
+   * process is not a fault.
    */
   isNew(name: string): boolean {
     return this.#new.has(name);

@@ -28,7 +28,7 @@ test('a fault scenario selects the processes to kill or freeze by their current 
   );
 });
 
-test('the surprise scenario picks a running component and a fault that it supports', () => {
+test('the random ("surprise") scenario picks a running component, and a fault that can be injected into that component', () => {
   const frozen = [{ part: 'redis-0', fault: 'freeze' }];
   assert.deepEqual(
     faultsOf('surprise', [part('web-0', '', 'dead'), part('redis-0')], 0.99),
@@ -52,7 +52,7 @@ test('a fault scenario returns an error message if the component that it targets
   assert.equal(faultsOf('surprise', []), 'No component is running, so no fault can be injected.');
 });
 
-test('the master nginx is paused only if another one can take the virtual IP', () => {
+test('the nginx that holds the virtual IP is paused only if another nginx can take the address', () => {
   const pause = (holder: string | null, parts = PARTS): unknown =>
     actionsOf('edge-pause', parts, {
       faults: ['freeze'],

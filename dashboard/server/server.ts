@@ -24,7 +24,10 @@ export interface World {
    * @returns the error message, or undefined on success
    */
   readonly obey: (order: Order) => Promise<string | undefined>;
-  /** @returns undefined for an unknown component */
+  /**
+   * Returns the details of a component.
+   * @returns undefined for an unknown component
+   */
   readonly details: (part: string, shard: number) => Promise<Details | undefined>;
 }
 

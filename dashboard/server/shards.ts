@@ -17,14 +17,17 @@ const POLL_MS = 3000;
 export interface ShardSource {
   /** Returns the number of shards, including shard 0. */
   readonly count: () => Promise<number>;
-  /** @throws Error when the shard cannot be reached yet. The caller retries. */
+  /**
+   * Connects to a shard.
+   * @throws Error when the shard cannot be reached yet. The caller retries.
+   */
   readonly open: (shard: number) => Promise<{ platform: Platform; access: ShardAccess }>;
 }
 
 /** The options of {@link WatchedShards}. */
 export interface ShardsOptions {
   readonly source: ShardSource;
-  /** Called for every event. */
+  /** Called for every dashboard event of any shard. */
   readonly tell: (news: DashboardEvent) => void;
   /** Called once for each shard other than shard 0, after connecting to it. */
   readonly opened: (shard: number, access: ShardAccess) => void;
@@ -32,7 +35,8 @@ export interface ShardsOptions {
 
 /**
  * Watches all shards of an installation. Each is polled independently, so a failed shard does not
- * delay the others. Shard 0's stack also holds the shared components and the combined event log.
+ * delay the others. The watcher of shard 0 also holds the components that all shards share, and the
+ * combined event log.
  */
 export class WatchedShards {
   readonly first: WatchedStack;
@@ -78,7 +82,7 @@ export class WatchedShards {
   }
 
   /**
-   * Executes a command.
+   * Executes a command from the dashboard on the shard that the command names.
    * @returns the error message, or undefined on success
    */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
@@ -101,7 +105,10 @@ export class WatchedShards {
     return refusals.find((why) => why !== undefined);
   }
 
-  /** @returns undefined for an unknown component or shard */
+  /**
+   * Returns the details that the dashboard shows for a component.
+   * @returns undefined for an unknown component or shard
+   */
   async details(part: string, shard = 0): Promise<Details | undefined> {
     const stack = shard === 0 || !isOfShard(part) ? this.first : this.#further.get(shard);
     return await stack?.details(part);
@@ -154,8 +161,8 @@ export class WatchedShards {
   }
 
   /**
-   * Prefixes shard 0's log entries with the shard number if there are several shards. The entries
-   * are recognized by the component name at their start.
+   * If there are several shards, prefixes "Shard 0" to the log entries about shard 0. An entry is
+   * about shard 0 if its text starts with the name of a per-shard component.
    */
   #ofFirst(news: DashboardEvent): DashboardEvent {
     if ((this.#count ?? 1) === 1) return news;
@@ -171,7 +178,8 @@ const named = <T extends Said>(shard: number, said: T): T => ({
 });
 
 /**
- * Tags an additional shard's event with its number, and drops events that are not shard-specific.
+ * Adds the shard number to a dashboard event from a shard other than shard 0. Drops events that are
+ * not specific to a shard.
  */
 function ofShard(shard: number, news: DashboardEvent): readonly DashboardEvent[] {
   if (news.kind === 'hello') {

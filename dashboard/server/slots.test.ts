@@ -79,7 +79,7 @@ test('shows a Sentinel for a Redis pod only if the pod has a Sentinel sidecar, a
   assert.deepEqual(cacheOf([podOf('redis-0', 'redis')], { redis: 1 }), ['redis-0: redis-0']);
 });
 
-test('the virtual IP status uses component names instead of edge pod names', () => {
+test("the dashboard's virtual IP status shows names such as nginx-1 instead of pod names", () => {
   const slots = new PodSlots().update([podOf('edge-a'), podOf('edge-b')], workloads({ edge: 2 }));
   const nodes = [
     { name: 'edge-b', node: 'node1', priority: 200, state: 'master' },

@@ -75,7 +75,7 @@ const waitForState = (name: string, state: Part['state']): Promise<void> =>
 const faults = (): readonly string[] =>
   news.flatMap((one) => (one.kind === 'fault' ? [`${one.part} ${one.fault}`] : []));
 
-test('freezes and resumes a component with signals, and reports the fault immediately', async () => {
+test('the dashboard freezes and resumes a process with signals, and reports the freeze immediately', async () => {
   assert.equal(await stack.obey({ do: 'freeze', part: 'redis-0' }), undefined);
   assert.equal(faults().at(-1), 'redis-0 freeze');
   await waitFor('the stop', async () => stateOf(pidOf('redis-0')) === 'stopped');
@@ -84,7 +84,7 @@ test('freezes and resumes a component with signals, and reports the fault immedi
   assert.equal(stateOf(pidOf('redis-0')), 'runs');
 });
 
-test('reports faults caused by signals from outside the dashboard', async () => {
+test('the dashboard reports a fault when another program freezes or kills a process', async () => {
   signalGroup(pidOf('sentinel-0'), 'SIGSTOP');
   await waitForState('sentinel-0', 'frozen');
   assert.equal(faults().at(-1), 'sentinel-0 freeze');
@@ -93,7 +93,7 @@ test('reports faults caused by signals from outside the dashboard', async () => 
   assert.equal(faults().at(-1), 'redis-0 kill');
 });
 
-test('reports a kill once, although the supervisor reports it too', async () => {
+test('when the dashboard kills a process and the supervisor also reports the exit, the kill is shown only once', async () => {
   assert.equal(await stack.obey({ do: 'kill', part: 'web-0' }), undefined);
   await waitFor('the end', async () => stateOf(pidOf('web-0')) === 'gone');
   events.push({
@@ -112,8 +112,9 @@ test('reports a kill once, although the supervisor reports it too', async () => 
   assert.equal(again, 'web-0 is not running. It is being restarted.');
 });
 
-test('a killed component that exits slowly is reported once, and not as recovered', async () => {
-  // This process is not a process group leader, so the group signal does not reach it.
+test('when a killed process is slow to exit, the dashboard reports the kill once, and does not show the process as recovered', async () => {
+  // Simulate a slow exit. The dashboard sends its signal to a process group, and `sleep` does not
+  // lead a group, so `sleep` survives the signal.
   const slow = spawn('sleep', ['60'], { stdio: 'ignore' });
   children.set('redis-0', slow);
   await waitForState('redis-0', 'up');
@@ -132,7 +133,7 @@ test('a killed component that exits slowly is reported once, and not as recovere
   );
 });
 
-test('returns an error message for a command that cannot be executed', async () => {
+test('the dashboard returns an error message for a fault that it cannot inject, such as killing an unknown component', async () => {
   assert.equal(await stack.obey({ do: 'kill', part: 'mysql-9' }), 'Unknown component mysql-9.');
   assert.match(
     (await stack.obey({ do: 'cut', part: 'redis-0' })) ?? '',
@@ -142,7 +143,7 @@ test('returns an error message for a command that cannot be executed', async () 
   assert.match(scenario ?? '', /^There is no primary now/);
 });
 
-test('scaling a process up and down is not reported as a fault', async () => {
+test('the dashboard reports no fault when scaling adds a web process and removes it again', async () => {
   const before = news.length;
   states.set('web-1', 'starting');
   NAMES.push('web-1');
@@ -150,7 +151,7 @@ test('scaling a process up and down is not reported as a fault', async () => {
   children.set('web-1', spawn('sleep', ['60'], { detached: true, stdio: 'ignore' }));
   states.delete('web-1');
   await waitForState('web-1', 'up');
-  // The process exits before the dashboard learns of its removal.
+  // Kill the process at once, so that it exits before the dashboard learns that it was scaled down.
   NAMES.pop();
   signalGroup(pidOf('web-1'), 'SIGKILL');
   const isGone = (one: DashboardEvent) =>

@@ -30,12 +30,13 @@ import { stepOf, type FailoverStep } from './steps.ts';
 const CALM = { platform: 2000, operator: 1000, gateway: 1000, migration: 1000 } as const;
 const LIVELY = { platform: 250, operator: 40, gateway: 250, migration: 1000 } as const;
 const LIVELY_MS = 5000;
-/** The minimum pause, as a multiple of the last poll's duration. */
+/** The minimum pause between polls, as a multiple of the last poll's duration. */
 const LIVELY_BACKOFF = 3;
 
 /**
- * For this long after a failover step event, the member states in the operator's status are
- * ignored, because they lag behind the event and would undo it on screen.
+ * For this long after a failover step is reported, the member states in the operator's status are
+ * ignored. The status lags behind the step, so the dashboard would otherwise show the old states
+ * again.
  */
 const STEPS_KNOW_BETTER_MS = 500;
 
@@ -59,14 +60,19 @@ export class WatchedStack {
   #heardUntil = 0;
   #livelyUntil = 0;
   #stepsUntil = 0;
-  /** Cuts the current pauses short, so that the effects of a fault are seen at once. */
+  /**
+   * Aborted to end the pauses between polls early, so that the effects of a fault are seen at once.
+   */
   #pauses = new AbortController();
   /** When the last fault was injected. Results of polls that started earlier may be stale. */
   #struckAt = 0;
   /** Settles when the fault injections in flight have finished. */
   #striking: Promise<unknown> = Promise.resolve();
 
-  /** @param tell called for every event */
+  /**
+   * Polling starts only when {@link watch} is called.
+   * @param tell called for every dashboard event
+   */
   constructor(platform: Platform, tell: (news: DashboardEvent) => void) {
     this.#platform = platform;
     this.#tell = tell;
@@ -132,7 +138,7 @@ export class WatchedStack {
   }
 
   /**
-   * Executes a command.
+   * Executes a command from the dashboard, such as injecting a fault.
    * @returns the error message, or undefined on success
    */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
@@ -195,7 +201,8 @@ export class WatchedStack {
       const began = performance.now();
       await poll().catch(() => undefined);
       const ended = performance.now();
-      // On a busy machine, rapid polls would slow down the failover that they show.
+      // Pause longer after a slow poll, because rapid polling on a busy machine would slow down the
+      // failover itself.
       const livelyMs = Math.max(LIVELY[whom], (ended - began) * LIVELY_BACKOFF);
       const pauseMs = Math.min(CALM[whom], ended < this.#livelyUntil ? livelyMs : Infinity);
       await sleep(pauseMs, undefined, { signal: this.#pauses.signal }).catch(() => undefined);
@@ -210,7 +217,9 @@ export class WatchedStack {
     for (const one of said) this.#eventLog.say(one);
     for (const { name, at } of ended) {
       const part = this.#parts.get(name);
-      // If the component is not up, the dashboard injected the fault and has already reported it.
+      // Show a process's exit as a kill only if the dashboard still shows the process as up. If the
+      // process is not shown as up, the dashboard injected the fault and has already reported that
+      // fault.
       if (part?.state === 'up') this.#struck(part, 'kill', at);
     }
     if (polledAt >= this.#struckAt) this.#compare();
@@ -254,7 +263,8 @@ export class WatchedStack {
   async #askOperator(): Promise<void> {
     const polledAt = performance.now();
     const operator = await this.#platform.operator();
-    // Report an injected fault before the operator's reaction to it.
+    // Wait for the fault injections in flight, so that a fault is reported before the operator's
+    // reaction.
     await this.#striking;
     this.#operator = operator;
     for (const step of (operator?.events ?? []).map(stepOf)) {
@@ -272,7 +282,9 @@ export class WatchedStack {
     this.#stepsUntil = performance.now() + STEPS_KNOW_BETTER_MS;
     this.#tell({ kind: 'step', ...step });
     this.#eventLog.step(step);
-    // The browser changes these members' states on a step, so force them to be published again.
+    // On a failover step, the browser changes the displayed states of the members that the step
+    // names. The server publishes only changed states, so forget what it last published for those
+    // members. Their actual states are then sent again.
     for (const name of step.members) this.#parts.delete(name);
   }
 
@@ -290,7 +302,8 @@ export class WatchedStack {
   }
 
   #operatorNews(): DashboardEvent & { kind: 'operator' } {
-    // The lists are left out: members and events are published separately, and tables are not shown.
+    // Omit three lists from the operator's status. `members` and `events` are published separately,
+    // and the dashboard does not use `keylessTables`.
     const {
       members: _members,
       events: _events,

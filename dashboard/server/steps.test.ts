@@ -20,7 +20,7 @@ test('recognizes the steps of a failover by their event codes', () => {
   assert.equal(stepOf(EVENT), undefined);
 });
 
-test("a failover step lists every member that the operator's event names", () => {
+test('stepOf() copies the member names from an operator event into the failover step that the dashboard shows', () => {
   assert.deepEqual(stepOf({ ...EVENT, code: 'MEMBERS_FENCED', members: ['mysql-1', 'mysql-2'] }), {
     at: 1_767_225_600_123,
     step: 'fence',

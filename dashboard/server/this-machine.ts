@@ -16,7 +16,10 @@ import type { Happened, Platform, Seen, SeenGateway } from './platform.ts';
 import { behindVirtualIp, type EdgeFault } from './proof.ts';
 
 const TIMEOUT_MS = 1500;
-/** Finding an nginx's clients scans all sockets, so without clients only every nth poll does it. */
+/**
+ * While nginx has no clients, the dashboard lists nginx's connections only once per this many
+ * polls. Listing them is expensive, because it scans all sockets.
+ */
 const PORTS_EVERY = 5;
 
 /** Kinds of processes that `holdfast scale` removes. */
@@ -49,7 +52,8 @@ export class ThisMachine implements Platform {
   /** The PIDs that the dashboard has killed. On a busy machine, they take a moment to exit. */
   readonly #killed = new Set<number>();
   /**
-   * The PIDs that exited before the last poll. Those that the supervisor still lists have failed.
+   * The PIDs that had exited before the last poll. If the supervisor still lists such a PID, the
+   * process is shown as failed.
    */
   #exited: ReadonlySet<number | null> = new Set();
   #backup: BackupView | null = null;
@@ -93,7 +97,8 @@ export class ThisMachine implements Platform {
       status.events
         .filter(({ at, code }) => code === wanted && Date.parse(at) > since)
         .map(({ at, text }) => ({ at: Date.parse(at), text }));
-    // The text begins with the process name. It names a signal unless the process exited by itself.
+    // Select the processes that a signal killed. An event's text begins with the process name, and
+    // includes the name of the signal, if any.
     const ended = recent('PROCESS_EXITED')
       .filter(({ text }) => text.includes('SIG'))
       .map(({ at, text }) => ({ name: text.split(' ', 1)[0] ?? '', at }));
@@ -108,8 +113,9 @@ export class ThisMachine implements Platform {
   };
 
   /**
-   * Lists the processes that have a card. A keepalived is shown on its nginx's card, the migration
-   * follower as a banner, and the relay only represents the network.
+   * Lists the processes that have their own dashboard card. Three kinds have none: keepalived
+   * appears on the nginx card, the migration follower appears as a banner, and the relay only
+   * stands in for the network.
    */
   readonly parts = (): readonly Seen[] =>
     this.#processes
@@ -198,7 +204,10 @@ export class ThisMachine implements Platform {
     return process === 'runs' && state !== 'running' ? 'starting' : process;
   }
 
-  /** @throws Error if the process is unknown or not running */
+  /**
+   * Returns the running process with this name.
+   * @throws Error if the process is unknown or not running
+   */
   #running(name: string): ProcessView & { readonly pid: number } {
     const process = this.#processes.find((one) => one.name === name);
     if (process === undefined) throw new Error(`Unknown component ${name}.`);
@@ -208,8 +217,8 @@ export class ThisMachine implements Platform {
   }
 
   #seeClients(): void {
-    // Skip counting clients with a virtual IP, because each nginx then has its sockets in a
-    // separate network namespace.
+    // If there is a virtual IP, do not count clients. Each nginx then has its sockets in a separate
+    // network namespace.
     if (this.#virtualIp !== null) return;
     const names = new Set(this.#processes.map(({ name }) => name));
     for (const name of this.#ports.keys()) if (!names.has(name)) this.#ports.delete(name);
@@ -250,7 +259,9 @@ export class ThisMachine implements Platform {
   }
 
   /**
-   * Reports that a frozen nginx was resumed or killed. Its connections do not fail until then.
+   * Extends the period in which test requests are allowed to fail, up to the moment when a frozen
+   * nginx is resumed or killed. Requests to that nginx hang during the freeze, and fail only when
+   * the freeze ends.
    * @returns false if the nginx was not frozen
    */
   #thawed(name: string, untilMs: number): boolean {

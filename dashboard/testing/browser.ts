@@ -51,13 +51,17 @@ export const SCREENS = [
   { viewport: { width: 1440, height: 844 }, colorScheme: 'dark' },
 ] as const;
 
-/** Opens a card's actions by keyboard, and runs the accessibility checks of axe. */
+/**
+ * Opens the action menu of a component's card with the keyboard, and runs the axe accessibility
+ * checks.
+ */
 export async function assertAccessible(page: Page, card: string): Promise<void> {
   await page.focus(`#${card}`);
   await page.keyboard.press('Enter');
   await page.waitForSelector('#actions-facts dd');
   assert.equal(await page.evaluate('document.activeElement.dataset.do'), 'kill');
-  // axe needs a stable layout over many frames. The dashboard stops redrawing when it is hidden.
+  // Mark the page as hidden, which stops the dashboard from redrawing. axe needs a layout that is
+  // stable over many frames.
   await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })");
   await page.addScriptTag({ content: readFileSync(AXE, 'utf8') });
   assert.deepEqual(await page.evaluate(VIOLATIONS), []);

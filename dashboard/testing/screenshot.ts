@@ -9,7 +9,10 @@ const FILE = join(import.meta.dirname, '../../docs/dashboard.png');
 /** How long traffic must run to fill the timeline. */
 const BEFORE_MS = 22_000;
 
-/** An application that reads through the gateway, so that there are statements to hold. */
+/**
+ * Keeps querying through the gateway, so that the screenshot shows statements waiting during the
+ * failover.
+ */
 async function useUntilClosed(connection: Connection): Promise<void> {
   try {
     for (;;) await connection.query('SELECT COUNT(*), SLEEP(0.2) FROM orders');

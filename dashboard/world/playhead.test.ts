@@ -30,7 +30,7 @@ const step = (at: number, name: 'notice' | 'release'): DashboardEvent => ({
   text: '',
 });
 
-test('live playback lags by 250 ms so that late events can arrive', () => {
+test("the dashboard's live view runs 250 ms behind real time, so that late updates can still arrive", () => {
   const { playhead, seen, run } = live();
   playhead.add({ kind: 'parts', at: 10_000, parts: [] });
   assert.deepEqual(seen, []);
@@ -39,7 +39,7 @@ test('live playback lags by 250 ms so that late events can arrive', () => {
   assert.ok(playhead.at >= 10_000 && playhead.at <= 10_050);
 });
 
-test('applies fault and load events immediately, regardless of the playback position', () => {
+test('the dashboard shows an injected fault or a load change immediately, even if playback is behind real time', () => {
   const { playhead, seen } = live();
   playhead.add({ kind: 'fault', at: 10_000, part: 'mysql-0', fault: 'kill' });
   playhead.add({ kind: 'load', at: 99_000, load: 'off' });
@@ -47,7 +47,7 @@ test('applies fault and load events immediately, regardless of the playback posi
   assert.equal(playhead.at, 10_000);
 });
 
-test('plays a failover 30 times slower, and then catches up with live time', () => {
+test('the dashboard plays a failover in 30x slow motion, and then catches up with real time', () => {
   const { playhead, seen, run } = live();
   playhead.add({ kind: 'fault', at: 10_000, part: 'mysql-0', fault: 'kill' });
   playhead.add(step(10_024, 'notice'));
@@ -62,14 +62,14 @@ test('plays a failover 30 times slower, and then catches up with live time', () 
   assert.ok(18_700 - playhead.at < 400, 'it has caught up');
 });
 
-test('for a failover that no injected fault caused, slow motion starts just before the operator detected the failure', () => {
+test('if a failover was not caused by an injected fault, slow motion starts just before the operator detected the failure', () => {
   const { playhead, run } = live();
   run(10_000, 600);
   playhead.add(step(10_100, 'notice'));
   assert.deepEqual([playhead.isSlow, playhead.at], [true, 10_075]);
 });
 
-test('slow motion ends after 12 seconds, or on request', () => {
+test("the dashboard's slow-motion playback of a failover ends after 12 seconds, or when the user returns to the live view", () => {
   const { playhead, run } = live();
   playhead.add(step(10_100, 'notice'));
   run(10_100, 12_100);

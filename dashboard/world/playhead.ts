@@ -8,12 +8,15 @@ const BEHIND_MS = 250;
 /** The fast-forward factor for catching up with live time after slow motion. */
 const HURRY = 10;
 /**
- * Slow motion starts at the fault if the operator detected it within `NOTICED_MS`. Otherwise it
- * starts `BEFORE_NOTICE_MS` before the detection.
+ * Slow motion starts at the time of the fault if the operator detected the fault within
+ * `NOTICED_MS`. Otherwise, slow motion starts `BEFORE_NOTICE_MS` before the detection.
  */
 const NOTICED_MS = 150;
 const BEFORE_NOTICE_MS = 25;
-/** How far slow motion continues past the last step, and its maximum duration for the viewer. */
+/**
+ * Slow motion continues for `AFTERMATH_MS` of event time after the last failover step, and lasts at
+ * most `MAX_SLOW_MOTION_MS` of real time.
+ */
 const AFTERMATH_MS = 40;
 const MAX_SLOW_MOTION_MS = 12_000;
 
@@ -44,7 +47,10 @@ export class Playhead {
     return this.#slow !== undefined;
   }
 
-  /** @param shard the selected shard. Only its failovers are played in slow motion. */
+  /**
+   * Buffers a dashboard event for playback. Some kinds of events are applied immediately instead.
+   * @param shard the selected shard. Only that shard's failovers are played in slow motion.
+   */
   add(news: DashboardEvent, shard = 0): void {
     if (news.kind === 'hello') {
       this.#waiting = [];
@@ -72,10 +78,11 @@ export class Playhead {
   }
 
   /**
-   * Advances playback by one frame.
-   * @param viewerMs the real time that has elapsed
+   * Advances playback by one animation frame. If playback is behind the live events, it takes
+   * several steps in this frame to catch up.
+   * @param viewerMs the real time since the last frame, which is the length of one step
    * @param now the current time
-   * @param onStep called after each step of `viewerMs`, so several times while catching up
+   * @param onStep called after each step
    */
   advance(viewerMs: number, now: number, onStep: () => void): void {
     const live = now - BEHIND_MS;
@@ -96,7 +103,8 @@ export class Playhead {
     const isKnown = noticedAt - this.#lastFaultAt < NOTICED_MS;
     const from = isKnown ? this.#lastFaultAt : noticedAt - BEFORE_NOTICE_MS;
     this.#slow = { watchedMs: 0, endsAt: Infinity };
-    // This may rewind, because the operator's event arrives slightly after it occurred.
+    // Slow motion starts at `from`. Playback may already have passed that time, because the
+    // operator's report of a failure arrives with a short delay. In that case, jump backward.
     if (from > this.#at) this.#goTo(from);
     else this.#at = from;
   }

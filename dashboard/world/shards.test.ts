@@ -48,14 +48,14 @@ function titleOn(shards: Shards, selected: number): string {
   return headlineOf(shards.view, { at: 9, isSlow: false, deafSince: null }).title;
 }
 
-test('a fault changes the health of its own shard only', () => {
+test('a fault in one shard does not change the health that the dashboard shows for another shard', () => {
   assert.equal(healths(kill('web-0')), 'healthy, healthy');
   assert.equal(healths(kill('mysql-1')), 'degraded, healthy');
   assert.equal(healths(kill('operator', 1)), 'healthy, degraded');
   assert.equal(healths(kill('mysql-0', 1)), 'healthy, failing over');
 });
 
-test("a new shard without a primary is shown as 'starting' before its first election, and as 'no primary' after it", () => {
+test("a new shard without a primary is shown as 'starting' until its first election, and as 'no primary' afterward", () => {
   const parts: DashboardEvent = {
     kind: 'parts',
     at: 1,
@@ -73,19 +73,19 @@ test('the headline reports a failed shard regardless of which shard is selected'
   assert.equal(titleOn(shards, 1), 'Shard 1: mysql-0 is dead. Its writes wait.');
 });
 
-test("a shard's view includes faults of shared components, but not of other shards", () => {
+test("the dashboard's view of one shard shows faults in components that all shards share, but not faults in other shards", () => {
   assert.match(titleOn(after(kill('mysql-1')), 1), /Go on, break it/);
   assert.match(titleOn(after(kill('mysql-1', 1), kill('web-0', 0, 2)), 1), /^web-0 was killed/);
 });
 
-test('each shard keeps its own list of supported faults after a reconnect', () => {
+test('after the dashboard reconnects, each shard still has its own list of faults that the user can inject', () => {
   const shards = after(HELLO);
   shards.selected = 1;
   const offered = ['mysql-0', 'web-0'].map((name) => shards.view.homeOf(name).faults);
   assert.deepEqual(offered, [['kill'], ['cut']]);
 });
 
-test('only failovers of the selected shard are played in slow motion', () => {
+test('the dashboard plays a failover in slow motion only if the failover is in the selected shard', () => {
   const playhead = new Playhead(() => undefined);
   const notice: DashboardEvent = {
     kind: 'step',

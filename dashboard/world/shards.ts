@@ -1,7 +1,10 @@
 import { isOfShard, type DashboardEvent } from '../protocol.ts';
 import { isAway, World } from './world.ts';
 
-/** Holds one `World` view model per shard. Shard 0's also contains the shared components. */
+/**
+ * Holds one `World` view model per shard. The model of shard 0 also contains the components that
+ * all shards share.
+ */
 export class Shards {
   /** The shard that the diagram shows. */
   selected = 0;
@@ -54,8 +57,9 @@ export function healthOf(shard: World): Health {
   if (shard.isFailingOver) return 'failing over';
   if (shard.whoIs('primary') === null) {
     if (parts.some((part) => part.name.startsWith('mysql') && isAway(part))) return 'no primary';
-    // A missing primary is an outage only if the operator reports an epoch. Otherwise the operator
-    // is down, or has not elected the first primary yet.
+    // An epoch (promotion count) above 0 means that the shard once had a primary, so report an
+    // outage. Without such an epoch, the operator is either down or has not elected the first
+    // primary yet.
     if (shard.epoch !== null && shard.epoch > 0) return 'no primary';
     return parts.some(isAway) ? 'unknown' : 'starting';
   }

@@ -16,7 +16,10 @@ const LANES_HEIGHT = { clients: 138, gateway: 106, none: 0 } as const;
 
 /** An event marker on the timeline. */
 export interface Mark {
-  /** `move`: the virtual IP has a new holder, or the gateway has moved its sessions. */
+  /**
+   * A `move` marker means that the virtual IP has moved to another node, or that the gateway has
+   * moved its sessions to another member.
+   */
   readonly kind: 'fault' | 'step' | 'move';
   readonly text: string;
 }
@@ -30,14 +33,18 @@ export interface Column extends Sample {
   readonly beganAt: number;
   readonly marks: readonly Mark[];
   /**
-   * Each component's state, or its role while it is up. The nginx with the virtual IP is `holder`.
+   * What the timeline shows for each component, by name: the role of a running component, or the
+   * state of any other. The value is `holder` for the nginx that holds the virtual IP.
    */
   readonly rails: Readonly<Record<string, string>>;
   /** Whether traffic data is missing for this time. */
   readonly isBlank: boolean;
   /** The cumulative number of failed requests. */
   readonly failed: number;
-  /** The gateway's client connections. `waiting` counts its sessions that wait for a member. */
+  /**
+   * The number of client connections to the gateway. `waiting` is the number of sessions that wait
+   * for a member.
+   */
   readonly connections: number;
   readonly waiting: number;
 }
@@ -83,7 +90,10 @@ export interface Frame {
   readonly names: readonly string[];
   /** The shard of the members in `names`. Omitted if there is only one shard. */
   readonly shard?: number | undefined;
-  /** The metrics to chart: the test clients' if they exist, otherwise the gateway's, if any. */
+  /**
+   * The source of the charted metrics. The test clients are preferred to the gateway. The value is
+   * `none` if neither is available.
+   */
   readonly lanes: 'clients' | 'gateway' | 'none';
   /** The width in pixels. */
   readonly width: number;
@@ -366,7 +376,8 @@ function drawMarks({ drawing, frame, shown, bottom, x }: Sheet): void {
     }
     const move = marks.findLast(({ kind }) => kind === 'move');
     if (move !== undefined) {
-      // Put the label right of the marker, because the causing fault's label is on the left.
+      // Put the label to the right of the marker. The left side holds the label of the fault that
+      // caused the move.
       const text = shortened(move.text, frame.width - x(index) - 5);
       drawing.path('move', `M${x(index)} 2V${bottom}`);
       drawing.labelIfFree(x(index) + 5, 13, { text, name: 'reads' });

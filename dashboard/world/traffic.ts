@@ -15,7 +15,10 @@ const KEPT_MS = 90_000;
 export class TrafficMemory {
   readonly #moments = new Map<number, Moment>();
 
-  /** @param from the start of the first interval, in Unix milliseconds */
+  /**
+   * Stores the traffic of consecutive intervals.
+   * @param from the start of the first interval, in Unix milliseconds
+   */
   add(from: number, moments: readonly Moment[]): void {
     const first = Math.round(from / MOMENT_MS);
     moments.forEach((moment, index) => this.#moments.set(first + index, moment));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { headlineOf } from './words.ts';
 import { World } from './world.ts';
 
-test("a fault replaces the failover's headline only if it occurs after the failover", () => {
+test("a fault injected during a failover does not replace the dashboard's failover headline, but a later fault does", () => {
   const world = new World();
   const title = () => headlineOf(world, { at: 9000, isSlow: false, deafSince: null }).title;
   world.apply({ kind: 'step', at: 1000, step: 'notice', members: ['mysql-0'], text: '' });

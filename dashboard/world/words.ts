@@ -103,7 +103,7 @@ const INVITES = {
 
 function invitation(world: World): Headline {
   const { where, faults, hint, isDatabaseOnly, gateway } = world;
-  // A drill injects its own faults, so do not invite the viewer to.
+  // Do not suggest that the viewer inject a fault, because a drill injects its own faults.
   if (faults.length === 0) return { title: hint, text: '' };
   if (where === 'simulation') {
     const text =
@@ -135,8 +135,9 @@ function aftermath(world: World): Headline {
     verdict === null
       ? ''
       : ` ${failed === 0 ? 'No request' : `${number(failed)} requests`} failed.`;
-  // Keep the failover as the headline unless a fault came after it ended, because faults that are
-  // injected together are reported in any order.
+  // Keep the failover as the headline, unless a fault was injected after the failover ended.
+  // Compare timestamps instead of arrival order, because simultaneous faults are reported to the
+  // dashboard in any order.
   const endedAt = (run?.beganAt ?? 0) + (run?.tookMs ?? 0);
   if (run !== null && run.to !== null && (fault === null || fault.at <= endedAt)) {
     const waited =

@@ -69,7 +69,7 @@ test('each failover step updates the state of the members involved', () => {
   assert.equal(titleOf(world), 'mysql-2 took over after 178\u00a0ms.');
 });
 
-test('shows a failover that the dashboard did not trigger', () => {
+test('the dashboard shows a failover even if the fault was not injected from the dashboard', () => {
   const world = after(step(5000, 'notice', 'mysql-0'));
   assert.equal(titleOf(world, 5100), 'mysql-0 is gone. Writes wait, reads continue.');
 });
@@ -81,7 +81,7 @@ const serves = (name: string): DashboardEvent => ({
   parts: [part(name, 'primary')],
 });
 
-test('clears the pending failover if a frozen primary resumes before the operator acts', () => {
+test('the dashboard stops showing a failover if a frozen primary resumes before the operator notices the freeze', () => {
   assert.equal(
     titleOf(after(FREEZE, serves('mysql-0'))),
     'mysql-0 was frozen. The service is still available.',
@@ -90,14 +90,14 @@ test('clears the pending failover if a frozen primary resumes before the operato
   assert.equal(titleOf(tooLate), 'mysql-0 is frozen. Writes wait, reads continue.');
 });
 
-test('ends a failover when a new primary appears, if the last step was missed', () => {
+test('the dashboard shows a failover as finished once a new primary appears, even if the last progress update was missed', () => {
   const world = after(FREEZE, step(1800, 'notice', 'mysql-0'), HELLO);
   assert.equal(titleOf(world), 'mysql-0 is frozen. Writes wait, reads continue.');
   world.apply(serves('mysql-2'));
   assert.equal(titleOf(world), 'mysql-0 was frozen. The service is still available.');
 });
 
-test('a fault in another component appears in the headline without starting a failover', () => {
+test("a fault in Koa or Redis appears in the dashboard's headline, and is not shown as a MySQL failover", () => {
   assert.equal(
     titleOf(broken('web-0', 'freeze')),
     'web-0 was frozen. The service is still available.',
@@ -117,13 +117,13 @@ test('the headline offers a button to recover a frozen component', () => {
   assert.deepEqual(button, { text: 'Recover it', do: 'back', part: 'web-0' });
 });
 
-test('the headline shows since when the connection has been lost', () => {
+test('the headline shows when the dashboard lost its connection', () => {
   const at = new Date(2026, 0, 1, 14, 2, 5).getTime();
   const { title } = headlineOf(after(KILL), { at, isSlow: false, deafSince: at });
   assert.equal(title, 'No connection since 14:02:05.');
 });
 
-test('shows the latest restorable time and the last verified backup', () => {
+test('the dashboard shows the latest time to which data can be restored, and when a backup was last verified', () => {
   const backup = (until: number | null, problem = ''): string =>
     backupText(
       after({ kind: 'backup', at: 0, until, provenAt: until === null ? null : 0, problem }),
@@ -135,7 +135,7 @@ test('shows the latest restorable time and the last verified backup', () => {
   assert.equal(backup(196_000, 'The disk is full.'), 'Backups: The disk is full.');
 });
 
-test('drops components that were removed while the stream was disconnected', () => {
+test('after reconnecting to its server, the dashboard stops showing components that were removed in the meantime', () => {
   const world = new World();
   const webs = (...names: string[]): DashboardEvent => ({
     kind: 'parts',

@@ -25,7 +25,7 @@ export interface Failover {
   /** When the failover began, in Unix milliseconds. */
   readonly beganAt: number;
   times: Partial<Record<Step, number>>;
-  /** The text of the operator's latest step event. */
+  /** The operator's message for the latest step of the failover. */
   reason: string;
   /** The new primary, once it takes writes. */
   to: string | null;
@@ -41,7 +41,10 @@ export const isAway = ({ state }: Part): boolean => ['dead', 'frozen', 'cut'].in
 export const byName: (a: string, b: string) => number = new Intl.Collator('en', { numeric: true })
   .compare;
 
-/** The dashboard's view model: all displayed state at one point in time. Only events change it. */
+/**
+ * The dashboard's view model: all displayed state at one point in time. The state changes only when
+ * a `DashboardEvent` is applied.
+ */
 export class World {
   readonly parts = new Map<string, Part>();
   load: Load = 'gentle';
@@ -59,7 +62,10 @@ export class World {
   where: Hello['where'] = 'machine';
   /** The faults that the user can inject on this platform. */
   faults: readonly Fault[] = [];
-  /** Explains why other faults are unavailable. Empty if all are available. */
+  /**
+   * Explains why the faults that are missing from `faults` cannot be injected. Empty if all faults
+   * are available.
+   */
   hint = '';
   verdict: Verdict | null = null;
   /** The most recent fault. */
@@ -69,16 +75,22 @@ export class World {
   /** Each shard's view model, if there are several shards. `shard` is the selected one. */
   readonly shards: readonly World[] = [];
   readonly shard: number = 0;
-  /** Whether a failover is in progress and all its step events so far have been received. */
+  /**
+   * Whether a failover is in progress, and the dashboard has received an event for each of the
+   * failover's steps so far.
+   */
   #followsSteps = false;
-  /** Whether `parts` predates the last `hello`, and so may include removed components. */
+  /**
+   * Whether `parts` still holds the components from a previous connection to the dashboard server.
+   * Some of those components may no longer exist, so the next update replaces them all.
+   */
   #isStale = false;
 
   apply(news: DashboardEvent): void {
     switch (news.kind) {
       case 'hello':
-        // During drills, `hint` describes the running drill. If it changed, a new drill has
-        // started, so clear the previous one's fault and failover.
+        // During drills, `hint` describes the running drill, so a different hint means that a new
+        // drill has started. Clear the previous drill's fault and failover.
         if (news.hint !== this.hint) Object.assign(this, { fault: null, failover: null });
         Object.assign(this, { where: news.where, faults: news.faults, hint: news.hint });
         this.log.splice(0, this.log.length, ...news.log);
@@ -155,14 +167,18 @@ export class World {
   }
 
   /**
-   * Returns the view model that lists the faults available for a component: the selected shard's
-   * for a per-shard component, otherwise this one.
+   * Returns the view model that the named component belongs to, which lists the faults that can be
+   * injected into the component. For a per-shard component, such as a member, returns the selected
+   * shard's view model. Otherwise, returns `this`.
    */
   homeOf(name: string): World {
     return (isOfShard(name) ? this.shards[this.shard] : undefined) ?? this;
   }
 
-  /** With several shards, adds "Shard N:" to text that starts with a per-shard component's name. */
+  /**
+   * Adds the prefix "Shard N:" if the text starts with the name of a component that each shard has,
+   * such as a member. Does nothing with a single shard.
+   */
   withShard(text: string, shard: number = this.shard): string {
     return this.shards.length > 0 && isOfShard(text) ? `Shard ${shard}: ${text}` : text;
   }
@@ -189,9 +205,10 @@ export class World {
     }
     for (const name of gone) this.parts.delete(name);
     for (const part of parts) this.parts.set(part.name, part);
-    // No `release` step arrives if the primary recovered in time or the stream was disconnected, so
-    // seeing a primary also ends the failover. A simulation never misses a step, and can show a
-    // deposed primary that has resumed, so there only the failed primary counts.
+    // Stop showing a failover once a primary is running. The failover's final step (`release`)
+    // never arrives if the old primary recovered in time, or if the event stream was disconnected.
+    // A simulation never misses a step, but can bring back a primary from an earlier failover. So
+    // in a simulation, check only whether the primary that just failed is running again.
     const hasPrimary = parts.some(
       ({ name, state, role }) =>
         state === 'up' && role === 'primary' && (name === this.failover?.from || !this.isSimulated),
@@ -203,8 +220,9 @@ export class World {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
     this.fault = { part: name, fault, at };
-    // Show a failover at once, except for a pod deletion: a primary that terminates gracefully
-    // accepts writes until the operator replaces it.
+    // When a fault hits the primary, show a failover at once, unless the fault is a pod deletion. A
+    // deleted pod terminates gracefully, and accepts writes until the operator promotes another
+    // member.
     if (role === 'primary' && fault !== 'delete') this.failover = begun(name, fault, at);
   }
 

@@ -9,7 +9,10 @@ const PART_BYTES = 1024 * 1024;
 /** The code for CRC32 in the checksum algorithm field of a Format_description event. */
 const CRC32 = 1;
 
-/** These events describe the files of a single member, so they are not forwarded. */
+/**
+ * The binlog event types that are not forwarded to the client, because they describe one member's
+ * files.
+ */
 const DROPPED = new Set<number>([
   EVENT.previousGtids,
   EVENT.stop,
@@ -25,7 +28,10 @@ export interface LogFile {
   readonly format: Buffer;
 }
 
-/** A transaction, or consecutive events of a large one. It never ends with a Table_map event. */
+/**
+ * The binlog events of one transaction, or a consecutive run of them if the transaction is large. A
+ * part never ends with a Table_map event.
+ */
 export interface Part {
   readonly gtid: Gtid;
   readonly file: LogFile;
@@ -34,9 +40,9 @@ export interface Part {
   readonly isLast: boolean;
 }
 
-/** Groups the events of one dump into transactions. */
+/** Groups the binlog events of one replication stream into transactions. */
 export class Assembler {
-  /** The file in which the dump began. */
+  /** The binary log file in which the replication stream began. */
   firstFile: LogFile | undefined;
   readonly #serverUuid: string;
   readonly #events: Buffer[] = [];
@@ -51,7 +57,11 @@ export class Assembler {
     this.#serverUuid = serverUuid;
   }
 
-  /** @returns the part that this event completes. @throws ProtocolError */
+  /**
+   * Adds the next binlog event.
+   * @returns the transaction, or the part of a large transaction, that this event completes, if any
+   * @throws ProtocolError
+   */
   add(event: Buffer): Part | undefined {
     const type = typeOf(event);
     if (type === EVENT.rotate) this.#nextName = bodyOf(event).toString('utf8', 8);
@@ -82,7 +92,8 @@ export class Assembler {
       throw new ProtocolError(`An event of type ${typeOf(event)} has no GTID`);
     this.#events.push(event);
     this.#bytes += event.length;
-    // An Incident event is forwarded too, so that the client learns of the missing changes.
+    // An Incident event, which marks changes that are missing from the binary log, is forwarded
+    // too, so that the client learns of the gap.
     const isLast = this.#boundary.add(typeOf(event), () => bodyOf(event)) !== undefined;
     if (isLast) this.#gtid = undefined;
     else if (this.#bytes < PART_BYTES || typeOf(event) === EVENT.tableMap) return undefined;

@@ -56,7 +56,7 @@ const dumpsOf = async (root: Connection, user: string): Promise<unknown[]> =>
   ).flat();
 
 test(
-  'mysqlbinlog can stream every kind of transaction through the gateway, which decompresses them',
+  'mysqlbinlog can stream every kind of transaction through the gateway, and receives the transactions decompressed',
   OPTIONS,
   async () => {
     const start = await executed();
@@ -85,7 +85,7 @@ test(
 );
 
 test(
-  'a file position is accepted only if the gateway knows which member wrote the file',
+  'a binary log stream can start at a file and offset only if the gateway knows which member wrote that file',
   OPTIONS,
   async (t) => {
     const first = await connect(t);
@@ -106,7 +106,7 @@ test(
 );
 
 test(
-  'a binary log stream requires the REPLICATION SLAVE privilege and a valid request, and KILL ends it',
+  'a binary log stream requires the REPLICATION SLAVE privilege and a valid request, and can be ended with KILL',
   OPTIONS,
   async (t) => {
     await assert.rejects((await connect(t, bed.port, SHOP)).after('').until(), { errno: 1227 });
@@ -182,9 +182,9 @@ test(
 );
 
 /**
- * Fails over while only the primary has a commit. The old primary stays frozen until the end of the
- * test.
- * @param meanwhile runs while the commit hangs
+ * Causes a failover that discards a commit which no replica has received. The old primary stays
+ * frozen until the end of the test.
+ * @param meanwhile runs while the commit waits for an acknowledgment
  */
 async function undoCommit(
   t: TestContext,
@@ -233,7 +233,7 @@ test(
 );
 
 slowTest(
-  'an unacknowledged commit that completes when the primary is demoted is not streamed',
+  'the binary log stream omits a commit that no replica acknowledged, even if demoting the primary completes that commit locally',
   OPTIONS,
   async (t) => {
     // Use an account with CONNECTION_ADMIN, so that `offline_mode` does not disconnect the stream.
@@ -252,7 +252,7 @@ slowTest(
 );
 
 slowTest(
-  'a binary log stream fails if a switchover interrupts a large transaction that the new primary has logged differently',
+  'a binary log stream fails at a switchover if the new primary has different binlog events for a partly streamed transaction',
   OPTIONS,
   async (t) => {
     const client = await inLargeTransaction(t, 'SET binlog_rows_query_log_events = ON');
@@ -285,32 +285,36 @@ slowTest('streams a compressed transaction that spans several packets', OPTIONS,
   assert.equal(tokens.filter((token) => token.startsWith('random')).length, 18_000);
 });
 
-slowTest('a replica supplies the binary logs that the primary has purged', OPTIONS, async (t) => {
-  const purge = async (member: TestMember): Promise<void> => {
-    const root = await rootOn(t, member);
-    const gtids = await executed();
-    await root.query('DO WAIT_FOR_EXECUTED_GTID_SET(?); FLUSH LOCAL BINARY LOGS', [gtids]);
-    await waitFor('the purge', async () => {
-      await root.query('PURGE BINARY LOGS TO ?', [await value(root, 'SHOW BINARY LOG STATUS')]);
-      return (await rows(root, 'SHOW BINARY LOGS')).length === 1;
+slowTest(
+  'the gateway streams binary logs from a replica if the primary has purged them',
+  OPTIONS,
+  async (t) => {
+    const purge = async (member: TestMember): Promise<void> => {
+      const root = await rootOn(t, member);
+      const gtids = await executed();
+      await root.query('DO WAIT_FOR_EXECUTED_GTID_SET(?); FLUSH LOCAL BINARY LOGS', [gtids]);
+      await waitFor('the purge', async () => {
+        await root.query('PURGE BINARY LOGS TO ?', [await value(root, 'SHOW BINARY LOG STATUS')]);
+        return (await rows(root, 'SHOW BINARY LOGS')).length === 1;
+      });
+    };
+    const start = await executed();
+    await shop.query(insert('old'));
+    await purge(await bed.primary());
+    await shop.query(insert('new'));
+    assert.deepEqual(await (await connect(t)).after(start, 0).until(), ['old', 'new']);
+    for (const member of bed.cluster.members) await purge(member);
+    await assert.rejects((await connect(t)).after(start, 0).until(), {
+      errno: 1236,
+      message: /Take a new snapshot/,
     });
-  };
-  const start = await executed();
-  await shop.query(insert('old'));
-  await purge(await bed.primary());
-  await shop.query(insert('new'));
-  assert.deepEqual(await (await connect(t)).after(start, 0).until(), ['old', 'new']);
-  for (const member of bed.cluster.members) await purge(member);
-  await assert.rejects((await connect(t)).after(start, 0).until(), {
-    errno: 1236,
-    message: /Take a new snapshot/,
-  });
 
-  await bed.asRoot(`USE shop; ${insert('untagged1')}`);
-  const withoutTags = (await executed()).replaceAll(/:gw[^,]*/g, '');
-  await bed.asRoot(`USE shop; ${insert('untagged2')}`);
-  assert.deepEqual(await (await connect(t)).after(withoutTags, 0).until(), ['untagged2']);
-});
+    await bed.asRoot(`USE shop; ${insert('untagged1')}`);
+    const withoutTags = (await executed()).replaceAll(/:gw[^,]*/g, '');
+    await bed.asRoot(`USE shop; ${insert('untagged2')}`);
+    assert.deepEqual(await (await connect(t)).after(withoutTags, 0).until(), ['untagged2']);
+  },
+);
 
 test('a gateway that stops ends its binary log streams with error 1053', OPTIONS, async (t) => {
   const client = (await connect(t)).after(await executed());

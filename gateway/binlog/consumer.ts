@@ -16,15 +16,18 @@ import type { Preferences } from './preferences.ts';
 import type { Request } from './request.ts';
 
 const PLAIN = Buffer.of(0);
-/** The header that a semisynchronous replica expects. Its last byte requests no acknowledgment. */
+/**
+ * The header that a semisynchronous replica expects before each binlog event. The final 0 means
+ * that the replica need not acknowledge the event.
+ */
 const SEMISYNCHRONOUS = Buffer.of(0, 0xef, 0);
 /**
- * The offset of the creation time in a Format_description event. The gateway zeroes it, because
- * clients take any other value for a server restart.
+ * The offset of the creation time in a Format_description event. The gateway sets that time to 0,
+ * because clients interpret any other value as a server restart.
  */
 const CREATED_AT = HEADER + 52;
 
-/** Events of one transaction. */
+/** The binlog events of one transaction. */
 export interface Delivery {
   readonly file: LogFile;
   readonly events: readonly Buffer[];
@@ -37,9 +40,9 @@ const formatOf = ({ format }: LogFile): Buffer =>
   seal(format.fill(0, CREATED_AT, CREATED_AT + 4), 0);
 
 /**
- * Writes a binary log stream to the client. The gateway generates the Rotate and heartbeat events
- * itself, so that the client never sees a position before a transaction that it has received, or
- * after a transaction that it has not.
+ * Writes a binary log stream to a client. Rotate and heartbeat events tell the client its binlog
+ * position. The gateway generates those events itself, so that the position always lies between the
+ * last transaction sent and the next one.
  */
 export class Consumer {
   readonly #client: Wire;
@@ -61,8 +64,9 @@ export class Consumer {
   async begin(file: LogFile): Promise<void> {
     if (this.#file !== undefined) return;
     const { heartbeatMs, checksum } = this.#preferences;
-    // The requested position may be in another member's file. Files are compared by identity, so
-    // storing a copy forces a Rotate event before the first transaction.
+    // The client may have requested a position in another member's binlog file. A Rotate event must
+    // then announce this member's file before the first transaction. That event is sent whenever a
+    // transaction's file is not the same object as `#file`, so storing a copy forces it.
     this.#file = this.#request.file === '' ? file : { ...file };
     if (this.#request.file === '') this.#position = { file: this.#nameOf(file), offset: MAGIC };
     let first = rotation(serverIdOf(file), this.#position, 0);
@@ -100,8 +104,8 @@ export class Consumer {
     this.#file = file;
     const start = { file: name, offset: startOf(first) };
     return [
-      // Send an extra Rotate event with a timestamp: some clients discard their table IDs only
-      // then.
+      // Send an extra Rotate event with a timestamp, because some clients discard their cached
+      // table IDs only on a Rotate event that has one.
       rotation(serverIdOf(file), start, first.readUInt32LE(AT.timestamp)),
       rotation(serverIdOf(file), start, 0),
       formatOf(file),

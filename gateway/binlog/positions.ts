@@ -15,15 +15,19 @@ import { refusal } from './refusal.ts';
 import { decodeGtidSet, type Request } from './request.ts';
 
 /*
- * All members use the same file names for different contents. A client that positions by file
- * therefore gets names that begin with the member's UUID, which changes at a re-seed.
+ * Binary log files have the same names on all members, but different contents. For a client that
+ * uses file positions instead of GTIDs, the gateway therefore prefixes each file name with the
+ * member's server UUID. A re-seeded member gets a new UUID, so its new files cannot be mistaken for
+ * its old ones.
  */
 
 const QUALIFIED = /^([\da-f-]{36})-(.+)$/;
 const SHOW_STATUS = /^\s*SHOW\s+BINARY\s+LOG\s+STATUS[\s;]*$/i;
 const SHOW_STATUS_BYTES = 32;
 
-/** A stream may start at these event types, because no transaction's rows are split there. */
+/**
+ * The binary log event types at which a stream may start without splitting a transaction's rows.
+ */
 const BOUNDARIES = new Set<number>([
   EVENT.gtid,
   EVENT.taggedGtid,
@@ -35,8 +39,8 @@ const BOUNDARIES = new Set<number>([
 export const qualify = (serverUuid: string, name: string): string => `${serverUuid}-${name}`;
 
 /**
- * Splits a qualified file name into the server UUID and the member's own file name. Returns an
- * empty array if the name is not qualified.
+ * Splits a binlog file name of the form `<server UUID>-<name>` into those two parts. Returns an
+ * empty array if the file name has no UUID prefix.
  */
 export const originOf = (file: string): readonly string[] => QUALIFIED.exec(file)?.slice(1) ?? [];
 
@@ -52,7 +56,10 @@ export interface Reported extends BinlogPosition {
 export const asksForPosition = (packet: Buffer): boolean =>
   packet.length <= SHOW_STATUS_BYTES && SHOW_STATUS.test(packet.toString('latin1', 1));
 
-/** @param packets the response to `SHOW BINARY LOG STATUS` */
+/**
+ * Parses the binary log position that a member reported.
+ * @param packets the response to `SHOW BINARY LOG STATUS`
+ */
 export function reportedIn(packets: readonly Buffer[], serverUuid: string): Reported | undefined {
   const [file, offset] = valuesIn(packets, 2);
   return file === undefined ? undefined : { serverUuid, file, offset: Number(offset) };
@@ -61,7 +68,8 @@ export function reportedIn(packets: readonly Buffer[], serverUuid: string): Repo
 /**
  * Determines which member's binary log file a dump request refers to.
  * @returns the request, with a file name that is empty or prefixed with that member's UUID
- * @throws ServerError
+ * @throws ServerError if the member cannot be determined, or the request has both a file name and
+ * GTIDs
  */
 export function withOrigin(request: Request, reported: Reported | undefined): Request {
   const { file, offset, gtids } = request;
@@ -78,9 +86,10 @@ export function withOrigin(request: Request, reported: Reported | undefined): Re
 }
 
 /**
- * Returns the GTIDs of the transactions before a file offset.
- * @param dump a connection with a non-blocking dump from the start of the file
- * @throws ServerError, ConnectionLost, ProtocolError
+ * Returns the GTIDs of the transactions before an offset in a binary log file.
+ * @param dump a connection that streams the file from its start, in non-blocking mode
+ * @throws ServerError if, for example, the offset is not the end of a transaction
+ * @throws ConnectionLost or ProtocolError if the connection fails
  */
 export async function gtidsBefore(dump: Wire, offset: number): Promise<GtidSet> {
   let tally: GtidTally | undefined;

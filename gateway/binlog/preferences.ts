@@ -37,7 +37,11 @@ export function valuesIn(packets: readonly Buffer[], count: number): readonly st
   return Array.from({ length: count }, () => fields.string().toString());
 }
 
-/** @param packets the response to {@link READ_PREFERENCES}. @throws ServerError */
+/**
+ * Parses a replication client's stream options.
+ * @param packets the response to {@link READ_PREFERENCES}
+ * @throws ServerError
+ */
 export function preferencesIn(packets: readonly Buffer[]): Preferences {
   if (packets[0]?.[0] === HEADER.error) throw new ServerError(packets[0]);
   const [checksum = '', period, semisynchronous] = valuesIn(packets, 3);

@@ -15,7 +15,7 @@ const FLAGS = 2;
 
 const tableIdOf = (event: Buffer): number => event.readUIntLE(HEADER, TABLE_ID);
 
-/** The events of a transaction so far, as one member has logged them. */
+/** A count and hash of a transaction's binlog events so far, as one member logged them. */
 class Prefix {
   count = 0;
   /** The table IDs that the most recent statement uses. */
@@ -47,8 +47,9 @@ class Unfinished {
   /** Set while a new dump repeats the events that the client has already received. */
   #repeated: Prefix | undefined;
   /**
-   * For the statement that a failover interrupted, maps the new member's table IDs to those that
-   * the client has already received.
+   * Translates the table IDs in row events when a failover interrupts the stream in the middle of a
+   * statement. The client already has the previous member's table IDs for that statement, so the
+   * new member's IDs are mapped to those.
    */
   #tableIds: Map<number, number | undefined> | undefined;
   #end = 0;
@@ -87,8 +88,9 @@ class Unfinished {
     if (typeOf(event) === EVENT.tableMap) this.#tableIds.clear();
     const id = ROWS.has(typeOf(event)) ? this.#tableIds.get(tableIdOf(event)) : undefined;
     if (id !== undefined) event.writeUIntLE(id, HEADER, TABLE_ID);
-    // Keep the old offset: the client would misread this member's offsets as offsets in the
-    // previous member's file.
+    // Set the event's log position to the last position sent before the failover. The client
+    // believes that it is still reading the previous member's binlog file, in which the new
+    // member's positions are meaningless.
     return seal(event, this.#end);
   }
 
@@ -119,8 +121,9 @@ export class Progress {
   }
 
   /**
-   * @returns the events that the client has not received yet, which now count as sent
-   * @throws ServerError if they do not continue the client's unfinished transaction
+   * Records a transaction, or a part of one, as sent to the client.
+   * @returns the binlog events of `part` that the client has not received yet
+   * @throws ServerError if the events do not continue the client's unfinished transaction
    */
   advance(part: Part): readonly Buffer[] {
     if (!part.isLast) this.#unfinished ??= new Unfinished(part);

@@ -9,9 +9,10 @@ import type { Wire } from '../protocol/wire.ts';
 const BATCH_BYTES = 256 * 1024;
 
 /**
- * @returns the event in a packet (only the start of a long event), or undefined at the end of the
- * dump
- * @throws ServerError
+ * Extracts the binlog event from a packet. If the event spans several packets, only the first part
+ * is returned.
+ * @returns undefined at the end of the binlog stream
+ * @throws ServerError if the packet is an error packet
  */
 export function eventIn(packet: Buffer): Buffer | undefined {
   if (packet[0] === HEADER.error) throw new ServerError(packet);
@@ -37,9 +38,9 @@ async function whole(source: Wire, head: Buffer): Promise<Buffer> {
 }
 
 /**
- * Yields the decompressed events of a dump in batches, as they arrive. A slow consumer applies
- * backpressure to the member.
- * @throws ServerError, ConnectionLost, ProtocolError
+ * Yields the decompressed events of a binlog stream in batches, as they arrive. A slow consumer
+ * applies backpressure to the member.
+ * @throws ServerError, ConnectionLost or ProtocolError if the stream fails
  */
 export async function* batchesOf(source: Wire): AsyncGenerator<readonly Buffer[]> {
   const batch: Buffer[] = [];

@@ -42,7 +42,7 @@ export class Relay {
   readonly #stopped = new AbortController();
   #progress: Progress | undefined;
   #isDraining = false;
-  /** When the stream last had a source, by `performance.now()`. */
+  /** When a member last served this stream, on the `performance.now()` clock. */
   #servedAt = performance.now();
 
   constructor(connector: Connector, request: Request, consumer: Consumer) {
@@ -51,7 +51,11 @@ export class Relay {
     this.#consumer = consumer;
   }
 
-  /** Resolves at the end of a non-blocking stream. @throws ServerError, ProtocolError */
+  /**
+   * Streams binlog events to the client, and reconnects after interruptions. Resolves only when a
+   * non-blocking stream reaches the end of the log.
+   * @throws ServerError, ProtocolError
+   */
   async run(): Promise<void> {
     for (;;) {
       const obstacle = await this.#attempt().catch((error: unknown) => {
@@ -76,7 +80,10 @@ export class Relay {
     if (this.#progress?.isInTransaction !== true) this.stop();
   }
 
-  /** @returns why the stream was interrupted, or undefined if it is complete */
+  /**
+   * Streams from one member until its binlog dump ends.
+   * @returns why the stream was interrupted, or undefined if the stream is complete
+   */
   async #attempt(): Promise<ServerError | undefined> {
     const { topology } = this.#connector.context;
     const primary = topology.primary();
@@ -93,16 +100,17 @@ export class Relay {
     this.#progress ??= new Progress(gtids);
     const source = await upstream.find(({ purged }) => contains(gtids, purged));
     if (source === undefined) return missing(PURGED);
-    // A dump from a replica does not wait for new events, because it only supplies the backlog that
-    // the primary has purged.
+    // Wait for new binlog events (a blocking dump) only on the primary. A replica is used only for
+    // older binary logs that the primary has purged, so a replica's dump must end, to let the
+    // stream return to the primary.
     const isBlocking = this.#request.isBlocking && source.isPrimary;
     dumpAfter(source, gtids, isBlocking);
     const failure = await this.#forward(upstream, source, this.#progress).catch(
       (error: unknown) => error,
     );
     this.#servedAt = performance.now();
-    // Check that the primary is still writable, because a member that is going offline can end a
-    // dump in any way, even as if it were complete.
+    // Check that the primary is still writable. A member that is going offline can cut a binlog
+    // dump short in a way that looks like a normal end.
     await upstream.confirm([]);
     if (failure !== undefined && !isTransient(failure)) throw failure;
     if (!source.isPrimary) throw new ConnectionLost();

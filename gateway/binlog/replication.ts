@@ -60,7 +60,10 @@ export class Replication {
     }
   }
 
-  /** Ends a stream between two transactions, since it would never become idle. */
+  /**
+   * Ends the binary log stream at the next transaction boundary. A draining gateway normally waits
+   * for each session to become idle, but a session that streams the binary log is never idle.
+   */
   drain(): void {
     this.#isDraining = true;
     this.#relay?.drain();

@@ -6,7 +6,10 @@ import { Fields } from '../protocol/packets.ts';
 
 export const REPLICATION = { dump: 18, registerReplica: 21, dumpGtid: 30 } as const;
 
-/** The flag of a dump that ends at the end of the log. */
+/**
+ * The flag that makes a binary log dump stop at the end of the log, instead of waiting for new
+ * events.
+ */
 export const NON_BLOCKING = 1;
 
 /** A client's binary log dump request. The file name may be empty. */

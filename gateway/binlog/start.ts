@@ -6,9 +6,10 @@ import { dumpFile, type Upstream } from './upstream.ts';
 const taggedIn = (set: GtidSet): GtidSet => new Map([...set].filter(([key]) => key.includes(':')));
 
 /**
- * Returns the GTIDs of the transactions before a request's starting point.
- * @returns undefined while no member has the requested file
- * @throws ServerError, ConnectionLost, ProtocolError
+ * Returns the GTIDs of the transactions that precede the position from which a client asks to
+ * stream the binary log.
+ * @returns undefined while no member has the requested binary log file
+ * @throws ServerError, ConnectionLost or ProtocolError if reading from a member fails
  */
 export async function precedingGtids(
   upstream: Upstream,
@@ -23,8 +24,10 @@ export async function precedingGtids(
   }
   const { executed, purged } = await upstream.history();
   if (gtids === undefined) return purged;
-  // Some clients cannot send tagged GTIDs, and would always seem to lack the purged ones. A client
-  // that has any unpurged transaction is already past those, so add them to its set.
+  // Some clients cannot include tagged GTIDs in the GTID set that they send, and so appear to need
+  // tagged transactions that were purged. If such a client has any transaction that is still in the
+  // binary log, the client has already read the older, purged ones. In that case, add the purged
+  // tagged GTIDs to the client's set.
   const isPastPurged = count(intersection(gtids, subtract(executed, purged))) > 0;
   return isPastPurged && taggedIn(gtids).size === 0 ? union(gtids, taggedIn(purged)) : gtids;
 }

@@ -18,8 +18,9 @@ import { NON_BLOCKING, REPLICATION } from './request.ts';
 /** The login timeout. A frozen member accepts connections but never responds. */
 const LOGIN_MS = 10_000;
 /**
- * The server ID in the gateway's dump requests. All streams can share it, because each has its own
- * `@replica_uuid`, and MySQL compares server IDs only among dumps without one.
+ * The server ID in the gateway's binlog dump requests. All streams can share one ID, because each
+ * stream sets its own `@replica_uuid`. MySQL compares server IDs only among dumps that have no
+ * UUID.
  */
 const SERVER_ID = 4001;
 
@@ -31,7 +32,7 @@ const SETUP = `SET @replica_uuid = UUID(), @source_binlog_checksum = 'CRC32',
   @source_heartbeat_period = 1000000000, net_write_timeout = 3600, wait_timeout = 2147483,
   max_execution_time = 0`;
 
-/** A connection that can serve one dump. */
+/** A connection to a member, which can serve one binary log dump. */
 export interface Source {
   readonly backend: Backend;
   readonly isPrimary: boolean;
@@ -51,9 +52,11 @@ export function dumpFile({ backend }: Source, name: string): void {
 }
 
 /**
- * A stream's connections to the members during one epoch. They use the client's account, but none
- * of its user variables, its server ID or its packets. The client can therefore neither acknowledge
- * a commit nor displace a replica. Every method throws ConnectionLost or ServerError.
+ * The gateway's connections to the members for one client's binlog stream. They last until the
+ * primary changes. The connections use the client's account, but the client's user variables,
+ * server ID and packets are never forwarded. So the client cannot pose as a replica, either to
+ * acknowledge a commit or to make MySQL disconnect a real replica. Every method can throw
+ * ConnectionLost or ServerError.
  */
 export class Upstream {
   readonly #connector: Connector;
@@ -76,8 +79,8 @@ export class Upstream {
     const { context, identity } = this.#connector;
     for (const pool of [this.#primary.pool, ...context.topology.replicas()]) {
       const backend = await this.#connect(pool.member);
-      // Mark the connection, so that a KILL with the ID from the gateway's handshake can find the
-      // stream.
+      // Tag the connection with the connection ID that the gateway gave the client, so that a KILL
+      // of that ID can find this binlog stream.
       await backend.query(`SET @${SESSION_MARK}${identity.id} = 1`);
       const [serverUuid = '', purged = ''] = firstRow(
         await backend.query('SELECT @@server_uuid, @@global.gtid_purged'),
@@ -100,11 +103,12 @@ export class Upstream {
   }
 
   /**
-   * Resolves when no failover can undo these transactions, and the primary still accepts writes.
+   * Waits until no failover can undo the transactions in `gtids`, and checks that the primary still
+   * accepts writes.
    *
    * A writable primary adds a transaction to `gtid_executed` only after a replica has acknowledged
-   * it. A primary that is demoted, restarted or shutting down also adds unacknowledged commits, but
-   * the second query detects that.
+   * the transaction. A primary that is demoted, restarted or shutting down also adds unacknowledged
+   * commits. So `gtid_executed` is trusted only if `read_only` and `offline_mode` are both off.
    */
   async confirm(gtids: readonly Gtid[], source?: Source): Promise<void> {
     const witness = await this.#onPrimary();
@@ -118,8 +122,10 @@ export class Upstream {
       const [isLate, isClosed] = responses.flatMap(firstRow);
       if (isClosed !== '0') throw new ConnectionLost();
       if (isLate === '0') return;
-      // If a replica supplied an errant transaction, the primary will never have it. Stop waiting
-      // when the operator's repair of that replica closes the connection.
+      // Stop waiting if the connection to the member that sent these transactions has closed.
+      // Otherwise, the wait would never end for an errant transaction, which exists on a replica
+      // but never reaches the primary. The connection closes when the operator repairs that
+      // replica.
       if (source?.backend.isClosed === true) throw new ConnectionLost();
     }
   }
@@ -134,7 +140,11 @@ export class Upstream {
     return (this.#witness ??= await this.#connect(this.#primary.pool.member));
   }
 
-  /** Closes obsolete connections, because a frozen or isolated member never closes them itself. */
+  /**
+   * Closes the connections to members that are no longer the primary or a replica. Closes all
+   * connections if the binlog stream is aborted or the primary changes. The gateway has to close
+   * them itself, because a frozen or isolated member never would.
+   */
   readonly #closeObsolete = (): void => {
     const { topology } = this.#connector.context;
     const isOver = this.#signal.aborted || isReplaced(topology, this.#primary.epoch);

@@ -12,32 +12,40 @@ export interface Abort {
 }
 
 /**
- * How to handle a statement in an aborted transaction.
- * - `run`: run the statement. The abort remains.
- * - `try`: like `run`, but replace the error for a lost savepoint with error 1213.
- * - `refuse`: return error 1213. The stand-in transaction and the abort remain.
- * - `report`: return error 1213. The stand-in ends, but the abort remains.
- * - `fail`: return error 1213 and end the abort, as after a deadlock.
- * - `end`: run the statement and end the abort.
- * - `close`: close the connection, because no response is right for every client.
+ * How to handle a statement after a failover has rolled back the client's transaction. The gateway
+ * marks the session as aborted, and opens an empty placeholder transaction. Until the mark is
+ * cleared, each statement gets one of these steps:
+ * - `run`: run the statement.
+ * - `try`: like `run`, but replace the error for a lost savepoint with error 1213 (deadlock).
+ * - `refuse`: return error 1213, and keep the placeholder transaction open.
+ * - `report`: return error 1213, and roll back the placeholder transaction.
+ * - `fail`: return error 1213 and clear the mark, so that the session continues as after a
+ * deadlock.
+ * - `end`: run the statement and clear the mark.
+ * - `close`: close the connection, because both an OK and an error would mislead some clients.
  */
 export type AbortStep = 'run' | 'try' | 'refuse' | 'report' | 'fail' | 'end' | 'close';
 
 interface Circumstances {
   /**
-   * What the stored programs that the statement may run can do to a transaction, such as lock rows.
+   * The strongest effect on a transaction, such as locking rows, of any stored program that the
+   * statement might run.
    */
   readonly programs: Reach;
   readonly isAutocommit: boolean;
 }
 
 /**
- * Decides how to handle a statement after a failover has rolled back its transaction.
+ * Decides how to handle a statement after a failover has rolled back the client's transaction.
  *
- * Frameworks ignore errors of statements that cannot lose a transaction on a stock server. So an
- * abort lasts until a ROLLBACK, or until a statement that locks rows or commits has reported it. A
- * client that retries without a ROLLBACK must be able to reach such a statement, so each error
- * brings the abort closer to its end, and a client gets three errors at most.
+ * The gateway reports the rollback as error 1213 (deadlock). One error is not always enough,
+ * because frameworks ignore errors from statements that never cause a rollback on plain MySQL. So
+ * the transaction stays marked as aborted until the client sends ROLLBACK, or gets the error from a
+ * statement that locks rows or commits.
+ *
+ * A client that retries without a ROLLBACK must be able to reach such a statement. After each
+ * error, the gateway therefore rejects fewer kinds of statement. A client gets at most three
+ * errors.
  */
 export function stepAfterAbort(
   { hasStandIn, isReported, hadOnlyRead }: Abort,
@@ -51,9 +59,11 @@ export function stepAfterAbort(
   const reach = widest(isUnchanged ? 'nothing' : statement.reach, programs);
   if (reach === 'rows') return 'fail';
   if (reach === 'commit') return hasStandIn ? 'report' : 'fail';
-  // The statement enables autocommit, so an OK would falsely confirm a commit. A pool that is only
-  // resetting the connection would ignore an error, and its next user's writes would never commit.
-  // So close the connection if the client has already had error 1213.
+  // Turning autocommit on causes an implicit commit, so an OK would tell the client that its
+  // rolled-back transaction has committed. Return error 1213 instead. If the client already got
+  // that error, close the connection, because the statement may come from a connection pool's
+  // reset. A pool would ignore the error and leave autocommit off, so the next user's writes would
+  // never commit.
   if (reach === 'autocommit') return isReported ? 'close' : 'report';
   if (reach === 'tables') return hasStandIn ? 'report' : 'run';
   if (isReported) return 'run';

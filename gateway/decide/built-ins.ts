@@ -2,8 +2,9 @@
 export const setOf = (words: string): ReadonlySet<string> => new Set(words.trim().split(/\s+/));
 
 /**
- * Keywords and common built-in functions that precede a parenthesis. Any other name there counts as
- * a stored function, so an omission only makes the gateway more careful.
+ * Keywords and common built-in functions that can precede a parenthesis. The gateway treats any
+ * other name before a parenthesis as a stored function. That is the cautious assumption, so this
+ * list need not be complete.
  */
 export const BUILT_INS = setOf(`
   against all and any as between binary by case char datetime decimal distinct do else except exists

@@ -3,7 +3,10 @@ import { reachOfBoth } from './reach.ts';
 import { namesCharacterSet } from './set-form.ts';
 import { OWN_TRACKING, SCHEMA_COLLATION, type Statement, type Use } from './statement.ts';
 
-/** Results that survive later statements, unlike `ROW_COUNT()` and the warnings. */
+/**
+ * Session values, such as `LAST_INSERT_ID()`, that can outlast the next statement. `ROW_COUNT()`
+ * and the warnings do not.
+ */
 const LASTING = new Set<Use>(['foundRows', 'lastInsertId', 'connectionId']);
 
 const isReplayable = ({ kind, names }: Statement): boolean =>
@@ -12,8 +15,8 @@ const isReplayable = ({ kind, names }: Statement): boolean =>
     : kind === 'read' || kind === 'write' || kind === 'batch';
 
 /**
- * Whether both statements may set the collation. Session tracking does not show the order of the
- * assignments.
+ * Whether both statements may set the collation. The final collation is then unknown, because
+ * MySQL's session tracking does not report the order of the assignments.
  */
 function hidesCollation({ collation }: Statement, next: Statement): boolean {
   if (collation === undefined) return false;
@@ -28,8 +31,9 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
   const isInherited = (use: Use): boolean =>
     LASTING.has(use) ? !isFresh(use) : before.isDiagnostic === true && use !== 'rowCount';
   const isBatch = isReplayable(before) && isReplayable(next);
-  // MySQL does not report that session tracking was turned off, so a query that sets a
-  // `session_track_*` variable pins the session: it cannot move to another member.
+  // A multi-statement query that sets a `session_track_*` variable may silently turn session
+  // tracking off. The gateway would then miss changes to the session's state. So pin the session,
+  // which keeps it from moving to another member.
   const ofTracking = (before.setsTracking ?? next.setsTracking) && OWN_TRACKING;
   return {
     kind: isBatch ? 'batch' : 'other',
@@ -80,8 +84,8 @@ export class Combination {
   whole(sql: Buffer): Statement {
     let { pin } = this.#all;
     if (this.#isFull()) pin = 'a query with too many names';
-    // A new `sql_mode` may change what a backslash means in the rest of the query, so the
-    // classification is unreliable, and the session must stay on its member.
+    // A new `sql_mode` may change what a backslash means in the rest of the query. The gateway may
+    // then misparse the query, so the session must not move to another member.
     if (this.#setsMode && sql.includes('\\')) pin ??= 'a query that changes its own sql_mode';
     return {
       ...this.#all,
@@ -103,8 +107,8 @@ export class Combination {
     if (this.#isFull()) return;
     for (const name of names) this.#names.add(name);
     for (const name of variables ?? []) this.#variables.add(name);
-    // Ignore a DEALLOCATE after a stored program's definition: it may be in the body, which does
-    // not run.
+    // Ignore a DEALLOCATE that follows the start of a stored program's definition. The DEALLOCATE
+    // may be part of the program's body, which is only stored and not executed.
     for (const [name, isOpen] of preparations ?? [])
       if (isOpen || !this.hasDefinition) this.#preparations.set(name, isOpen);
   }

@@ -1,7 +1,7 @@
-/** The server UUID and tag that all GTIDs of a session on one member share. */
+/** The server UUID and GTID tag that are common to all commits of one session on one member. */
 export interface Source {
   readonly serverUuid: string;
-  /** Empty for a session whose commits are not counted. */
+  /** The session's GTID tag. Empty if the gateway does not count the session's commits. */
   readonly tag: string;
 }
 

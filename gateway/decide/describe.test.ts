@@ -67,7 +67,7 @@ for (const [sql, kind, pin] of [
     );
   });
 
-test("the collation of a SET is parsed from its SQL if MySQL's session tracking would not report it", () => {
+test("the gateway parses the new collation from a SET statement when MySQL's session tracking would not report the change", () => {
   assert.deepEqual(
     [
       "SET NAMES 'latin1' COLLATE `latin1_bin`, time_zone = 'UTC'",
@@ -94,7 +94,7 @@ test('in a multi-statement query, only a ROW_COUNT() in the first statement depe
   assert.deepEqual(described('DELETE FROM t; SELECT ROW_COUNT()').uses, []);
 });
 
-test('column and table names such as row_count are not mistaken for diagnostics', () => {
+test('a column or table with a name such as row_count or errors is not mistaken for ROW_COUNT() or SHOW ERRORS', () => {
   for (const sql of [
     'UPDATE job SET row_count = 1, error_count = 0',
     'SHOW COLUMNS FROM errors',
@@ -105,7 +105,7 @@ test('column and table names such as row_count are not mistaken for diagnostics'
     assert.deepEqual(described(sql).uses, ['warningCount']);
 });
 
-test('a CREATE PROCEDURE with semicolons in its body is classified both as one statement and as several', () => {
+test('a CREATE PROCEDURE with semicolons in its body gets two classifications: as a single statement, and as a multi-statement query', () => {
   const { kind, leavesState, ifSingle } = described(
     'CREATE PROCEDURE p() BEGIN DO 1; CALL q(); END',
   );
@@ -115,7 +115,7 @@ test('a CREATE PROCEDURE with semicolons in its body is classified both as one s
   );
 });
 
-test('a long statement is classified completely, with a yield after every 32 KiB', () => {
+test('classifying a long statement reads all of its text, and yields control after every 32 KiB', () => {
   const sql = `INSERT INTO t VALUES ${"(1, 'a'),".repeat(120_000)} (@n := 1, '')`;
   assert.equal([...slicesOf(sql)].length, 32);
   assert.equal(described(sql).leavesState, true);

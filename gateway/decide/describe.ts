@@ -8,9 +8,12 @@ import { reachOf } from './reach.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
 import { readsTracking } from './tracking-form.ts';
 
-/** Classification yields after every 2^15 bytes (32 KiB). */
+/** The classifier pauses after every 2^15 bytes (32 KiB) of SQL, so that other sessions can run. */
 const SLICE_BITS = 15;
-/** A longer query that defines a stored program is not analyzed, but assumed to have effects. */
+/**
+ * The size limit for analyzing a query that defines a stored program. A longer query is assumed to
+ * have side effects.
+ */
 const MAX_DEFINITION_BYTES = 2 ** 20;
 
 const READS = new Map<string, Use>([
@@ -28,7 +31,8 @@ const WITH_HIDDEN_SQL = setOf('call prepare execute');
 const CONDITIONS = setOf('where on having');
 const CHOICES = setOf('limit select table');
 /**
- * Statements in which `@` is part of an account name, as in DDL, and does not mark a user variable.
+ * The statements, besides DDL, in which `@` belongs to an account name (`user@host`) and not to a
+ * user variable.
  */
 const WITH_ACCOUNTS = setOf('grant revoke');
 
@@ -78,8 +82,9 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
 }
 
 /**
- * Adds the side effects of a stored program that the query defines. The session could run and drop
- * the program before any gateway has seen it in its periodic listing.
+ * If the query defines a stored program, adds the program's side effects to the query's
+ * classification. Gateways normally learn about stored programs by polling, but the session could
+ * run and drop this program before the next poll.
  */
 function withDefinition(statement: Statement, sql: Buffer): Statement {
   if (sql.length > MAX_DEFINITION_BYTES)
@@ -97,7 +102,8 @@ function withDefinition(statement: Statement, sql: Buffer): Statement {
 
 /**
  * The query's length without trailing semicolons and white space, which MySQL strips. A comment
- * after a semicolon is a separate statement with its own OK packet.
+ * after a semicolon still counts, because MySQL treats it as a separate statement with its own OK
+ * packet.
  */
 function lengthWithoutTrailer(sql: Buffer): number {
   return sql.findLastIndex((byte) => byte !== 0x3b && byte !== 0x20 && (byte < 9 || byte > 13)) + 1;
@@ -125,8 +131,9 @@ export function* describe(sql: Buffer, dialect: Dialect): Generator<void, Statem
   const tokens = new Tokenizer(sql, dialect);
   const length = lengthWithoutTrailer(sql);
   const first = statementOf(yield* nextOutline(tokens), sql);
-  // The gateway may have to serve the first statement itself: a SHOW WARNINGS from its saved
-  // warnings, or a ROLLBACK that ends an aborted transaction.
+  // Split a multi-statement query after its first statement if the gateway may have to respond to
+  // that statement in place of MySQL. The gateway does so for SHOW WARNINGS when it has saved the
+  // warnings, and for the ROLLBACK of an already aborted transaction.
   const mayNeedGateway = first.listing !== undefined || first.kind === 'rollback';
   let splitAt = mayNeedGateway || isServedSeparately(first) ? tokens.end : undefined;
   let combination: Combination | undefined;

@@ -80,8 +80,8 @@ function effectAt(tokens: readonly string[], index: number, isView: boolean): Ef
       return tokens[index - 1] === '@@' || tokens[index - 3] === '@@' ? 'lastInsertId' : undefined;
     case 'last_insert_id':
       if (!isCall || tokens[index + 2] === ')') return 'lastInsertId';
-      // LAST_INSERT_ID(expr) changes the session only from a view, because MySQL restores the value
-      // after a function or a trigger.
+      // In a view, LAST_INSERT_ID(expr) changes the session's last insert ID. In a function or
+      // trigger the call has no lasting effect, because MySQL restores the ID afterward.
       return isView ? 'leavesState' : undefined;
     default:
       return TIME_FUNCTIONS.has(tokens[index] ?? '') ? 'time' : undefined;
@@ -122,9 +122,10 @@ function addTo({ effects, names }: Body, text: string, isView: boolean): void {
 }
 
 /**
- * Finds the direct effects of a stored program, and the names in its body. MySQL shows a body with
- * its strings unescaped, so strings cannot be skipped reliably. A second pass therefore reads
- * strings and comments as code.
+ * Finds a stored program's own effects (see {@link Effect}), and the identifiers in its body. MySQL
+ * returns the body with the escapes removed from string literals, so the tokenizer could mistake
+ * code for part of a string. The body is therefore scanned a second time, with strings and comments
+ * treated as code.
  */
 export function effectsOf(text: string, isView = false): Body {
   const body: Body = { effects: new Set(), names: new Set() };

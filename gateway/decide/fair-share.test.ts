@@ -14,7 +14,7 @@ function delays(costs: readonly number[], eachTick?: (share: FairShare<number>) 
   return result;
 }
 
-test('delayed commits share the write limit equally', () => {
+test('flow control divides the allowed write rate equally among the commits that it delays', () => {
   assert.deepEqual(delays([3000, 1000]), [400, 200]);
 });
 
@@ -22,7 +22,7 @@ test('flow control delays a huge commit by five seconds at most, without holding
   assert.deepEqual(delays([1e9, 100]), [5000, 20]);
 });
 
-test('small commits go first, but cannot starve a large one or exceed the limit', () => {
+test('flow control lets small commits go first, without starving a large commit or exceeding the write limit', () => {
   let admitted = 0;
   const flood = (share: FairShare<number>): void => {
     while (share.admits({ cost: 10, sinceMs: 1 }, 10_000)) admitted += 10;
@@ -31,7 +31,7 @@ test('small commits go first, but cannot starve a large one or exceed the limit'
   assert.equal(admitted, 7450);
 });
 
-test('a session that writes very little is not delayed, however low the write limit is', () => {
+test('flow control does not delay a session that writes very little, however low the write rate limit is', () => {
   const share = new FairShare();
   assert.equal(share.admits({ cost: 11, sinceMs: 110 }, 1), true);
   assert.equal(share.admits({ cost: 11, sinceMs: 1 }, 1), false);

@@ -5,8 +5,8 @@ const MAX_DELAY_MS = 5000;
 /** A session that writes fewer cost units (roughly, rows) per second than this is never delayed. */
 const LIGHT_RATE = 100;
 /**
- * The token bucket holds this many milliseconds of writes at the current rate limit. Small commits
- * may overdraw it by the same amount.
+ * The capacity of the token bucket, expressed as milliseconds of writes at the current rate limit.
+ * Small commits may also overdraw the bucket by this much.
  */
 const BURST_MS = 250;
 
@@ -24,8 +24,9 @@ export class FairShare<Waiter> {
   #balance = 0;
 
   /**
-   * Whether a commit may proceed without a delay. If so, deducts its cost from the balance.
-   * @param limit the allowed cost per second
+   * Whether a commit is allowed to proceed without a delay. If so, takes the commit's cost out of
+   * the token bucket.
+   * @param limit the rate at which the bucket refills, in cost units per second
    */
   admits({ cost, sinceMs }: Charge, limit: number): boolean {
     const perMs = limit / 1000;

@@ -18,8 +18,9 @@ const STATEFUL: Form = { kind: 'other', leavesState: true };
 const HIDDEN_SQL: Form = { ...STATEFUL, isReadOnly: true };
 const UNKNOWN: Form = { kind: 'other', pin: UNKNOWN_STATEMENT };
 /**
- * A statement with an unknown first keyword. The read port forwards it, so that the member reports
- * the syntax error. That is safe because the session is read-only.
+ * A statement with an unknown first keyword, probably a typo. It is classified as read-only, so
+ * that even the gateway's read-only port forwards it and the client gets MySQL's syntax error. If
+ * the statement is really a write, MySQL rejects it, because sessions on that port are read-only.
  */
 const MISSPELLED: Form = { ...UNKNOWN, isReadOnly: true };
 
@@ -52,7 +53,10 @@ function insertForm({ verb, words, insert }: Outline): Form {
   return { kind: 'write', insertion: { onDuplicate, firstColumn, beginsWithDefault, hasQuery } };
 }
 
-/** The keyword for the type of object, after clauses such as `DEFINER = name@host`. */
+/**
+ * Returns a DDL statement's object type, such as `table`. Skips preceding clauses such as `DEFINER
+ * = name@host`.
+ */
 const objectOf = ({ head }: Outline): string | undefined =>
   head.find(
     (token, index) =>
@@ -80,7 +84,9 @@ function ddlForm(outline: Outline, sql: Buffer): Form {
   if (!OBJECTS.has(object)) return UNKNOWN;
   const defines = PROGRAMS.find((program) => program === object);
   if (defines !== undefined && verb !== 'drop') return { kind: 'ddl', defines };
-  // These statements return more than a plain OK: generated passwords, or a row count.
+  // The `ddl` kind is only for statements that return a plain OK, so classify two statements as
+  // `other`. A statement with RANDOM PASSWORD returns the generated passwords, and CREATE TABLE …
+  // SELECT returns a row count.
   if (object === 'user' && words.has('random')) return OTHER;
   const hasRows = words.has('select') || outline.hasSecondTable || outline.calls.has('row');
   if (verb === 'create' && object === 'table' && hasRows) return OTHER;
@@ -127,14 +133,14 @@ function killForm({ head, length }: Outline): Form {
 
 function startForm(outline: Outline): Form {
   if (outline.head[1] !== 'transaction') return UNKNOWN;
-  // With WITH CONSISTENT SNAPSHOT, the client relies on the time of the snapshot, which a replay
-  // cannot reproduce.
+  // Do not treat WITH CONSISTENT SNAPSHOT as a plain BEGIN. The client relies on the time of the
+  // snapshot, which a replay after a failover cannot reproduce.
   return outline.words.has('snapshot') ? { ...BEGIN, kind: 'other' } : BEGIN;
 }
 
 /**
- * The gateway cannot follow all session changes while tables are locked, so it inspects the session
- * after they are unlocked.
+ * The classification of a statement that locks tables. While tables are locked, the gateway cannot
+ * track all changes to the session's state, so it queries that state after the tables are unlocked.
  */
 const LOCK_TABLES: Form = { ...STATEFUL, locksTables: true };
 
@@ -171,7 +177,7 @@ const RULES: readonly (readonly [verbs: string, rule: Rule])[] = [
   ['handler', { ...OTHER_READ, pin: 'HANDLER' }],
   ['xa', { ...OTHER, pin: 'XA' }],
   ['binlog cache change clone import install purge reset restart shutdown stop uninstall', UNKNOWN],
-  // Valid only inside the definition of a stored program.
+  // These keywords are valid only inside the definition of a stored program.
   ['end declare if else elseif case when while repeat until loop leave iterate', OTHER],
   ['return open fetch close resignal', OTHER],
 ];

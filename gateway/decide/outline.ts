@@ -1,9 +1,15 @@
 import type { Tokenizer } from '../../common/sql/tokenizer.ts';
 import { InsertHead } from './insert-head.ts';
 
-/** The number of tokens kept of a `SET`: enough for the `SET` that a driver sends on connecting. */
+/**
+ * How many leading tokens of a `SET` statement are kept. This covers the whole `SET` that a driver
+ * sends on connecting.
+ */
 const HEAD_TOKENS = 200;
-/** The number of tokens kept of other statements, which are classified by their first words. */
+/**
+ * How many leading tokens are kept for statements other than `SET`. The first words are enough to
+ * classify those statements.
+ */
 const SHORT_HEAD_TOKENS = 24;
 const SOURCE_TOKENS = 5;
 /** The maximum number of distinct names, which bounds the memory for a statement of any length. */
@@ -13,9 +19,9 @@ const QUERY_VERBS = new Set(['select', 'table', 'values', 'update', 'delete']);
 const SCOPES = new Set(['session', 'local', 'global']);
 
 /**
- * Encodes the current token as a string. A keyword or a symbol is unchanged. A name that cannot be
- * a keyword gets a backtick as its prefix, a string a quote, a number `#`, and a user variable `@
- * `.
+ * Encodes the current token as a string. Keywords and symbols are unchanged. Other tokens get a
+ * prefix: a backtick for a name that cannot be a keyword, a single quote for a string, `#` for a
+ * number, and `@ ` for a user variable.
  * @param hasValue whether to include the text of a string or a number
  */
 export function textOf(tokens: Tokenizer, previous: string, hasValue = false): string {
@@ -29,7 +35,7 @@ export function textOf(tokens: Tokenizer, previous: string, hasValue = false): s
 
 export const isUserVariable = (text: string): boolean => text.startsWith('@ ');
 
-/** The name or the value in a result of {@link textOf}. */
+/** Removes the prefix that {@link textOf} added to a token, leaving the name or value. */
 export function valueOf(text: string): string {
   if (isUserVariable(text)) return text.slice(2);
   const first = text[0];
@@ -37,8 +43,9 @@ export function valueOf(text: string): string {
 }
 
 /**
- * In latin1, a no-break space (0xA0) separates two words. In UTF-8, that byte never follows an
- * ASCII character.
+ * Whether a word contains a latin1 no-break space (0xA0), which MySQL treats as whitespace. The
+ * same byte also occurs inside UTF-8 characters, so it is matched only at the start of the word or
+ * after an ASCII character.
  */
 const hasNoBreakSpace = (word: string): boolean =>
   word.includes('\u00A0') && /(?:^|[\w$])\u00A0/.test(word);
@@ -51,18 +58,28 @@ export class Outline {
   length = 0;
   /** The start and end byte offsets of the first tokens, alternating. */
   readonly #offsets: number[] = [];
-  /** The first keyword. For WITH, the one after the common table expressions. */
+  /**
+   * The statement's first keyword. In a WITH statement, the keyword that follows the common table
+   * expressions.
+   */
   verb = '';
   /** The unquoted and unqualified names, which may be keywords. */
   readonly words = new Set<string>();
   /** All names: {@link words}, and the quoted or qualified names. */
   readonly names = new Set<string>();
-  /** The names that precede a parenthesis. A qualified name gets a dot as its prefix. */
+  /**
+   * The names that are followed by `(`, as in a function call. A qualified name such as `db.f` is
+   * stored as `.f`.
+   */
   readonly calls = new Set<string>();
-  /** Functions without arguments and system variables, as `name()` and `@@name`. */
+  /**
+   * The system variables that the statement reads, as `@@name`, and the functions that it calls
+   * without arguments, as `name()`.
+   */
   readonly reads = new Set<string>();
   /**
-   * The user variables that the statement may read. The `@host` of an account also ends up here.
+   * The user variables that the statement may read. Also includes the `@host` part of an account
+   * name, which has the same syntax.
    */
   readonly userVariables = new Set<string>();
   /** Whether the statement assigns a user variable with `SET`, `:=` or `INTO`. */
@@ -80,7 +97,7 @@ export class Outline {
   /** The name in the previous token. */
   #name: string | undefined;
   #isQualified = false;
-  /** The function whose parenthesis is the previous token. */
+  /** If the previous token is the `(` of a function call, the name of that function. */
   #opened: string | undefined;
   #depth = 0;
   #isInSystemVariable = false;
@@ -125,7 +142,8 @@ export class Outline {
   }
 
   /**
-   * The byte range of consecutive tokens, which must be among the first five or in a SET's head.
+   * The byte range from token `first` to token `last`. Offsets are known only for the first five
+   * tokens or, in a SET statement, for all tokens in {@link head}.
    */
   rangeOf(first: number, last: number): readonly [start: number, end: number] {
     return [this.#offsets[2 * first] ?? 0, this.#offsets[2 * last + 1] ?? 0];

@@ -29,7 +29,7 @@ const program = (kind: Program['kind'], qualified: string, body: string): Progra
 const hazardsOf = (programs: Program[]) => new Catalog(programs).hazards;
 const LOCKING = program('procedure', 'a.take', "DO GET_LOCK('x', 0)");
 
-test('a procedure that takes a named lock is not flagged as leaving hidden session state if no other program calls it', () => {
+test('a procedure that calls GET_LOCK() is not flagged as leaving untracked session state, unless another stored program calls it', () => {
   const others = [
     program('function', 'a.f', 'RETURN mistake()'),
     program('function', 'b.f', 'CALL take()'),
@@ -37,7 +37,7 @@ test('a procedure that takes a named lock is not flagged as leaving hidden sessi
   assert.deepEqual(hazardsOf([LOCKING, ...others]), []);
 });
 
-test('a procedure with PREPARE is flagged as leaving hidden session state only if it omits the DEALLOCATE', () => {
+test('a procedure that runs PREPARE is flagged as leaving untracked session state, unless the procedure deallocates the statement', () => {
   const prepare = 'PREPARE s FROM @sql; EXECUTE s;';
   const hazards = hazardsOf([
     program('procedure', 'a.keeps', `${prepare} DEALLOCATE PREPARE other`),
@@ -49,7 +49,7 @@ test('a procedure with PREPARE is flagged as leaving hidden session state only i
   );
 });
 
-test('functions, triggers and views that take a named lock indirectly are flagged, even across schemas', () => {
+test('a function, trigger or view is flagged as leaving untracked session state if it reaches GET_LOCK() through other stored programs, even across schemas', () => {
   const hazards = hazardsOf([
     program('view', 'c.v', 'select `b`.`f`() AS `f`'),
     program('function', 'b.f', 'BEGIN DELETE FROM a.item; RETURN 1; END'),
@@ -62,13 +62,13 @@ test('functions, triggers and views that take a named lock indirectly are flagge
   );
 });
 
-test('any stored program that reads LAST_INSERT_ID() is flagged, but only a view is flagged for setting it', () => {
+test("a stored program's use of LAST_INSERT_ID() is detected, and LAST_INSERT_ID(5) counts as leaving untracked session state only in a view", () => {
   assert.deepEqual([...effectsOf('SELECT LAST_INSERT_ID( )').effects], ['lastInsertId']);
   assert.deepEqual([...effectsOf('RETURN LAST_INSERT_ID(5)').effects], []);
   assert.deepEqual([...effectsOf('select last_insert_id(5)', true).effects], ['leavesState']);
 });
 
-test('a name matches a program in the default schema, or in a schema that the statement names', () => {
+test("the gateway looks up a statement's stored programs in the default schema, and in every schema that the statement names", () => {
   const catalog = new Catalog(
     ['a.F', 'b.f', 'a.größe'].map((name) => program('function', name, '')),
   );

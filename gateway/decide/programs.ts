@@ -18,13 +18,16 @@ export interface Program {
 export interface AnalyzedProgram extends Program {
   readonly names: ReadonlySet<string>;
   /**
-   * The effects of this program and of all that it may run, each mapped to the program that causes
-   * it.
+   * The effects that running this stored program can have on a session, including through programs
+   * that it calls. Each effect maps to the program whose own body causes the effect.
    */
   readonly effects: Map<Effect, Program>;
 }
 
-/** A program that can leave state in a session without showing it in session tracking. */
+/**
+ * A stored program that can change a session's state without MySQL's session tracking reporting the
+ * change.
+ */
 export interface Hazard extends Pick<Program, 'kind' | 'schema' | 'handle'> {
   /** The program that directly changes the session, such as `trigger shop.audit`. */
   readonly source: string;
@@ -36,12 +39,13 @@ export interface Hazard extends Pick<Program, 'kind' | 'schema' | 'handle'> {
  */
 export const isPlain = (name: string): boolean => /^[a-z_]\w*$/i.test(name);
 
-/** The lookup key of a name. All names that are not plain share the key `?`. */
+/** The lookup key of a name: its lowercase form, or `?` if it is not a plain ASCII identifier. */
 export const keyOf = (name: string): string => (isPlain(name) ? name.toLowerCase() : '?');
 
 /**
- * Whether some statements name both a stored program and its schema.
- * @param keys the lookup keys of the names in those statements, and of their default schemas
+ * Whether statements may refer to a stored program: `keys` must contain both the program's schema
+ * and its `handle`, the name through which a statement invokes the program.
+ * @param keys the statements' identifiers and default schemas, normalized by {@link keyOf}
  */
 export const isNamedBy = (
   keys: ReadonlySet<string>,
@@ -53,7 +57,11 @@ const mentions = ({ names, body }: AnalyzedProgram, name: string): boolean =>
     ? names.has(name.toLowerCase())
     : name.split('`').every((part) => body.toLowerCase().includes(part.toLowerCase()));
 
-/** A statement's lookup keys, and the programs in any schema whose handles match them. */
+/**
+ * The stored programs that a statement may refer to. `keys` holds the statement's normalized
+ * identifiers. `programs` holds the programs, from all schemas, whose {@link Program.handle}
+ * matches one of those identifiers.
+ */
 interface Lookup {
   readonly keys: ReadonlySet<string>;
   readonly programs: readonly AnalyzedProgram[];
@@ -69,8 +77,8 @@ const writes = ({ kind, names, body }: AnalyzedProgram): boolean =>
 const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
 
 /**
- * The stored programs of a shard. References between programs are found by name, and an ambiguous
- * name counts as a reference.
+ * The stored programs of a shard. One program is assumed to call another if its body contains an
+ * identifier that could refer to the other program.
  */
 export class Catalog {
   readonly hazards: readonly Hazard[];
@@ -80,8 +88,9 @@ export class Catalog {
   readonly #effects: ReadonlySet<Effect>;
   readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
   /**
-   * Cached lookups, keyed by a statement's set of names. Executions of a prepared statement share
-   * that set, and so do queries that differ only in their literals.
+   * Caches which stored programs a statement names. The key is the Set object that holds the
+   * statement's identifiers. All executions of a prepared statement share one Set, as do queries
+   * that differ only in their literals.
    */
   readonly #lookups = new WeakMap<ReadonlySet<string>, Lookup>();
 
@@ -102,7 +111,7 @@ export class Catalog {
     this.results = RESULTS.filter((result) => this.#effects.has(result));
   }
 
-  /** Whether a statement may have an effect through a program. */
+  /** Whether a statement may run a stored program that has the given effect. */
   may(
     effect: Effect,
     statement: Pick<Statement, 'kind' | 'names'>,
@@ -115,7 +124,10 @@ export class Catalog {
     );
   }
 
-  /** The programs that a statement with these names may run directly. */
+  /**
+   * Returns the stored programs that a statement may run directly.
+   * @param names the identifiers in the statement
+   */
   namedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
     const { keys, programs } = this.#lookups.get(names) ?? this.#lookUp(names);
     return programs.filter(
@@ -123,10 +135,13 @@ export class Catalog {
     );
   }
 
-  /** The programs that a statement with these names may run, directly or indirectly. */
+  /**
+   * Returns the stored programs that a statement may run, directly or through other programs.
+   * @param names the identifiers in the statement
+   */
   reachedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
     const reached = new Set(this.namedBy(names, defaultSchema));
-    // The loop also visits the programs that it adds.
+    // Programs added to `reached` are visited too, so the loop follows indirect calls.
     for (const caller of reached) for (const callee of this.#calleesOf(caller)) reached.add(callee);
     return [...reached];
   }
@@ -134,8 +149,9 @@ export class Catalog {
   /** Whether a statement that does not write by itself may run a program that does. */
   writesFor({ names }: Pick<Statement, 'names'>, defaultSchema: Buffer): boolean {
     const reached = new Set(this.namedBy(names, defaultSchema.toString()));
-    // The loop also visits the programs that it adds. It skips triggers, which run only after a
-    // write.
+    // The loop also visits programs that it adds to `reached`, and so follows indirect calls.
+    // Triggers can be skipped: only a write fires a trigger, and the loop already returns true for
+    // the program that makes that write.
     for (const program of reached) {
       if (program.kind === 'trigger') continue;
       if (writes(program)) return true;
@@ -164,7 +180,7 @@ export class Catalog {
     );
     const callsOf = Map.groupBy(calls, ({ callee }) => callee);
     const changed = [...all];
-    // The loop also visits the programs that it appends.
+    // Programs appended to `changed` are visited too, so effects also reach indirect callers.
     for (const callee of changed)
       for (const { caller } of callsOf.get(callee) ?? []) {
         const inherited = [...callee.effects].filter(([effect]) => !caller.effects.has(effect));
@@ -175,8 +191,8 @@ export class Catalog {
 }
 
 function hazardOf({ kind, schema, handle, effects }: AnalyzedProgram): readonly Hazard[] {
-  // The gateway reads the session's state after each CALL, but cannot see prepared statements that
-  // way. They are therefore the only state that a procedure can hide.
+  // A procedure can change the session unnoticed only by preparing statements. The gateway detects
+  // all other changes by reading the session's state after each CALL.
   const source = effects.get(kind === 'procedure' ? 'prepares' : 'leavesState');
   if (source === undefined) return [];
   return [{ kind, schema, handle, source: `${source.kind} ${source.schema}.${source.name}` }];

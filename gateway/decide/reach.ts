@@ -6,8 +6,9 @@ const LOCKING_OR_ENDING = setOf(
   'insert replace update delete load binlog call execute begin start commit rollback xa',
 );
 /**
- * Statements that neither use tables nor commit. `UNLOCK` commits only after `LOCK TABLES`, which
- * no session keeps through a failover.
+ * Statements that neither use tables nor commit. `UNLOCK TABLES` does commit if the session holds
+ * table locks. But this classification is used only after a failover, which no session with table
+ * locks survives.
  */
 const WITHOUT_TABLES = setOf('kill unlock');
 const OFF = setOf('0 off false');
@@ -39,8 +40,9 @@ function reachOfSet(outline: Outline): Reach {
   const isForNext = outline.head.some(
     (token, at, head) => token.startsWith('transaction_') && head[at - 1] === '@@',
   );
-  // MySQL rejects setting the next transaction's characteristics inside a transaction, so a client
-  // that does so believes that no transaction is open.
+  // MySQL rejects SET TRANSACTION and `SET @@transaction_…` inside a transaction, so a client that
+  // sends either statement believes that no transaction is open. Classify both as `tables`, so that
+  // they are handled like a table read after a failover has aborted the transaction.
   return isForNext || outline.head[1] === 'transaction' || namesTable(outline)
     ? 'tables'
     : 'nothing';
@@ -61,16 +63,18 @@ function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form
 }
 
 /**
- * How far a statement can affect the open transaction, judging by its text alone. It may reach
- * further through stored programs or the results of earlier statements.
+ * Classifies what a statement can do to the open transaction, such as lock rows or commit (see
+ * {@link REACHES}). Only the statement's text is considered, so the result can understate effects
+ * that depend on stored programs or on earlier statements.
  */
 export function reachOf(outline: Outline, form: Form): Reach {
   const { verb, words } = outline;
   if (outline.isUnreadable) return 'commit';
   if (form.isSavepoint === true || verb === 'show') return 'nothing';
   if (verb === 'xa' && outline.head[1] === 'recover') return 'tables';
-  // An error for ROLLBACK AND CHAIN must not count as ending the transaction: clients ignore a
-  // failed rollback, and would assume that the chained transaction is open.
+  // Do not classify ROLLBACK AND CHAIN as ending the transaction. After a failover has aborted the
+  // transaction, the gateway could then fail the statement without opening the chained transaction.
+  // Clients ignore errors from a rollback, and would wrongly assume that a new transaction is open.
   if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
   if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';
   if (form.kind === 'read') return namesTable(outline) ? 'tables' : 'nothing';
@@ -81,9 +85,11 @@ export const widest = (...reaches: readonly Reach[]): Reach =>
   REACHES.findLast((reach) => reaches.includes(reach)) ?? 'nothing';
 
 /**
- * How far two statements in one query can affect the open transaction. A savepoint counts as at
- * least `session`, because the error for a savepoint lost in a failover cannot be replaced with
- * error 1213 once other results precede it.
+ * Classifies what a query with two statements can do to the open transaction (see {@link REACHES}).
+ * If either is a savepoint statement, the result is at least `session` (depends on the
+ * transaction). A failover may have lost the savepoint. For a single statement, the gateway
+ * replaces MySQL's resulting error with error 1213, but it cannot replace an error that follows
+ * another statement's result.
  */
 export const reachOfBoth = (first: Statement, second: Statement): Reach =>
   widest(

@@ -27,14 +27,14 @@ for (const [inFlight, transaction, extraCommits, pin, expected] of [
   ['streaming', 'none', 0, undefined, 'close'],
   ['streaming', 'replayable', 0, undefined, 'close'],
 ] as const)
-  test(`the recovery decision is ${expected} with ${inFlight} in flight, transaction: ${transaction}, unconfirmed commits: ${extraCommits}, unrestorable state: ${pin}`, () => {
+  test(`after a failover, the gateway decides "${expected}" for a session (in flight: ${inFlight}, transaction: ${transaction}, unconfirmed commits: ${extraCommits}, unrestorable state: ${pin})`, () => {
     assert.equal(
       decideRecovery({ inFlight, transaction, extraCommits, pin, isCountExact: true }).kind,
       expected,
     );
   });
 
-test("after a failover, an inexact count of a session's commits can prove that the commit in flight was lost, but not that it succeeded", () => {
+test("if the gateway's count of a session's commits is inexact, a commit in flight at a failover is treated as lost or unknown, never as successful", () => {
   const decide = (inFlight: 'nothing' | 'commit', extraCommits: number) =>
     decideRecovery({
       inFlight,

@@ -1,27 +1,36 @@
 /** The facts that decide whether a session can continue on the new primary after a failover. */
 export interface Situation {
-  /** Session state that cannot be restored. */
+  /**
+   * Describes session state that cannot be recreated on the new primary. Undefined if there is
+   * none.
+   */
   readonly pin: string | undefined;
   /**
    * The number of the session's commits on the new primary, minus those confirmed to the client.
    */
   readonly extraCommits: number;
-  /** False if a finished statement may have committed without being counted. */
+  /**
+   * Whether `extraCommits` is exact. False if a finished statement may have committed without the
+   * gateway counting that commit.
+   */
   readonly isCountExact: boolean;
   /**
-   * The command that was in flight.
-   * - `commit`: commits at most once, and its response is known in advance.
-   * - `unrepeatable`: may have had an effect that the commit count does not show, such as a KILL.
-   * - `streaming`: the client has received part of the response.
+   * The kind of command that was in flight when the member failed.
+   * - `commit`: a command that commits at most once, and whose success response the gateway knows
+   * in advance.
+   * - `unrepeatable`: a command, such as KILL, whose effect cannot be detected by counting the
+   * session's commits.
+   * - `streaming`: a command whose response the client has partly received.
    */
   readonly inFlight: 'nothing' | 'statement' | 'commit' | 'unrepeatable' | 'streaming';
   readonly transaction: 'none' | 'replayable' | 'unreplayable';
 }
 
 /**
- * - `resume`: restore the session, and send the statement in flight again.
- * - `replay`: the same, after replaying the open transaction.
- * - `committed`: the commit in flight has succeeded.
+ * The action to take for a session after a failover:
+ * - `resume`: restore the session, and resend the statement that was in flight.
+ * - `replay`: like `resume`, but first replay the open transaction.
+ * - `committed`: the commit that was in flight has succeeded.
  * - `abort`: the open transaction is rolled back; respond with error 1213.
  * - `close`: close the client's connection.
  */
@@ -37,9 +46,10 @@ const WITHOUT_COMMIT = { none: 'resume', replayable: 'replay', unreplayable: 'ab
 const close = (reason: string, label: Label): Recovery => ({ kind: 'close', reason, label });
 
 /**
- * Decides how a session continues after a failover. A transaction that is missing on a primary of a
- * later epoch can never appear, because the failover has fenced the member that might have it.
- * Unless there is evidence that continuing is safe, the connection is closed.
+ * Decides how a session continues after a failover. A transaction that the new primary lacks is
+ * treated as uncommitted. It cannot arrive later, because the failover has detached the replicas
+ * from the old primary. The client's connection is closed unless there is evidence that continuing
+ * is safe.
  */
 export function decideRecovery(situation: Situation): Recovery {
   const { pin, extraCommits, isCountExact, inFlight, transaction } = situation;

@@ -58,7 +58,7 @@ for (const [sql, expected, outcome] of [
   ['INSERT INTO late (SELECT 5, 1)', false],
   ['INSERT INTO keyed (a) VALUES (1)', false],
 ] as const)
-  test(`a replay after a failover ${expected ? 'forces' : 'does not force'} the original AUTO_INCREMENT ID of ${sql}`, () => {
+  test(`replaying ${sql} after a failover ${expected ? 'forces' : 'does not force'} MySQL to reuse the original AUTO_INCREMENT ID`, () => {
     const statement = described(sql);
     const ok = { insertId: 5n, affectedRows: 1n, warnings: 0, info: '', ...outcome };
     assert.equal(mayForceId(statement, ok, catalog.namedBy(statement.names, 's')), expected);

@@ -6,11 +6,17 @@ export interface Outcome {
   readonly insertId: bigint;
   readonly affectedRows: bigint;
   readonly warnings: number;
-  /** The info string, such as `Records: 2  Duplicates: 0  Warnings: 0`. Empty for a single row. */
+  /**
+   * The info string, such as `Records: 2  Duplicates: 0  Warnings: 0`. Empty for a single-row
+   * INSERT.
+   */
   readonly info: string;
 }
 
-/** Whether the replay's response would differ if the forced ID collided with an existing row. */
+/**
+ * Whether an ID collision would be visible in the response to a replayed insert. The replay reuses
+ * the original AUTO_INCREMENT ID through `SET insert_id`, and another row may have that ID by then.
+ */
 function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Outcome): boolean {
   const { affectedRows, warnings, info } = outcome;
   if (insertion === undefined) return false;
@@ -20,25 +26,29 @@ function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Out
     case 'ignore':
       return warnings === 0;
     case 'update':
-      // With CLIENT_FOUND_ROWS, an unchanged row counts like a new one. Only the ID or the number
-      // of duplicates tells them apart, and LAST_INSERT_ID(expr) or a query hides these.
+      // The affected row count may hide a collision: with CLIENT_FOUND_ROWS, both an insert and an
+      // unchanged duplicate count as one row. The collision then shows only in the response's
+      // insert ID or `Duplicates` count. The ID is unusable if the statement calls
+      // LAST_INSERT_ID(expr), and `Duplicates` is unusable for INSERT … SELECT.
       if (setsLastInsertId === true) return false;
       if (info === '') return affectedRows === 1n;
       return !insertion.hasQuery && info.startsWith(`Records: ${affectedRows}  Duplicates: 0 `);
     case 'replace':
-      // Replacing an identical row reports the same row count as an insert, which hides the
-      // collision.
+      // A REPLACE that overwrites an identical row reports the same row count as an insert, so the
+      // response would not reveal an ID collision.
       break;
   }
   return false;
 }
 
 /**
- * Whether the statement's own table is the first to generate an AUTO_INCREMENT value. `SET
- * insert_id` applies to whichever table is first.
+ * Whether the first AUTO_INCREMENT value is generated for the table that the statement inserts
+ * into, and not by an insert in a trigger or function. `SET insert_id` affects only that first
+ * value.
  */
 function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram[]): boolean {
-  // Ignore UPDATE and DELETE triggers, which an insert runs only on a duplicate key.
+  // Ignore UPDATE and DELETE triggers, because an insert fires them only if it hits a duplicate
+  // key.
   const programs = named.filter(({ timing }) => timing?.endsWith('INSERT') ?? true);
   const earlier = programs.filter(({ timing }) => timing !== 'AFTER INSERT');
   const isGenerated = (autoColumn: string): boolean => {
@@ -54,10 +64,14 @@ function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram
 }
 
 /**
- * Whether a replay may force the statement's first AUTO_INCREMENT value. An equal response proves
- * an equal effect only if no other table can take the value, and a collision changes the response.
- * Any other statement must generate the same value by itself.
- * @param named the stored programs that the statement may run
+ * Whether the gateway is allowed to give a replayed statement its original AUTO_INCREMENT value
+ * through `SET insert_id`. The gateway verifies a replay only by comparing responses, so it must
+ * rule out errors that a response would not show:
+ * - The value must not go to another table, for example through a trigger.
+ * - A collision with an existing row must change the response.
+ *
+ * If the result is false, the replay succeeds only if MySQL generates the same value again.
+ * @param named the stored programs that the statement might run
  */
 export const mayForceId = (
   statement: Statement,
@@ -70,7 +84,10 @@ export const mayForceId = (
   showsCollision(statement, outcome) &&
   isFirstToGenerate(statement, named);
 
-/** Whether a statement writes nothing and, below SERIALIZABLE, locks no row. */
+/**
+ * Whether a statement writes nothing and locks no rows, assuming an isolation level below
+ * SERIALIZABLE.
+ */
 export const onlyReads = (statement: Statement, named: readonly AnalyzedProgram[]): boolean =>
   (statement.kind === 'read' || statement.kind === 'begin') &&
   statement.hasLockingClause !== true &&

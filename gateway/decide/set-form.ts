@@ -59,8 +59,9 @@ export function setForm(outline: Outline, sql: Buffer): Form {
   if (second === 'role') return { kind: 'other', leavesState: true, isReadOnly: true };
   if (second === 'resource') return { kind: 'other', pin: 'a resource group' };
   const { calls, words } = outline;
-  // Session tracking cannot distinguish the SET's own changes from those of a stored function,
-  // which a view may also call.
+  // If the SET might call a stored function, directly or through a view, assume that the session
+  // state changes in unknown ways. MySQL's session tracking does not distinguish the function's
+  // changes from the SET's own assignments.
   const leavesState = !calls.isSubsetOf(BUILT_INS) || words.has('from') || words.has('table');
   const pin = pinOf(outline);
   const form = { ...SET, leavesState, ...(pin === undefined ? collationOf(outline) : { pin }) };

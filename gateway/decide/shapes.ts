@@ -21,8 +21,9 @@ const SEMICOLON = 0x3b;
 const scratch = Buffer.alloc(2 * SHORT_BYTES);
 
 /**
- * Besides SELECT, only these statement kinds are cached, because their classification does not
- * depend on literal values.
+ * The statement kinds whose classification is cached, in addition to SELECT. The cache key omits
+ * literal values, which is safe for these kinds because their classification does not depend on
+ * literals.
  */
 const WITHOUT_VALUES = new Set<StatementKind>(['write', 'begin', 'commit', 'rollback']);
 
@@ -36,7 +37,8 @@ function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
       scratch[length++] = kind === 'string' ? MARK.string : MARK.number;
       continue;
     }
-    // Do not cache a query with a system variable: its name can be a string, which the key omits.
+    // Do not cache a query that uses a system variable. The variable's name can be a quoted string,
+    // and the cache key omits string values, so queries for different variables could share a key.
     if (kind === 'systemVariable' || kind === 'invalid') return undefined;
     if (end - start > MAX_TOKEN_BYTES || (sql[start] === SEMICOLON && end < sql.length))
       return undefined;

@@ -18,8 +18,8 @@ export type StatementKind =
   | 'other';
 
 /**
- * A session value that a statement reads, mostly a result of earlier statements. `conditions` are
- * the levels, codes and messages of warnings and errors.
+ * A session value that a statement reads, such as `ROW_COUNT()`. Most of these values are set by
+ * earlier statements. `conditions` means the levels, codes and messages of warnings and errors.
  */
 export type Use =
   | 'rowCount'
@@ -32,12 +32,13 @@ export type Use =
   | 'connectionId';
 
 /**
- * A statement's reach: how far it can affect the open transaction, in ascending order.
- * - `session`: may depend on the transaction, but cannot roll it back on a stock server.
+ * The levels of effect that a statement can have on the open transaction, from weakest to
+ * strongest.
+ * - `session`: might depend on the transaction, but never causes MySQL to roll back.
  * - `tables`: reads tables, so a deadlock on a metadata lock can roll the transaction back.
- * - `autocommit`: may enable autocommit, which commits.
- * - `commit`: may commit implicitly in another way.
- * - `rows`: may change or lock rows, or ends the transaction explicitly.
+ * - `autocommit`: might enable autocommit, which commits.
+ * - `commit`: might commit implicitly in another way.
+ * - `rows`: might change or lock rows, or ends the transaction explicitly.
  */
 export const REACHES = ['nothing', 'session', 'tables', 'autocommit', 'commit', 'rows'] as const;
 export type Reach = (typeof REACHES)[number];
@@ -68,11 +69,11 @@ export interface Kill {
 
 /** The assignments to `session_track_*` in a SET. */
 export interface TrackingAssignments {
-  /** A SET statement with only these assignments. */
+  /** A SET statement with only the `session_track_*` assignments. */
   readonly sql: Buffer;
   /** The byte range of each assignment in the original query. */
   readonly ranges: readonly (readonly [start: number, end: number])[];
-  /** Whether the SET ends with one of these assignments. */
+  /** Whether the last assignment in the original SET is to a `session_track_*` variable. */
   readonly isLast: boolean;
 }
 
@@ -80,8 +81,9 @@ export interface TrackingAssignments {
 export interface Form {
   readonly kind: StatementKind;
   /**
-   * Why the statement pins its session to the member: it leaves state that the gateway cannot
-   * restore, and whose release the gateway cannot detect.
+   * Set if the statement creates session state that the gateway cannot restore after a failover.
+   * The value names that state. The gateway cannot detect when the state is gone, so the session
+   * can no longer move to another member.
    */
   readonly pin?: string | undefined;
   /**
@@ -101,15 +103,16 @@ export interface Form {
   /** The kind of stored program or view that the statement defines. The body does not run. */
   readonly defines?: 'function' | 'procedure' | 'trigger' | 'event' | 'view';
   /**
-   * Whether the session holds `LOCK TABLES` after the statement. Session tracking stops reporting
-   * table locks after any DDL.
+   * Whether the session holds `LOCK TABLES` after the statement. The gateway derives this from the
+   * SQL, because MySQL's session tracking stops reporting table locks after any DDL.
    */
   readonly locksTables?: boolean | undefined;
   /** The statement is `COMMIT RELEASE` or `ROLLBACK RELEASE`, which also closes the connection. */
   readonly releases?: boolean;
   /**
-   * The tables, as spelled in the SQL, to which the statement may add an AUTO_INCREMENT column
-   * without an ORDER BY.
+   * The tables to which the statement might add an AUTO_INCREMENT column without an ORDER BY
+   * clause. The order in which MySQL then numbers the existing rows is unspecified. The table names
+   * are spelled as in the SQL.
    */
   readonly numberedTables?: readonly Buffer[];
   readonly insertion?: Insertion;
@@ -118,7 +121,10 @@ export interface Form {
   /** The statement reads a `session_track_*` variable, and changes nothing but user variables. */
   readonly readsTracking?: boolean;
   readonly kill?: Kill | undefined;
-  /** The names in `PREPARE` and `DEALLOCATE`, and whether each is prepared after the query. */
+  /**
+   * Maps each statement name in a `PREPARE` or `DEALLOCATE` to whether that prepared statement
+   * exists after the query.
+   */
   readonly preparations?: ReadonlyMap<string, boolean>;
   /** A collation assignment that session tracking does not report, as a clause for `SET`. */
   readonly collation?: string | undefined;
@@ -135,9 +141,11 @@ export interface Statement extends Form {
   /** The statement takes or releases a named lock. */
   readonly usesNamedLock?: boolean;
   /**
-   * How the query uses the current time.
-   * - `once`: only its first statement may read the time, perhaps in a column default or trigger.
-   * - `running`: the clock must advance, as in a procedure or if a later statement reads the time.
+   * Whether the query needs one timestamp or a running clock.
+   * - `once`: one timestamp is enough, because at most the first statement reads the time, perhaps
+   * in a column default or trigger.
+   * - `running`: the clock must advance during the query, for example because a procedure or a
+   * later statement might read the time.
    */
   readonly time?: 'once' | 'running' | undefined;
   /**
@@ -148,13 +156,14 @@ export interface Statement extends Form {
   /** The statement may have a `FOR UPDATE` or `FOR SHARE` clause. */
   readonly hasLockingClause?: boolean;
   /**
-   * The statement may use `ROW_COUNT()` or `FOUND_ROWS()` in a condition, where MySQL evaluates
-   * them at prepare time.
+   * The statement might use `ROW_COUNT()` or `FOUND_ROWS()` in a condition. MySQL fixes those
+   * values when the statement is prepared, so the gateway cannot prepare the statement again after
+   * a failover.
    */
   readonly bindsResults?: boolean;
   /**
-   * The statement is a write with a `LIMIT` or a subquery, so an equal row count does not prove
-   * that it changed the same rows.
+   * The statement is a write with a `LIMIT` or a subquery. A replay could change different rows,
+   * even if the affected-row count is the same.
    */
   readonly choosesRows?: boolean;
   readonly calculatesFoundRows?: boolean;
@@ -168,13 +177,14 @@ export interface Statement extends Form {
    */
   readonly changesCatalog?: boolean;
   /**
-   * The byte offset at which to split a multi-statement query, so that the gateway can serve one of
-   * the statements separately.
+   * The byte offset at which to split a multi-statement query. Set if the gateway must handle one
+   * of the statements itself, such as a `KILL`.
    */
   readonly splitAt?: number;
   /**
-   * The classification to use instead if the query returns a single result, which shows that its
-   * semicolons were inside a stored program's body.
+   * An alternative description for a query whose semicolons might be inside a stored program's
+   * body, instead of separating statements. It is used if MySQL returns a single result, which
+   * proves that the query was one statement.
    */
   readonly ifSingle?: Statement;
 }
@@ -213,5 +223,8 @@ export const UNKNOWN_STATEMENT = 'a statement that the gateway does not know';
  */
 export const OWN_TRACKING = 'its own session tracking';
 
-/** The assignment that `SET CHARACTER SET` makes without reporting it in session tracking. */
+/**
+ * `SET CHARACTER SET` implies this assignment, but MySQL's session tracking does not report the
+ * change.
+ */
 export const SCHEMA_COLLATION = 'collation_connection = @@collation_database';

@@ -3,8 +3,9 @@ import { isUserVariable, valueOf, type Outline } from './outline.ts';
 import { OWN_TRACKING, type Form } from './statement.ts';
 
 /*
- * Classifies statements that read or set `session_track_*`. On a member, these variables have the
- * gateway's values, not the client's.
+ * Classifies statements that read or set the `session_track_*` variables. These statements need
+ * special handling, because the gateway sets the variables on the MySQL connection for its own use,
+ * in place of the client's values.
  */
 
 const SESSION_SCOPE = new Set(['@@', 'session', 'local', '.']);
@@ -14,13 +15,17 @@ const OTHER_SCOPES = new Set(['global', 'persist', 'persist_only']);
 const isTracking = (token: string): boolean => valueOf(token).startsWith('session_track_');
 
 /**
- * Whether the statement cannot run a stored program, and so makes no change that only session
- * tracking would show.
+ * Whether the statement is certain not to run a stored program. Only such a statement can safely
+ * run with the client's `session_track_*` values. With those values, MySQL might not tell the
+ * gateway that a stored program has changed the session state.
  */
 const isSelfContained = ({ calls, words }: Outline): boolean =>
   calls.isSubsetOf(BUILT_INS) && !words.has('from') && !words.has('table');
 
-/** Whether a statement reads `session_track_*`, and can safely run with the client's values. */
+/**
+ * Whether a statement reads `session_track_*`, and can safely run while those variables have the
+ * client's values instead of the gateway's.
+ */
 export function readsTracking(outline: Outline): boolean {
   const { verb, head, words, reads } = outline;
   const isNamed =

@@ -10,7 +10,10 @@ interface Scenario {
   readonly isKnown?: (second: number) => boolean;
 }
 
-/** Simulates two minutes in which gateways share one replication queue, with a target of 2 s. */
+/**
+ * Simulates two minutes in which several gateways write to one primary, and one replica applies
+ * their writes. The target replication lag is 2 s.
+ */
 function simulate({ demands, speed = () => 50_000, isKnown = () => true }: Scenario) {
   const gateways = demands.map((demand) => ({ demand, cost: 0, limit: new WriteLimit() }));
   let received = 1;
@@ -18,7 +21,8 @@ function simulate({ demands, speed = () => 50_000, isKnown = () => true }: Scena
   return Array.from({ length: 480 }, (_, poll) => {
     const second = poll / 4;
     const rates = gateways.map((gateway) => {
-      // Polling begins with the first commit, before there is a backlog.
+      // Write nothing before the first poll of the replicas, so that this poll sees no backlog. The
+      // same holds for a real gateway, which starts polling at its first commit.
       const rate = poll === 0 ? 0 : Math.min(gateway.demand, gateway.limit.value ?? Infinity);
       gateway.cost += rate / 4;
       received += rate / 4;
@@ -55,7 +59,7 @@ test('does not throttle a gateway with few writes while another gateway overload
   assert.ok(between(1, 120, { demands: [500_000, 400] }).every(({ rates }) => rates[1] === 400));
 });
 
-test('sets no write limit while a replica applies long DDL, and lets writes continue while it catches up', () => {
+test('sets no write limit while a replica applies long DDL, and lets writes continue while the replica catches up', () => {
   const scenario = {
     demands: [40_000],
     speed: (second: number) => (second > 10 && second < 40 ? 0 : 50_000),

@@ -4,8 +4,8 @@
  */
 const MIN_LIMIT = 500;
 /**
- * If the replicas finish no transaction for this long, the write rate is not the cause of their
- * lag, and the limit is lifted.
+ * The write limit is lifted if the replicas finish no transaction for this long. Such a stall is
+ * not caused by the write rate, so throttling would not help.
  */
 const STALL_MS = 5000;
 /** The limit is lifted once a replica has kept up for this long. */
@@ -13,10 +13,13 @@ const CALM_MS = 1000;
 /** The period over which the speed of the replicas is measured. */
 const MIN_WINDOW_MS = 400;
 const WINDOW_MS = 2000;
-/** Above this length, the history keeps every second entry. */
+/** When the list of samples exceeds this length, every second entry is dropped. */
 const MAX_ENTRIES = 2000;
 
-/** The primary's commit timestamps of the last transactions that any replica has received and applied. */
+/**
+ * The replicas' progress: the latest transaction that any replica has received, and the latest that
+ * any has applied. Each is identified by its commit timestamp on the primary.
+ */
 export interface Positions {
   readonly received: number;
   readonly applied: number;
@@ -35,19 +38,29 @@ export interface Sample extends Total {
 }
 
 /**
- * Decides how much a gateway may write to one primary. It measures how fast the best replica applies
- * this gateway's own writes, and steers their backlog to half the target time. Gateways therefore need
- * no coordination, and the unit of cost cancels out.
+ * Computes the maximum rate at which a gateway writes to one primary. This class measures how fast
+ * the most advanced replica applies this gateway's writes, and sets a limit that keeps the
+ * replication lag at half of `targetMs`. Each gateway measures only its own writes, so gateways
+ * need no coordination.
+ * Write volume is called cost, and is roughly a row count. The exact unit does not matter, because
+ * the measurement and the limit both use it.
  */
 export class WriteLimit {
-  /** The allowed cost per second, or undefined if writes are not limited. */
+  /**
+   * The write limit in cost units (roughly, rows) per second, or undefined if writes are not
+   * limited.
+   */
   value: number | undefined;
   /**
-   * The total committed cost at each sample, starting at the last sample that a replica has
-   * applied.
+   * This gateway's total write volume (`cost`) at each poll of the replicas. The list starts at the
+   * latest poll whose received transactions have all been applied by a replica.
    */
   #history: (Total & { readonly received: number })[] = [];
-  /** The total applied cost at each recent sample that showed both lag and progress. */
+  /**
+   * Recent samples of how much of this gateway's total write volume (`cost`) a replica has applied.
+   * The apply rate is computed from them. A sample is added only while the replicas lag but make
+   * progress.
+   */
   #progress: Total[] = [];
   #applied = 0;
   #advancedAt = 0;
@@ -72,8 +85,9 @@ export class WriteLimit {
     if (speed === undefined || (this.value === undefined && at - oldest.at < targetMs / 2)) return;
     const excess = cost - oldest.cost - speed * (targetMs / 2);
     const wanted = speed - excess / Math.max(targetMs, WINDOW_MS);
-    // Every gateway adds the same MIN_LIMIT, which also moves them toward equal shares of the
-    // throughput.
+    // Adding MIN_LIMIT sets a floor, and also evens out the gateways' limits over time. Each update
+    // scales a gateway's limit with its current throughput, so the fixed addition favors the
+    // gateways that write less.
     this.value = MIN_LIMIT + 1000 * Math.max(wanted, speed / 2);
   }
 
@@ -84,8 +98,9 @@ export class WriteLimit {
   }
 
   /**
-   * Returns when the oldest unapplied transaction was first seen, and the total cost before it.
-   * Also prunes the history.
+   * Finds the oldest transaction that no replica has applied. Returns when a poll first saw that
+   * transaction, and this gateway's total write volume (`cost`) before the transaction. Also prunes
+   * `#history`.
    */
   #oldestUnapplied(): Total | undefined {
     const index = this.#history.findIndex(({ received }) => received > this.#applied);
@@ -100,16 +115,18 @@ export class WriteLimit {
   }
 
   /**
-   * The replicas' apply rate, in cost per millisecond. Undefined until they have worked on a
-   * backlog for long enough.
+   * Returns how fast the replicas apply this gateway's writes, in cost units (roughly, rows) per
+   * millisecond. The rate is measured only while the replicas lag, and is undefined until they have
+   * lagged for MIN_WINDOW_MS.
    */
   #speed(latest: Total): number | undefined {
     const start = this.#progress.findLastIndex(({ at }) => latest.at - at >= WINDOW_MS);
     this.#progress = [...this.#progress.slice(Math.max(0, start)), latest];
     const [first = latest] = this.#progress;
     const elapsedMs = latest.at - first.at;
-    // If the applied cost has not grown, the backlog is older than the history, or belongs to other
-    // writers.
+    // The apply rate cannot be measured if the replicas have applied none of the writes in
+    // `#history` during the window. They are then busy with older commits, or with commits that did
+    // not come through this gateway.
     if (elapsedMs < MIN_WINDOW_MS || latest.cost <= first.cost) return undefined;
     return (latest.cost - first.cost) / elapsedMs;
   }

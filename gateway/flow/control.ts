@@ -7,7 +7,7 @@ import type { GatewayMetrics } from '../metrics.ts';
 import { readPositions } from './positions.ts';
 
 const POLL_MS = 250;
-/** Polling stops after this long without a commit. */
+/** The replicas are no longer polled after this long without a commit. */
 const IDLE_MS = 10_000;
 
 interface Options {
@@ -15,7 +15,10 @@ interface Options {
   readonly topology: Topology;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
-  /** The target time for a replica to take over. 0 turns flow control off. */
+  /**
+   * The time within which a replica should be able to take over as primary. 0 turns flow control
+   * off.
+   */
   readonly targetMs: () => number;
 }
 
@@ -24,7 +27,10 @@ interface Waiter {
   readonly isInterrupted: () => boolean;
 }
 
-/** Delays the responses to commits while no replica of a shard keeps up. No guarantee depends on it. */
+/**
+ * Throttles writers by delaying the responses to their commits while all replicas of a shard lag.
+ * None of holdfast's guarantees depends on flow control.
+ */
 export class FlowControl {
   readonly #options: Options;
   readonly #share = new FairShare<Waiter>();

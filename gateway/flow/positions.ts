@@ -2,8 +2,9 @@ import type { MemberPool } from '../../mysql-client/connections.ts';
 import type { Positions } from '../decide/write-limit.ts';
 
 /**
- * Reads a replica's progress as timestamps, which unlike GTID sets have a fixed size. A replica
- * that is waiting for `SOURCE_DELAY` returns no row.
+ * Reads the commit timestamps of the last transactions that a replica has received and applied.
+ * Timestamps are used because GTID sets can grow large. The query returns no row while the replica
+ * is waiting for `SOURCE_DELAY`.
  */
 const READ_POSITIONS = `SELECT
   UNIX_TIMESTAMP(LAST_QUEUED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP) AS received,
@@ -13,7 +14,10 @@ FROM performance_schema.replication_connection_status
   JOIN performance_schema.replication_applier_status USING (CHANNEL_NAME)
 WHERE CHANNEL_NAME = '' AND REMAINING_DELAY IS NULL`;
 
-/** Never rejects. @returns undefined if no replica reports that it has applied anything */
+/**
+ * Reads the newest commit timestamps that any replica has received and applied. Never rejects.
+ * @returns undefined if no replica reports an applied transaction
+ */
 export async function readPositions(
   replicas: readonly MemberPool[],
 ): Promise<Positions | undefined> {

@@ -26,7 +26,10 @@ import {
 import { errorPacket, join } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 
-/** The packet size limit before login. MySQL accepts 64 KiB of connection attributes. */
+/**
+ * The packet size limit before login. It leaves room for the 64 KiB of connection attributes that
+ * MySQL accepts.
+ */
 const LOGIN_PACKET_BYTES = 65 * 1024;
 /** MySQL's limit on the length of a password. */
 const PASSWORD_BYTES = 256;
@@ -35,7 +38,10 @@ const PASSWORDS_KEPT = 2;
 
 const INTERNAL_USERS: readonly string[] = ['root', FOLLOWER_USER, ...Object.values(USERS)];
 
-/** As in MySQL, the error does not reveal the cause. The gateway's log has the cause. */
+/**
+ * Builds the "Access denied" error. As in MySQL, the error does not say why the login failed. The
+ * reason is in the gateway's log.
+ */
 export const accessDenied = (user: Buffer): ServerError =>
   new ServerError(
     errorPacket(ERRNO.accessDenied, '28000', `Access denied for user '${user.toString()}'`),
@@ -61,9 +67,9 @@ export interface Claim {
 const isEqual = (a: Buffer, b: Buffer): boolean => a.length === b.length && timingSafeEqual(a, b);
 
 /**
- * Obtains each client's password, which the gateway needs to log in on the next primary. A member,
- * not this class, verifies every login. Passwords are cached in memory only to offer fast
- * authentication.
+ * Obtains each client's password, which the gateway needs to log in again after a failover. Every
+ * login is verified by a MySQL member, not by this class. Passwords are cached in memory only to
+ * support the fast authentication of `caching_sha2_password`.
  */
 export class Authenticator {
   readonly #tls: ServedCertificate | undefined;
@@ -99,8 +105,9 @@ export class Authenticator {
   async claim(client: Wire, handshake: Handshake): Promise<Claim> {
     const { request, nonce, isEncrypted } = handshake;
     const { user, collation, attributes } = request;
-    // MySQL strips quotes from a user name and truncates it to 32 characters, so also reject quoted
-    // or padded names, which could match an internal account.
+    // Also reject user names that are quoted or end in white space. MySQL strips quotes and
+    // truncates a name to 32 characters, which could turn such a name into that of an internal
+    // account.
     const name = user.toString('latin1');
     if (name === '' || /^'|\s$/.test(name) || INTERNAL_USERS.includes(name))
       throw accessDenied(user);

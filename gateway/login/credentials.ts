@@ -9,11 +9,15 @@ import { accessDenied } from './authenticator.ts';
 
 const QUERY = { deadlineMs: 1000 };
 /**
- * The minimum interval between queries for an account that cannot be locked. It limits the cost of
- * clients that reconnect for each request.
+ * The minimum interval at which the gateway rereads an account's password settings. Without this
+ * limit, a client that reconnects for each request would cause an extra query each time. The limit
+ * does not apply to accounts with FAILED_LOGIN_ATTEMPTS.
  */
 const REFRESH_MS = 1000;
-/** The number of credentials cached per account. A session keeps its own even after eviction. */
+/**
+ * The number of credentials cached per account. A session can still use a credential that was
+ * evicted from the cache.
+ */
 const KEPT = 4;
 
 /** An account's password settings on one member. */
@@ -21,8 +25,8 @@ interface Passwords {
   /** Whether the account has `FAILED_LOGIN_ATTEMPTS`. */
   readonly canBeLocked: boolean;
   /**
-   * Fingerprints of the current password and of any retained password. Each `ALTER USER …
-   * IDENTIFIED BY` creates a new fingerprint.
+   * Fingerprints of the primary password and of any secondary password (RETAIN CURRENT PASSWORD).
+   * Each `ALTER USER … IDENTIFIED BY` creates a new fingerprint.
    */
   readonly fingerprints: readonly string[];
 }
@@ -49,13 +53,17 @@ async function readPasswords(
 }
 
 /**
- * A client's password. Keeps the gateway's own logins from locking the account after a password
- * change.
+ * A client's password, which the gateway reuses to reconnect the client's sessions. After the
+ * account's password changes, those reconnects would fail, and FAILED_LOGIN_ATTEMPTS could lock the
+ * account. This class prevents that lockout.
  */
 export class Credential {
   readonly account: Account;
   readonly #topology: Topology;
-  /** Both maps are keyed by member name. */
+  /**
+   * `#readers` holds the functions that query the account's password settings. `#trials` holds the
+   * login attempts in flight. Both are keyed by member name.
+   */
   readonly #readers = new Map<string, () => Promise<Passwords | undefined>>();
   readonly #trials = new Map<string, Promise<unknown>>();
   /**
@@ -63,8 +71,9 @@ export class Credential {
    */
   readonly #verdicts = new Map<string, boolean>();
   /**
-   * The fingerprint of the account's current password when a client logged in. This is the wrong
-   * fingerprint if the client used the retained password.
+   * The fingerprint of the account's newest password at the time of the client's login. An account
+   * can also have an older, secondary password (RETAIN CURRENT PASSWORD), so the client did not
+   * necessarily use the password with this fingerprint.
    */
   #fingerprint: string | undefined;
   #canBeLocked = true;
@@ -75,7 +84,10 @@ export class Credential {
     this.account = account;
   }
 
-  /** Records that a member has accepted a client's own login. Never rejects. */
+  /**
+   * Records that a member has accepted the password in a login that the client initiated. Never
+   * throws.
+   */
   async accepted(member: Member): Promise<void> {
     this.#verdicts.clear();
     if (!this.#canBeLocked && performance.now() - this.#refreshedAt < REFRESH_MS) return;
@@ -86,9 +98,11 @@ export class Credential {
   }
 
   /**
-   * Runs a login that the gateway initiates. For an account that can be locked, a password that is
-   * known to be replaced is never sent, and one session tries any other password on behalf of all.
-   * @throws ServerError, or as `logIn`
+   * Runs a login that the gateway initiates, such as a reconnect. Two rules protect an account with
+   * FAILED_LOGIN_ATTEMPTS from a lockout. A password that is known to have been replaced is never
+   * sent. An unverified password is tried by only one session, while the other sessions wait for
+   * the result.
+   * @throws ServerError if the password is known to be wrong, or any error of `logIn`
    */
   async guard(member: Member, logIn: () => Promise<void>): Promise<void> {
     const fingerprints = (await this.#read(member))?.fingerprints;

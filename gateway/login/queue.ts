@@ -3,8 +3,9 @@ import { unlessAborted } from '../../mysql-client/async.ts';
 /** Enough concurrent logins to hide network latency. More would compete for the member's CPU. */
 const CONCURRENCY = 8;
 /**
- * A login gives up its slot after this long. MySQL can delay one account's logins, and that must
- * not block other accounts.
+ * After this long, an unfinished login no longer counts toward CONCURRENCY. MySQL can delay all
+ * logins of one account, and those logins would otherwise fill every slot and block the other
+ * accounts.
  */
 const TURN_MS = 1000;
 
@@ -12,8 +13,9 @@ const TURN_MS = 1000;
 export type Priority = () => number;
 
 /**
- * Login priorities, lowest first. A session with an open transaction precedes all of these, because
- * its priority is its position in the replay order.
+ * Priorities in the gateway's queue of logins to a member. The lowest value goes first. A session
+ * that must replay an open transaction uses its position in the replay order instead. That number
+ * is much smaller, so such a session goes before all others.
  */
 export const PRIORITY = { session: 2 ** 60, login: 2 ** 61, idle: 2 ** 62 } as const;
 

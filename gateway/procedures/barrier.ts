@@ -2,9 +2,17 @@ import { EPOCH_TABLE } from '../../common/names.ts';
 import { MARKS } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 
-/** Stores, for each gateway with clients, the last epoch in which it finished its replays. */
+/**
+ * The table through which gateways wait for each other after a failover, before they admit new
+ * statements. Each gateway that has clients has a row. The row holds the epoch (promotion number)
+ * of the last primary on which the gateway finished replaying open transactions.
+ */
 export const BARRIER_TABLE = qualified('gateway_barrier');
-/** The `gateway` value of the row with the last epoch in which any gateway admitted statements. */
+/**
+ * The ID of a special row in {@link BARRIER_TABLE} that belongs to no gateway. The row holds the
+ * epoch of the last primary on which any gateway stopped waiting for transaction replays, and
+ * admitted new client statements.
+ */
 export const OPENED = -1;
 export const RECORD_EPOCH = qualified('gateway_record_epoch_2');
 export const WITHDRAW = qualified('gateway_withdraw_1');
@@ -15,8 +23,8 @@ export const CREATE_BARRIER_TABLE = `CREATE TABLE IF NOT EXISTS ${BARRIER_TABLE}
   epoch BIGINT UNSIGNED NOT NULL)`;
 
 /**
- * Writes the current epoch to a row of the barrier table. A call that arrives after another
- * failover changes nothing.
+ * Writes the epoch (promotion number) `reached` to row `id` of {@link BARRIER_TABLE}. Does nothing
+ * if another failover has since started a newer epoch.
  */
 const CREATE_RECORD_EPOCH = `CREATE PROCEDURE ${RECORD_EPOCH}(id SMALLINT, reached BIGINT UNSIGNED)
 BEGIN
@@ -28,8 +36,9 @@ BEGIN
 END`;
 
 /**
- * Deletes a gateway's row. The call can wait for a lock long after its caller has timed out, so it
- * keeps a row of a later epoch.
+ * Deletes a gateway's row from {@link BARRIER_TABLE}, so that other gateways do not wait for this
+ * gateway after a failover. A row with an epoch above `latest` is kept. Otherwise, a call that was
+ * delayed by a lock could delete a row written after the caller timed out.
  */
 const CREATE_WITHDRAW = `CREATE PROCEDURE ${WITHDRAW}(id SMALLINT, latest BIGINT UNSIGNED)
 BEGIN
@@ -42,9 +51,12 @@ const replayLock = (gateway: string): string =>
   `CONCAT_WS('.', 'holdfast.replay', known_epoch, ${gateway})`;
 
 /**
- * Publishes this gateway's position in the replay order, and returns the lowest position of the
- * other gateways that the barrier waits for (-1 if a gateway has not reported yet). To avoid a
- * commit at each step, a position is a user variable, in a session that is found by its named lock.
+ * A procedure that lets gateways coordinate the order in which they replay open transactions after
+ * a failover. The caller publishes its own position in that order. The result is the lowest
+ * position among the other gateways that are still replaying, or -1 if any of them has not
+ * published a position.
+ * Positions are kept in user variables, so publishing needs no commit. Each publishing session
+ * holds a named lock, by which the other gateways find the session.
  */
 const CREATE_EXCHANGE_POSITIONS = `CREATE PROCEDURE ${EXCHANGE_POSITIONS}(known_epoch BIGINT UNSIGNED, id SMALLINT, own BIGINT)
 BEGIN

@@ -16,8 +16,9 @@ import {
 
 /*
  * The gateway's stored routines perform operations for which an application's account lacks the
- * privileges. Their definer is the operator's account. Dropping a routine would revoke its grants,
- * so a changed routine gets a new name.
+ * privileges. They run with the privileges of their definer, the operator's account. Rename a
+ * routine whenever you change its body, because dropping and recreating it under the same name
+ * would revoke its grants.
  */
 
 export const ADMIT = qualified('gateway_admit_5');
@@ -34,8 +35,8 @@ const FOR_SESSIONS = [
 ];
 
 /**
- * Grants an account EXECUTE on the routines that its sessions need. The gateway calls this
- * procedure at the account's first login.
+ * Grants an account EXECUTE on the routines that the gateway runs inside that account's sessions.
+ * The gateway calls this procedure at the account's first login.
  */
 const CREATE_ADMIT = `CREATE PROCEDURE ${ADMIT}(account VARCHAR(32) CHARSET utf8mb4)
 BEGIN${FOR_SESSIONS.map(grantTo).join('')}
@@ -52,8 +53,8 @@ export const ROUTINES: Routines = {
 };
 
 /**
- * Grants to the service account, with which the gateway itself logs in. Logins on the write port
- * wait for the last grant in this list.
+ * The GRANT statements for the service account, which the gateway itself uses. Client logins on the
+ * gateway's write port wait until the last grant in this list is in effect.
  */
 export const GRANTS_TO_GATEWAY: readonly string[] = [
   ...[

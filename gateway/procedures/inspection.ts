@@ -4,9 +4,9 @@ export const INSPECT = qualified('gateway_inspect_1');
 const HAS_TEMPORARY_TABLES = qualified('gateway_has_temporary_tables_1');
 
 /**
- * Detects temporary tables, which no system table lists for all storage engines. Setting
- * `binlog_format` always fails in a function, but with error 1560 only if the session has no
- * temporary table.
+ * Detects whether the session has temporary tables. No system table lists them for all storage
+ * engines, so the function tries to set `binlog_format`. That always fails in a function: with
+ * error 3745 if there is a temporary table, and with 1560 otherwise.
  */
 const CREATE_HAS_TEMPORARY_TABLES = `CREATE FUNCTION ${HAS_TEMPORARY_TABLES}() RETURNS INT NO SQL
 BEGIN
@@ -17,8 +17,11 @@ BEGIN
 END`;
 
 /**
- * Describes the calling session in a JSON object. `hasLocks` is null if the Performance Schema does
- * not show even this function's own lock. The gateway's temporary table counts unless it is dropped.
+ * Describes the calling session's state in a JSON object.
+ * - `hasLocks` is null only if the Performance Schema does not report metadata locks. Otherwise the
+ * query finds at least the lock on this function.
+ * - `hasTemporaryTables` also counts the gateway's own table `gateway_scratch`. Pass `may_drop` to
+ * drop that table before the check.
  */
 const CREATE_INSPECT = `CREATE FUNCTION ${INSPECT}(may_drop BOOL) RETURNS LONGBLOB READS SQL DATA
 BEGIN

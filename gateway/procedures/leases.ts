@@ -21,9 +21,12 @@ const IS_PRIMARY = `EXISTS (SELECT 1 FROM ${EPOCH_TABLE}
   WHERE epoch = known_epoch AND server_uuid = @@server_uuid AND NOT @@read_only)`;
 
 /**
- * Deletes the lease of a lost gateway process and kills its sessions, even if the caller
- * disconnects. If one of those sessions holds the global read lock, the lease stays until the next
- * call. The query uses a hash join, because each index lookup in the Performance Schema scans all
+ * The stored procedure that cleans up after a failed gateway: it deletes the gateway's row in the
+ * lease table, and kills the gateway's sessions. The procedure completes even if its caller
+ * disconnects.
+ * If one of those sessions holds the global read lock, the DELETE times out. The sessions are still
+ * killed, so the next call can delete the row.
+ * IGNORE INDEX forces a hash join, because each index lookup in the Performance Schema scans all
  * threads.
  */
 const CREATE_REVOKE_LEASE = `CREATE PROCEDURE ${REVOKE_LEASE}(known_epoch BIGINT UNSIGNED, lost CHAR(16) CHARSET ascii)
@@ -51,7 +54,9 @@ IF IS_FREE_LOCK(CONCAT('${ALIVE_LOCK}', lost)) AND ${IS_PRIMARY} THEN
 END IF`;
 
 /**
- * Takes the lease slot at the gateway's index, or a higher slot if its holder still seems alive.
+ * The stored procedure that registers a gateway process in a numbered row (slot) of the lease
+ * table. The procedure first tries the slot whose number is the gateway's index. If that slot
+ * belongs to another process that still seems alive, it tries a higher slot.
  */
 const CREATE_ACQUIRE_LEASE = `CREATE PROCEDURE ${ACQUIRE_LEASE}(known_epoch BIGINT UNSIGNED,
   caller CHAR(16) CHARSET ascii, wanted SMALLINT)
@@ -67,9 +72,10 @@ BEGIN
 END`;
 
 /**
- * Reads the lease, the tags that sessions are marked with, `gtid_executed`, and the lease again.
- * This order guarantees that, if the lease is unchanged, an unmarked tag gets no commit after the
- * GTID set is read.
+ * The stored procedure that finds out which GTID tags are in use. It reads, in order: the calling
+ * gateway's row in the lease table, the tags that sessions hold, `gtid_executed`, and the lease row
+ * again. If the lease row is unchanged, the returned `gtid_executed` is final for each tag that no
+ * session held.
  */
 const CREATE_SURVEY = `CREATE PROCEDURE ${SURVEY}(known_epoch BIGINT UNSIGNED, caller CHAR(16) CHARSET ascii)
 BEGIN

@@ -7,8 +7,8 @@ export const LIST_ACCOUNTS = qualified('gateway_list_accounts_1');
 const OF_USERS = `NOT IN ('mysql', 'sys', '${OPERATOR_DATABASE}')`;
 
 /**
- * Lists all stored programs, with the columns of `Program`. An account cannot see the definition of
- * every program that it can run.
+ * Lists all stored programs, with the columns of `Program`. The gateway needs this procedure
+ * because an account may be allowed to run a program but not to read its definition.
  */
 const CREATE_LIST_PROGRAMS = `CREATE PROCEDURE ${LIST_PROGRAMS}()
 BEGIN

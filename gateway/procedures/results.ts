@@ -1,8 +1,9 @@
 import { qualified, type Routines } from './routine.ts';
 
 /*
- * Routines that set session state for which MySQL has no statement. Their temporary table,
- * `gateway_scratch`, is not replicated.
+ * Stored routines that set session state which no SQL statement can set directly, such as
+ * `ROW_COUNT()`. They work by writing to the temporary table `gateway_scratch`, which is not
+ * replicated.
  */
 
 export const CLEAR_INSERT_ID = qualified('gateway_clear_insert_id_2');
@@ -10,8 +11,9 @@ export const RESTORE_COUNTS = qualified('gateway_restore_counts_1');
 const FILL = qualified('gateway_fill_1');
 
 /**
- * Creates the temporary table if it is missing. In a transaction, even `IF NOT EXISTS` would add a
- * warning to the ROLLBACK.
+ * Creates the temporary table `gateway_scratch` if it is missing, as a side effect of calling
+ * RESTORE_COUNTS. This avoids `CREATE … IF NOT EXISTS`, which inside a transaction adds a warning
+ * to a later ROLLBACK even if the table already existed.
  */
 export const CREATE_SCRATCH = `CALL ${RESTORE_COUNTS}(0, 0)`;
 
@@ -20,8 +22,9 @@ export const raisingWarnings = (count: string | number): string =>
   `BENCHMARK(${count}, CAST(CONCAT('x', RAND()) AS SIGNED))`;
 
 /**
- * Inserts rows into the temporary table. This is a function because MySQL restores `FOUND_ROWS()`
- * after a function. Calling it with `DO` would set that value to 1.
+ * Inserts rows into the temporary table `gateway_scratch` without changing the client's
+ * `FOUND_ROWS()`. This works because MySQL restores `FOUND_ROWS()` when a stored function returns.
+ * Do not call the function with `DO`, which sets `FOUND_ROWS()` to 1.
  */
 const CREATE_FILL = `CREATE FUNCTION ${FILL}(missing BIGINT) RETURNS INT DETERMINISTIC
 BEGIN
@@ -35,7 +38,11 @@ BEGIN
   RETURN 0;
 END`;
 
-/** Sets `ROW_COUNT()` and `@@warning_count` by deleting rows. `sql_safe_updates` needs the limit. */
+/**
+ * Sets `ROW_COUNT()` to `row_total`, and `@@warning_count` to `warning_total`. To do so, runs a
+ * DELETE on `gateway_scratch` that affects that many rows and raises that many warnings. Without
+ * the LIMIT, `sql_safe_updates` would reject the DELETE.
+ */
 const CREATE_RESTORE_COUNTS = `CREATE PROCEDURE ${RESTORE_COUNTS}(row_total BIGINT, warning_total INT)
 BEGIN
   DECLARE unused INT;
@@ -50,8 +57,9 @@ BEGIN
 END`;
 
 /**
- * Clears an unused `SET insert_id`, which would apply to a later INSERT. The only way to clear the
- * value is to insert a row.
+ * Clears an `insert_id` that was set but not consumed, and would otherwise apply to a later INSERT.
+ * Only inserting a row clears the value, so the procedure inserts one into the gateway's temporary
+ * table.
  */
 const CREATE_CLEAR_INSERT_ID = `CREATE PROCEDURE ${CLEAR_INSERT_ID}()
 BEGIN

@@ -20,7 +20,9 @@ const CREATE_TICKET_KEY = `CREATE FUNCTION ${TICKET_KEY}() RETURNS CHAR(64) CHAR
   RETURN '${randomBytes(32).toString('hex')}'`;
 
 /**
- * The installer replaces this with the value of {@link TICKET_KEY}, to save a call at each login.
+ * A placeholder for the secret key in the procedures' SQL. When the procedures are installed, the
+ * placeholder is replaced with the result of {@link TICKET_KEY}, so that logins need not call that
+ * function.
  */
 export const KEY_PLACEHOLDER = '<ticket key>';
 
@@ -28,14 +30,17 @@ export const KEY_PLACEHOLDER = '<ticket key>';
 export const REFUSED = 1644;
 
 /**
- * Checks the account and the member, and tags the session's commits. MySQL parses the procedure
- * again in each session, so it contains only the steps that need the definer's privileges.
+ * The procedure that the gateway calls to set up a client's session. It checks the account and the
+ * member, and sets the GTID tag for the session's commits. MySQL parses the procedure again in each
+ * session, so the procedure is kept short: it has only the steps that need the definer's
+ * privileges.
  *
- * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. The key
- * must stay in the IF condition, because the process list shows the text of a statement.
+ * All accounts share the GTID tags, so using a tag requires a ticket: a hash with a secret key,
+ * which only a gateway can compute. Keep the key inside the IF condition. In an ordinary statement,
+ * the key would be visible in the process list.
  *
- * The caller has already marked its session, so any later revocation of its lease finds the
- * session.
+ * Before this call, the gateway marks the session with a user variable. The mark identifies the
+ * sessions to kill if the gateway later loses its lease (its reservation of GTID tags).
  */
 const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(known_epoch BIGINT UNSIGNED, is_writer BOOL, adds_tls BOOL,
   tag VARBINARY(32), ticket VARBINARY(64), caller CHAR(16) CHARSET ascii, known_lease VARBINARY(36))
@@ -59,8 +64,9 @@ BEGIN
 END`;
 
 /**
- * Checks the host and TLS restrictions of an account whose password has expired. Its own session
- * cannot call a procedure, so the gateway calls this one.
+ * Checks the host and TLS restrictions of an account whose password has expired. Such an account
+ * cannot call procedures, so this procedure runs on one of the gateway's own connections instead of
+ * in the client's session.
  */
 const CREATE_CHECK_ACCOUNT = `CREATE PROCEDURE ${CHECK_ACCOUNT}(${ACCOUNT})
   SELECT ${HAS_HOSTS} AS hasHosts, ${NEEDS_TLS} AS needsTls,
@@ -78,8 +84,9 @@ const CREATE_READ_PASSWORDS = `CREATE PROCEDURE ${READ_PASSWORDS}(${ACCOUNT})
   FROM mysql.user WHERE user = account AND host = '%'`;
 
 /**
- * Finds the member's connection ID for a gateway's connection ID. Also returns the user, because
- * another account can imitate the marker variable.
+ * Finds the MySQL session for a connection ID that the gateway gave to a client. The gateway marks
+ * each session with a user variable whose name contains that ID. Returns the session's real
+ * connection ID and its user. The user is needed because another account could forge the mark.
  */
 const CREATE_FIND_SESSION = `CREATE PROCEDURE ${FIND_SESSION}(id BIGINT UNSIGNED)
   SELECT processlist_id AS thread, CONVERT(processlist_user USING utf8mb4) AS user

@@ -9,7 +9,7 @@ const B = {};
 const C = {};
 const D = {};
 
-test('grants each reservation as soon as it fits in the budget', async () => {
+test('the memory budget grants a reservation as soon as enough bytes are free, even if larger reservations are still waiting', async () => {
   const budget = new Budget(10, 60_000);
   const admitted: number[] = [];
   for (const [owner, bytes] of [
@@ -29,7 +29,7 @@ test('grants each reservation as soon as it fits in the budget', async () => {
   assert.deepEqual(admitted, [8, 1, 5, 4]);
 });
 
-test('a wait for memory times out only if no earlier waiter is admitted within the timeout', async ({
+test('the timeout of a queued memory reservation restarts whenever an earlier reservation is granted', async ({
   mock,
 }) => {
   mock.timers.enable({ apis: ['setTimeout'] });

@@ -7,9 +7,10 @@ interface Waiter {
 }
 
 /**
- * Limits the total bytes that several owners reserve. Each owner has at most one share, and never
- * waits while it has one. A holder may be blocked by a waiter's database lock, so every wait has a
- * timeout.
+ * Limits the total number of bytes that callers (owners) can reserve. An owner never waits for a
+ * second reservation while holding one, so reservations alone cannot deadlock. However, an owner
+ * with a reservation may need a database lock held by an owner that is waiting for a reservation.
+ * Every wait therefore has a timeout.
  */
 export class Budget {
   readonly #timeoutMs: number;
@@ -17,15 +18,20 @@ export class Budget {
   readonly #waiters = new Map<object, Waiter>();
   #free: number;
 
-  /** @param timeoutMs restarts whenever an earlier waiter is admitted */
+  /**
+   * @param timeoutMs how long a request may wait. Its timer restarts whenever an earlier request is
+   * granted.
+   */
   constructor(bytes: number, timeoutMs: number) {
     this.#free = bytes;
     this.#timeoutMs = timeoutMs;
   }
 
   /**
-   * Waits until the bytes fit in the budget. A small request may overtake larger requests.
-   * @throws SessionEnded after the timeout; ConnectionLost if the owner is released first
+   * Waits until `bytes` are free in the budget, and reserves them for `owner`. A small request can
+   * be granted before earlier, larger ones.
+   * @throws SessionEnded after the timeout; ConnectionLost if `release` is called for the owner
+   * during the wait
    */
   async acquire(owner: object, bytes: number): Promise<void> {
     const error = await new Promise<Error | undefined>((settle) => {
@@ -35,7 +41,7 @@ export class Budget {
     if (error !== undefined) throw error;
   }
 
-  /** Replaces an owner's estimated share with the actual size. */
+  /** Changes an owner's reservation from the estimated number of bytes to the actual number. */
   resize(owner: object, bytes: number): void {
     const share = this.#shares.get(owner);
     if (share === undefined) return;

@@ -32,7 +32,7 @@ for (const [name, deflate] of [
   ['zstd', zstdCompressSync],
 ] as const)
   describe(name, { timeout: 60_000 }, () => {
-    test('a response continues the sequence IDs of its own command, not those of a pipelined command', async (t) => {
+    test("with pipelined commands, each response's sequence IDs continue from the command that it responds to", async (t) => {
       const packet = frame([Buffer.from('abc')]);
       const split = join(
         frameOf(packet.subarray(0, 2), 0),
@@ -48,7 +48,7 @@ for (const [name, deflate] of [
       }
     });
 
-    test('inflates a large frame only as far as it is read', async (t) => {
+    test('decompresses a large frame incrementally, as its packets are read', async (t) => {
       const packets = Buffer.alloc(16_000_000, frame([Buffer.alloc(996)]));
       const { wire } = await receiving(
         t,
@@ -64,7 +64,7 @@ for (const [name, deflate] of [
     });
 
     for (const length of [1000, 2_000_000])
-      test(`yields no command from a damaged frame of ${length} bytes`, async (t) => {
+      test(`reading a command fails if its compressed frame is corrupt or truncated (${length} bytes uncompressed)`, async (t) => {
         const packet = frame([Buffer.alloc(length - 4, 'abc')]);
         const body = deflate(packet);
         for (const bytes of [

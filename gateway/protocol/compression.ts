@@ -5,8 +5,9 @@ import { ConnectionLost } from '../errors.ts';
 import { CAPABILITY } from './constants.ts';
 
 /*
- * The compressed protocol cuts the stream of packets into frames, at any byte. A frame's header has
- * its length, a sequence ID of its own, and its inflated length, which is 0 if it is not compressed.
+ * The compressed protocol splits the packet stream into frames, regardless of packet boundaries. A
+ * frame's header has three fields: the frame's length, a sequence ID separate from those of the
+ * packets, and the inflated length (0 for an uncompressed frame).
  */
 
 const HEADER_BYTES = 7;
@@ -20,7 +21,10 @@ export interface Algorithm {
   readonly inflater: () => Transform & zlib.Zlib;
 }
 
-/** All sessions share one thread, so the level that a client asks for is ignored. */
+/**
+ * The fastest compression level. The level that a client requests is ignored, because all sessions
+ * share one thread, and slow compression would delay them all.
+ */
 const LEVEL = 1;
 /** Limits the zstd window to 16 MiB, the maximum size of a frame. */
 const ZSTD_WINDOW = { [zlib.constants.ZSTD_d_windowLogMax]: 24 };
@@ -56,8 +60,9 @@ const malformed = (cause?: unknown): ProtocolError =>
   new ProtocolError('A compressed packet is malformed', { cause });
 
 /**
- * Reads and writes the compressed frames of one connection. Inflating only on demand bounds the
- * memory, and keeps a pipelined command from changing the sequence IDs of the previous response.
+ * Reads and writes the compressed frames of one connection. A frame is decompressed only when the
+ * caller reads it, which limits memory use. Reading ahead would also break pipelining: the next
+ * command's frame would change `sequence` while the previous response is still being sent.
  */
 export class Compression {
   /** The sequence ID of the last frame in either direction. */
@@ -77,7 +82,10 @@ export class Compression {
     return this.#isInFrame || this.#source.hasUnread;
   }
 
-  /** Whether the last frame was the peer's. The packets of a response continue from its sequence ID. */
+  /**
+   * Whether the most recent frame was incoming rather than outgoing. If so, the sequence IDs of the
+   * next outgoing packets continue from that frame's sequence ID.
+   */
   get hasReceived(): boolean {
     return this.#hasReceived;
   }
@@ -135,7 +143,8 @@ export class Compression {
     try {
       if (inflatedLength === 0) yield* source.streamBytes(length);
       else if (Math.max(length, inflatedLength) <= FRAME_BYTES)
-        // The copy keeps a logged command from holding on to zlib's larger buffer.
+        // Copy the result. Otherwise, a command kept in the replay log would keep zlib's larger
+        // buffer in memory.
         yield Buffer.from(this.#algorithm.inflate(await source.readBytes(length), inflatedLength));
       else {
         const inflater = this.#algorithm.inflater();

@@ -86,10 +86,13 @@ export const STATUS = {
   sessionStateChanged: 1 << 14,
 } as const;
 
-/** The flags that outlast a transaction. */
+/** The server status flags that persist after a transaction ends. */
 export const SESSION_STATUS = STATUS.autocommit | STATUS.noBackslashEscapes;
 
-/** The flags that a replay must repeat. The others are advisory, such as that no index was used. */
+/**
+ * The server status flags that must be the same when a transaction is replayed after a failover.
+ * The other flags, such as "no index used", are only advisory.
+ */
 export const STABLE_STATUS =
   SESSION_STATUS |
   STATUS.inTransaction |

@@ -28,12 +28,15 @@ export const xor = (bytes: Buffer, mask: Buffer): Buffer =>
 const sha256 = (...parts: readonly Buffer[]): Buffer => hash('sha256', join(...parts), 'buffer');
 
 /**
- * Cached password digests. Each login needs them twice: to check the client's scramble, and to
- * compute the gateway's.
+ * Cached password digests. Each login needs the digests twice: to verify the client's scramble, and
+ * to compute the scramble that the gateway sends to MySQL.
  */
 const digests = new WeakMap<Buffer, readonly [once: Buffer, twice: Buffer]>();
 
-/** The proof of a password in fast authentication. */
+/**
+ * Computes the scramble that proves knowledge of the password in the fast authentication of
+ * `caching_sha2_password`.
+ */
 export function scramble(password: Buffer, nonce: Buffer): Buffer {
   if (password.length === 0) return password;
   const known = digests.get(password) ?? [sha256(password), sha256(sha256(password))];
@@ -59,7 +62,10 @@ export function greetingPacket({ version, connectionId, nonce, hasTls }: Greetin
   );
 }
 
-/** @throws ProtocolError */
+/**
+ * Parses the server's initial handshake packet.
+ * @throws ProtocolError if the packet is malformed
+ */
 export function parseGreeting(packet: Buffer): Greeting {
   const fields = new Fields(packet, 1);
   const version = fields.terminated().toString();
@@ -90,7 +96,10 @@ const readAttributes = (fields: Fields, capabilities: number): Buffer | undefine
  */
 export const SSL_REQUEST_BYTES = 32;
 
-/** @throws ProtocolError */
+/**
+ * Parses a client's handshake response.
+ * @throws ProtocolError if the packet is malformed, or the client lacks a required capability
+ */
 export function parseLogin(packet: Buffer): LoginRequest {
   const fields = new Fields(packet);
   const capabilities = fields.integer(4);
@@ -105,7 +114,10 @@ export function parseLogin(packet: Buffer): LoginRequest {
   return { capabilities, collation, user, proof, schema, plugin, attributes };
 }
 
-/** @throws ProtocolError */
+/**
+ * Parses a COM_CHANGE_USER packet.
+ * @throws ProtocolError if the packet is malformed, or the collation ID is above 255
+ */
 export function parseChangeUser(packet: Buffer, capabilities: number): LoginRequest {
   const fields = new Fields(packet, 1);
   const user = fields.terminated();
@@ -115,6 +127,7 @@ export function parseChangeUser(packet: Buffer, capabilities: number): LoginRequ
   if (collation > 0xff) throw new ProtocolError('Collation IDs above 255 need SET NAMES');
   fields.terminated();
   const attributes = readAttributes(fields, capabilities);
-  // Clients differ in which nonce they use here, so the empty plugin name forces a new challenge.
+  // Return an empty plugin name to force a new authentication challenge, because clients differ in
+  // which nonce they use for COM_CHANGE_USER.
   return { capabilities, collation, user, proof, schema, plugin: '', attributes };
 }

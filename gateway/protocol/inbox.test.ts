@@ -9,7 +9,7 @@ const step = fc.record({
   returned: fc.nat(2),
 });
 
-test('bytes returned by take() are not overwritten until they are given back', () =>
+test('bytes returned by take() are not overwritten until giveBack() releases them', () =>
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const inbox = new Inbox();
@@ -26,7 +26,7 @@ test('bytes returned by take() are not overwritten until they are given back', (
     }),
   ));
 
-test('a stream reuses one buffer if each chunk is released with giveBack()', () => {
+test('an Inbox keeps reusing one buffer if the reader releases each chunk with giveBack()', () => {
   const inbox = new Inbox();
   const buffers = new Set<Buffer>();
   inbox.append(Buffer.alloc(1), 1);

@@ -5,16 +5,19 @@ const EMPTY = Buffer.alloc(0);
 const SPARE_BYTES = 24;
 
 /**
- * The unread bytes of a connection, in one contiguous buffer, so that they can be scanned and
- * edited in place. Bytes that were taken are not overwritten until they are given back. An empty
- * inbox holds no memory.
+ * The unread bytes of a connection, kept in one contiguous buffer so that they can be scanned and
+ * edited in place. Bytes returned by {@link take} are not overwritten until they are passed to
+ * {@link giveBack}. An empty inbox holds no memory.
  */
 export class Inbox {
-  /** Has the unread bytes from {@link start} to {@link end}. Every method may change all three. */
+  /**
+   * The buffer, whose unread bytes range from {@link start} to {@link end}. Any method may replace
+   * the buffer and change both offsets.
+   */
   bytes: Buffer = EMPTY;
   start = 0;
   end = 0;
-  /** How many views of {@link bytes} are in use, and the last of them. */
+  /** How many views of {@link bytes} are still in use. `#lastView` is the most recent view. */
   #views = 0;
   #lastView: Buffer | undefined;
 
@@ -59,8 +62,8 @@ export class Inbox {
   }
 
   /**
-   * Allows the memory of the last view to be reused, so that a long result passes through one
-   * buffer. Allocating many buffers would cause full garbage collections.
+   * Releases the bytes that {@link take} returned last, so that their memory can be reused. Without
+   * reuse, a large result set would allocate many buffers, and cause full garbage collections.
    */
   giveBack(view: Buffer): void {
     if (view !== this.#lastView) return;

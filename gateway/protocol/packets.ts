@@ -2,7 +2,9 @@ import { Buffer } from 'node:buffer';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { COM, HEADER, MAX_PAYLOAD } from './constants.ts';
 
-/** Reads the fields of a payload in order. Every method throws ProtocolError past its end. */
+/**
+ * Reads the fields of a payload in order. Reading past the end of the payload throws ProtocolError.
+ */
 export class Fields {
   readonly #bytes: Buffer;
   readonly #end: number;
@@ -22,7 +24,10 @@ export class Fields {
     return this.#bytes.subarray(this.#advance(length), this.offset);
   }
 
-  /** @param length 1 to 4 bytes */
+  /**
+   * Reads a little-endian unsigned integer.
+   * @param length the integer's size, from 1 to 4 bytes
+   */
   integer(length: number): number {
     const start = this.#advance(length);
     let value = 0;
@@ -35,7 +40,7 @@ export class Fields {
     this.#advance(length);
   }
 
-  /** Whether these bytes come next. */
+  /** Whether the unread bytes begin with `prefix`. */
   startsWith(prefix: Buffer): boolean {
     for (let index = 0; index < prefix.length; index += 1)
       if (this.#bytes[this.offset + index] !== prefix[index]) return false;
@@ -70,7 +75,7 @@ export class Fields {
     return length === 0 ? '' : this.#bytes.toString(encoding, this.#advance(length), this.offset);
   }
 
-  /** The fields in a length-encoded string. */
+  /** Reads a length-encoded string, and returns a reader for the fields inside it. */
   nested(): Fields {
     return new Fields(this.#bytes, this.#advance(this.length()), this.offset);
   }
@@ -220,7 +225,8 @@ export class Packets {
 }
 
 /**
- * Frames a command of any length in pieces, each of which overwrites the previous one in `scratch`.
+ * Yields a command of any length in chunks, with packet headers added. All chunks share the
+ * `scratch` buffer, so each chunk overwrites the previous one.
  * @throws Error if the command's memory has been freed
  */
 export function* framedPieces(command: Buffer, scratch: Buffer): Generator<Buffer> {

@@ -23,7 +23,7 @@ function wireOf(bytes: Buffer, chunkLength: number) {
   return new Wire(socket.end() as unknown as Socket);
 }
 
-test('packets are read whole, however they are split', () =>
+test('MySQL packets are reassembled correctly from socket chunks of any size', () =>
   fc.assert(
     fc.asyncProperty(
       fc.array(payload),
@@ -50,7 +50,7 @@ test('a malformed login fails only with ProtocolError', () =>
     { numRuns: 5000 },
   ));
 
-test('a malformed response fails only with ProtocolError or ConnectionLost', () =>
+test('parsing a malformed MySQL response throws no error other than ProtocolError or ConnectionLost', () =>
   fc.assert(
     fc.asyncProperty(fc.array(payload), fc.constantFrom(3, 4, 9, 22), async (payloads, type) => {
       await readResponse(wireOf(frame(payloads), 1000), { type, status: 0 }).catch((error) =>

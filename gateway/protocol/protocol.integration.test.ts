@@ -16,7 +16,10 @@ import {
 import { COM } from './constants.ts';
 import { join } from './packets.ts';
 
-/* Cursors, session tracking and connection attributes. A direct connection gives the expected bytes. */
+/*
+ * Tests cursors, session tracking and connection attributes through the gateway. The expected bytes
+ * come from a direct connection to MySQL.
+ */
 
 type Script = readonly RawCommand[];
 
@@ -172,14 +175,14 @@ const WRITING: Readonly<Record<string, Script>> = {
 };
 
 for (const [name, script] of Object.entries({ ...READING, ...WRITING }))
-  test(`returns the same bytes as a direct connection for ${name}`, async () => {
+  test(`the gateway returns the same bytes as a direct MySQL connection for ${name}`, async () => {
     const expected = await transcript((await bed.primary()).port, script);
     assert.deepEqual(await transcript(bed.port, script), expected);
     if (name in READING) assert.deepEqual(await transcript(bed.readPort, script), expected);
   });
 
 test(
-  'an empty result is terminated correctly after a stored program has used a cursor',
+  'a client receives a complete empty result set even if a stored program has opened a cursor',
   { timeout: 20_000 },
   async () => {
     const open = 'DECLARE ids CURSOR FOR SELECT id FROM five; OPEN ids; CLOSE ids';
@@ -193,7 +196,7 @@ test(
   },
 );
 
-test('session tracking can be set after XA END', async () => {
+test('a client can set a session tracking variable after XA END, and FOUND_ROWS() keeps its value', async () => {
   const connection = await session(
     'TABLE five',
     "XA START 'a'",
@@ -205,7 +208,7 @@ test('session tracking can be set after XA END', async () => {
   await connection.end();
 });
 
-test("KILL accepts the connection ID from the gateway's handshake in a multi-statement query", async () => {
+test('a KILL inside a multi-statement query accepts the connection ID that the gateway gave to a client', async () => {
   const killer = await bed.connect({ multipleStatements: true });
   const victim = await session();
   const sleeping = value(victim, 'SELECT SLEEP(60)');
@@ -287,7 +290,7 @@ const gtidIn = ([response = '']: readonly string[]): string =>
   /[\da-f-]{36}:\w+:\d+$/.exec(response)?.[0] ??
   assert.fail(`No GTID in ${JSON.stringify(response)}`);
 
-test('cursors, session tracking and connection attributes across a failover', async (t) => {
+test('a failover preserves session tracking and connection attributes, and closes a session that uses a lost cursor', async (t) => {
   using clients = new DisposableStack();
   const begin = async (script: Script, port = bed.port) => {
     const client = clients.use(await RawClient.connect(port));
@@ -317,9 +320,12 @@ test('cursors, session tracking and connection attributes across a failover', as
     await t.test(`a failover preserves ${name}`, async () =>
       assert.deepEqual(await client.run(...rest), expected),
     );
-  await t.test('closes a session that fetches from a cursor lost in a failover', async () => {
-    for (const client of lost) assert.deepEqual(await client.run(fetchRows(1)), ['closed']);
-  });
+  await t.test(
+    'the gateway closes a session that fetches from a cursor that was lost in a failover',
+    async () => {
+      for (const client of lost) assert.deepEqual(await client.run(fetchRows(1)), ['closed']);
+    },
+  );
   await t.test('a failover preserves connection attributes', async () =>
     assert.deepEqual(await attributes(), ['first', 'second']),
   );
@@ -333,7 +339,7 @@ test('cursors, session tracking and connection attributes across a failover', as
   );
 });
 
-test("a reader's cursor survives replication lag, but not the loss of its replica", async () => {
+test("a cursor opened through the gateway's read-only port stays usable when its replica lags, but not when that replica fails", async () => {
   await bed.primary();
   using reader = await RawClient.connect(bed.readPort);
   const shows = async (sql: string, text: string) =>

@@ -4,8 +4,9 @@ import { skipStart } from './large-command.ts';
 import { Fields } from './packets.ts';
 
 /*
- * The gateway accepts query attributes and removes them. If they were not offered, libmysqlclient
- * would still send those of a prepared statement, and MySQL would misread its parameters.
+ * The gateway advertises support for query attributes, and removes the attributes from each
+ * command. Without the advertised capability, libmysqlclient would still send attributes with a
+ * prepared statement, and MySQL would misread the statement's parameters.
  */
 
 /** Offsets in a COM_STMT_EXECUTE packet. */
@@ -52,8 +53,8 @@ function skipAttributes(fields: Fields, count: number): void {
 }
 
 /**
- * Removes the attributes from a COM_STMT_EXECUTE, in place. Their values remain after the parameter
- * values, where MySQL ignores them.
+ * Removes the query attributes from a COM_STMT_EXECUTE packet, in place. The attributes' values are
+ * left as trailing bytes after the parameter values, where MySQL ignores them.
  * @returns undefined if the packet has fewer values than the statement has parameters
  */
 export function executionWithoutAttributes(packet: Buffer, parameters: number): Buffer | undefined {

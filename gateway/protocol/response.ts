@@ -7,22 +7,31 @@ import type { Wire } from './wire.ts';
 export { emptyResponse, type Response } from './scanner.ts';
 export type { Tracked } from './trackers.ts';
 
-/** A response up to this size is held back until it is complete, so that it can be retried. */
+/**
+ * A response up to this size is buffered until it is complete. The client has then seen none of it,
+ * so the command can be retried if the member fails.
+ */
 const BUFFERED_BYTES = 64 * 1024;
 
-/** Takes the packets of a large response as they arrive. @returns true if their memory may be reused */
+/**
+ * Receives the packets of a large response as they arrive.
+ * @returns true if the caller may reuse the packets' buffer
+ */
 export type Sink = (packets: Packets, reports: readonly Report[]) => Promise<boolean> | void;
 
 export interface Reading extends Request {
   readonly sink?: Sink | undefined;
   /**
-   * Sends the file that a `LOAD DATA LOCAL` requests, after the sink has received all earlier
+   * Sends the file that a `LOAD DATA LOCAL` requests. Called after `sink` has received all earlier
    * results.
    */
   readonly sendFile?: ((request: Buffer) => Promise<void>) | undefined;
 }
 
-/** @throws ConnectionLost, ProtocolError, or what the sink throws */
+/**
+ * Reads a member's response to one command.
+ * @throws ConnectionLost, ProtocolError, or any error thrown by `reading.sink`
+ */
 export async function readResponse(wire: Wire, reading: Reading): Promise<Response> {
   const { sink } = reading;
   const scanner = new Scanner(wire.inbox, reading);
@@ -53,8 +62,9 @@ async function serveFileRequest(wire: Wire, scanner: Scanner, reading: Reading):
 }
 
 /**
- * Restores informational status flags, such as "no index used", in the packets for the client. They
- * can differ in a replay, so compute the response's checksum first.
+ * Puts informational status flags, such as "no index used", back into the packets for the client.
+ * Call this after computing the response's checksum, because these flags can differ when the
+ * statement is replayed.
  */
 export function withAdvisoryFlags({ packets, advisory }: Response): Packets {
   for (const { offset, flags } of advisory)

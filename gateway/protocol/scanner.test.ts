@@ -13,7 +13,10 @@ const hexOf = (payloads: Buffer[]): string => payloads.map((one) => one.toString
 /** The response to the next pipelined command, which the scanner must not modify. */
 const NEXT = frame(payloadsOf('00000002000000'));
 
-/** @returns the payloads of each flush, and then the rest */
+/**
+ * Feeds `bytes` to a Scanner in chunks that are split at the offsets in `cuts`.
+ * @returns the payloads, grouped by flush; the last group holds those after the final flush
+ */
 function scanned(bytes: Buffer, cuts: readonly number[], type: number, limit: number) {
   const inbox = new Inbox();
   const scanner = new Scanner(inbox, { type, status: 2, usesCursor: type !== COM.query });
@@ -132,7 +135,7 @@ const CASES = [
 ];
 
 for (const { name, sent, expected, type = COM.query, limit = Infinity, facts = {} } of CASES)
-  test(`${name}, wherever the input is split`, () => {
+  test(`${name}, regardless of how the input is split into chunks`, () => {
     const bytes = Buffer.concat([frame(payloadsOf(sent)), NEXT]);
     const offsets = [...bytes.keys()];
     const pairs = offsets.flatMap((first) => offsets.slice(first).map((second) => [first, second]));

@@ -15,7 +15,7 @@ import {
 export interface Request {
   /** The command byte. */
   readonly type: number;
-  /** The session's status before the command. */
+  /** The session's MySQL server status flags before the command. */
   readonly status: number;
   /** Which session state changes to collect in {@link Response.reports}. */
   readonly detail?: Detail | undefined;
@@ -30,18 +30,25 @@ export interface Response {
   error?: ServerError;
   status: number;
   warnings: number;
-  /** -1 after rows or an error, like `ROW_COUNT()`. */
+  /** The number of affected rows. Like `ROW_COUNT()`, this is -1 after a result set or an error. */
   affectedRows: bigint;
   insertId: bigint;
   info: string;
   /** The number of result sets and OK packets in the response. */
   results: number;
-  /** Advisory status flags, which are left out of the packets until the checksum is computed. */
+  /**
+   * Informational status flags, such as "no index used", with their offsets. These flags can differ
+   * when a statement is replayed, so they must not affect the checksum that compares the two
+   * responses. They are removed from the packets, and put back after the checksum is computed.
+   */
   readonly advisory: { readonly offset: number; readonly flags: number }[];
   readonly tracked: Tracked;
-  /** State changes for a client with session tracking, except those already passed to the sink. */
+  /**
+   * The session state changes for a client that uses session tracking. Excludes the changes that
+   * were already streamed with earlier packets.
+   */
   readonly reports: Report[];
-  /** The member has kept rows for COM_STMT_FETCH. */
+  /** Whether the member has an open cursor, whose rows can be read with COM_STMT_FETCH. */
   hasCursor: boolean;
 }
 
@@ -66,7 +73,8 @@ export const emptyResponse = (status: number): Response => ({
 const EOF_STATUS_OFFSET = 7;
 
 /**
- * Whether a packet ends the rows. A row begins with the EOF byte only if it fills a whole packet.
+ * Whether a packet ends the rows of a result set. A row can also begin with the EOF byte, but only
+ * in a packet of the maximum length, so the length tells the two apart.
  */
 const isEnd = (first: number, length: number): boolean =>
   first === HEADER.error || (first === HEADER.eof && length < MAX_PAYLOAD);
@@ -75,18 +83,19 @@ const isEnd = (first: number, length: number): boolean =>
  * Why a scan has stopped.
  * - `starved`: the next packet is incomplete.
  * - `full`: the scan reached its byte limit in the middle of the rows.
- * - `file`: the next packet requests a file.
+ * - `file`: the next packet requests a file from the client, for LOAD DATA LOCAL.
  */
 type Stop = 'done' | 'starved' | 'full' | 'file';
 
 /**
- * Finds the end of a response in an inbox, and converts the response in place. It reads only the
- * header and the first byte of each row. The point at which it stops for the byte limit does not
- * depend on how the input was chunked.
+ * Finds the end of a MySQL response in a receive buffer, and converts the response in place for the
+ * client. Members send the current protocol format, which has session tracking and no EOF packets.
+ * Clients get the older format, which every driver can read.
  *
- * Members send the current format: without EOF packets, and with session tracking. Clients get the
- * older format, which every driver reads. The state changes that a client tracks are added after
- * the checksum is computed.
+ * Only the header and the first byte of each row are read. A scan that reaches the byte limit
+ * always stops at the same point, however the input was chunked. Session state changes are added
+ * later for clients that track them, so they do not affect the checksum that compares a response
+ * with its replay.
  */
 export class Scanner {
   readonly response: Response;
@@ -95,18 +104,26 @@ export class Scanner {
   readonly #detail: Detail | undefined;
   readonly #usesCursor: boolean;
   #expects: 'result' | 'definitions' | 'rows' | 'nothing';
-  /** The number of bytes at the start of the inbox that are ready for the client. */
+  /**
+   * The number of bytes at the start of the receive buffer (`#inbox`) that are ready to send to the
+   * client.
+   */
   #scanned = 0;
   /**
-   * The number of column or parameter definitions still expected in this group, and in the next.
+   * The number of definition packets still expected in the current list (of parameters or columns).
+   * `#laterDefinitions` is the number in the next list.
    */
   #definitions = 0;
   #laterDefinitions = 0;
-  /** The offset of the EOF packet before the current rows, until it is flushed. */
+  /**
+   * The offset of the EOF packet between the column definitions and the current rows. Undefined
+   * once that packet has been flushed.
+   */
   #afterColumns: number | undefined;
   /**
-   * The warning count for the EOF packet after definitions. Only COM_STMT_PREPARE reports it that
-   * early.
+   * The warning count to put in the EOF packet that follows column or parameter definitions. It
+   * stays 0 except for COM_STMT_PREPARE, because only that response gives the count before the
+   * definitions.
    */
   #earlyWarnings = 0;
   #isRowContinued = false;
@@ -144,7 +161,10 @@ export class Scanner {
     return 'done';
   }
 
-  /** Hands over the scanned packets of an incomplete response. */
+  /**
+   * Removes and returns the packets scanned so far, so that they can be sent before the response is
+   * complete.
+   */
   flush(): Packets {
     const packets = new Packets(this.#inbox.take(this.#scanned));
     this.response.advisory.length = 0;
@@ -158,8 +178,9 @@ export class Scanner {
   }
 
   /**
-   * Whether this result may hold a procedure's OUT parameters. Only its last packet shows that, but
-   * the EOF packet before the row also needs the flag, so it cannot be flushed yet.
+   * Whether the current result set may hold a procedure's OUT parameters. MySQL flags OUT
+   * parameters only in the last packet, but clients also need the flag in the EOF packet before the
+   * row. That EOF packet therefore cannot be flushed yet.
    */
   get #mayBeOutParameters(): boolean {
     return this.#type === COM.execute && this.#afterColumns !== undefined && !this.#isRowContinued;
@@ -225,16 +246,16 @@ export class Scanner {
     }
     if (length === EOF_BYTES) this.#abandonedResult();
     else this.#ok(length, first === HEADER.eof);
-    // Drivers recognize a procedure's OUT parameters by the status in the EOF packet after the
-    // columns.
+    // Copy the final status flags into the EOF packet after the column definitions, because drivers
+    // look there to recognize a procedure's OUT parameters.
     if (this.#afterColumns !== undefined) this.#putStatus(this.#afterColumns + EOF_STATUS_OFFSET);
     this.#afterColumns = undefined;
     this.#expects = response.status & STATUS.moreResults ? 'result' : 'nothing';
   }
 
   /**
-   * If a stored program handles an error in the middle of a result set, MySQL ends the rows with an
-   * EOF packet in the older format.
+   * Handles a result set that was cut short because a stored program caught an error. MySQL ends
+   * such a result set with a legacy EOF packet instead of an OK packet.
    */
   #abandonedResult(): void {
     const { response } = this;
@@ -280,8 +301,8 @@ export class Scanner {
   }
 
   /**
-   * Parses the session trackers, which fill the rest of the packet.
-   * @returns the changes that the client may have requested
+   * Parses the session tracking data at the end of an OK packet.
+   * @returns the session state changes that the client may be tracking
    */
   #trackers(fields: Fields): Report['changes'] {
     const { tracked } = this.response;
@@ -296,12 +317,12 @@ export class Scanner {
 
   #endRows(length: number, status: number): void {
     const { response } = this;
-    // Trust the flag only for cursor commands, because a cursor inside a stored program also sets
-    // it on ordinary results.
+    // Trust the `cursorExists` flag only for commands that open or fetch from a cursor. A cursor
+    // inside a stored program also sets the flag on ordinary results.
     const flags = status & (STATUS.cursorExists | STATUS.moreResults);
     response.hasCursor = this.#usesCursor && flags === STATUS.cursorExists;
-    // Clients expect a single EOF packet after the columns of a cursor, so replace the one already
-    // inserted.
+    // When a cursor is opened, clients expect only one EOF packet after the column definitions. The
+    // scanner has already inserted one there, so overwrite that packet instead of adding another.
     const surplus = response.hasCursor && this.#isBeforeRows ? 4 + EOF_BYTES : 0;
     this.#scanned -= surplus;
     this.#keepAdvisory(this.#scanned + EOF_STATUS_OFFSET, status);
@@ -320,7 +341,8 @@ export class Scanner {
   }
 
   /**
-   * Replaces the next bytes with a packet of this length, and advances past it.
+   * Replaces the next `replacedBytes` bytes of the buffer with a packet whose payload has `length`
+   * bytes, and advances past that packet.
    * @returns the offset of the payload
    */
   #put(replacedBytes: number, length: number): number {

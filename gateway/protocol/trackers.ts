@@ -13,8 +13,8 @@ export interface Tracked {
   /** Statements that restore the characteristics of the current or next transaction. */
   characteristics: string | undefined;
   /**
-   * The member's sequence number for the start of the command, across all sessions. 0 if it was not
-   * reported.
+   * MySQL's `statement_id` for the command: a counter that orders the statements of all sessions on
+   * the member by their start. 0 if it was not reported.
    */
   statementId: number;
 }
@@ -47,12 +47,16 @@ export const TRACKER = {
 } as const;
 
 /**
- * The length-prefixed name of `statement_id`. Every response reports this read-only variable, so it
- * is not treated as session state.
+ * The variable name `statement_id` with its length prefix, as it appears in session tracking data.
+ * Every response reports this variable. The gateway does not save it as session state, because it
+ * is read-only.
  */
 const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
 
-/** Parses the ID without allocating a string, because this runs for every response. */
+/**
+ * Parses the value of `statement_id`. Allocates no string, because this function runs for every
+ * response.
+ */
 function statementIdIn(data: Fields): number {
   let id = 0;
   data.skip(STATEMENT_ID.length + 1);
@@ -61,7 +65,8 @@ function statementIdIn(data: Fields): number {
 }
 
 /**
- * Parses the trackers at the end of an OK packet, and keeps no reference to its memory.
+ * Parses the session tracking data at the end of an OK packet into `tracked`. Keeps no reference to
+ * the packet's buffer.
  * @throws ProtocolError
  */
 export function readTrackers(fields: Fields, tracked: Tracked): void {
@@ -90,17 +95,19 @@ export interface Change {
   readonly data: Buffer;
 }
 
-/** The changes at the end of one result. */
+/** The session state changes that MySQL reported at the end of one result. */
 export interface Report {
   /**
-   * The offset of the result's OK packet in the client's packets, or undefined if there is none.
+   * The offset of the result's OK packet within the packets sent to the client. Undefined if the
+   * result has no OK packet.
    */
   readonly okAt: number | undefined;
   changes: readonly Change[];
 }
 
 /**
- * Which changes to collect. `settings` skips responses that set neither a variable nor the schema.
+ * Which session state changes to collect. With `settings`, changes are collected only from
+ * responses that set a system variable or the default schema.
  */
 export type Detail = 'settings' | 'all';
 

@@ -95,7 +95,7 @@ for (const isEncrypted of [false, true])
         await forwarded;
       });
 
-    test('refuses a command whose packets together exceed the limit', async (t) => {
+    test('readCommand() rejects a multi-packet command whose total size exceeds the given limit', async (t) => {
       const { sender, receiver } = await connected(t, isEncrypted);
       sender.send([commandOf(MAX_PAYLOAD + 2)]);
       await assert.rejects(receiver.readCommand(MAX_PAYLOAD + 1), ProtocolError);
@@ -148,7 +148,7 @@ for (const isEncrypted of [false, true])
       assert.ok(command.equals(await reading));
     });
 
-    test('reports a FIN or a reset while no read is pending', async (t) => {
+    test('Wire detects that the peer has closed or reset the TCP connection, even while no read is pending', async (t) => {
       for (const length of [1, LARGE_BYTES, 2 * LARGE_BYTES])
         for (const isReset of [false, true]) {
           const { raw, sender, receiver, closed } = await connected(t, isEncrypted);
@@ -162,7 +162,7 @@ for (const isEncrypted of [false, true])
     });
   });
 
-test('reports a reset that follows unread data on an unencrypted connection', async (t) => {
+test('without TLS, Wire detects a TCP reset even if earlier data is still unread', async (t) => {
   const { raw, sender, receiver, paused } = await connected(t, false);
   sender.send([commandOf(LARGE_BYTES)]);
   await paused();

@@ -34,11 +34,15 @@ export class Wire {
   /** The sequence ID of the last packet in either direction. */
   sequence = -1;
   /**
-   * Called when the connection closes, even if no read is pending. While more than {@link
-   * HIGH_WATER_BYTES} are unread, only the reset of an unencrypted connection is detected.
+   * Called when the connection closes, even if no read is pending. The call can be delayed while
+   * the socket is paused, which happens when more than {@link HIGH_WATER_BYTES} are unread. A
+   * paused socket detects only a TCP reset, and only without TLS.
    */
   onClose: (() => void) | undefined;
-  /** After taking bytes from the inbox, call {@link arrival} or {@link resumeIfRead}. */
+  /**
+   * The buffer of received, unread bytes. After taking bytes from it, call {@link arrival} or
+   * {@link resumeIfRead}, so that a paused socket resumes.
+   */
   readonly inbox: Inbox = new Inbox();
   #socket: Socket;
   #isReadingLarge = false;
@@ -70,14 +74,20 @@ export class Wire {
     return this.#has(1) || this.#isReadingLarge || this.#compression?.hasUnread === true;
   }
 
-  /** Continues on a TLS socket. The first bytes of its handshake may have been read already. */
+  /**
+   * Switches the connection to TLS. Any bytes of the TLS handshake that were already read are
+   * passed on to the TLS socket.
+   */
   upgrade(wrap: (socket: Socket) => Socket): void {
     this.#socket.removeAllListeners('data').pause().unshift(this.#takeUnread());
     this.#socket = wrap(this.#socket);
     this.#listen();
   }
 
-  /** Continues with the compressed protocol, if the client has chosen it. It applies to {@link reply}. */
+  /**
+   * Switches to the compressed protocol if the client has requested compression. Later calls of
+   * {@link reply} then send compressed frames.
+   */
   compress(capabilities: number): void {
     const algorithm = algorithmOf(capabilities);
     if (algorithm === undefined) return;
@@ -98,7 +108,10 @@ export class Wire {
     return length !== undefined && this.#has(4 + length) ? this.#payload(length) : undefined;
   }
 
-  /** @throws ConnectionLost, or as {@link take} */
+  /**
+   * Waits for the next packet, and returns its payload.
+   * @throws ConnectionLost, or ProtocolError if the packet exceeds `limit` bytes
+   */
   async read(limit = MAX_PAYLOAD): Promise<Buffer> {
     for (;;) {
       const payload = this.take(limit);
@@ -119,7 +132,7 @@ export class Wire {
     return new Promise(this.#onWake);
   }
 
-  /** Ends the backpressure if little is left unread. */
+  /** Resumes a paused socket once at most HIGH_WATER_BYTES are unread. */
   resumeIfRead(): void {
     if (this.#isPaused && this.inbox.length <= HIGH_WATER_BYTES) this.#resume();
   }
@@ -128,13 +141,15 @@ export class Wire {
    * Reads a command, which may span several packets, and frees the previous command (see {@link
    * LargeCommand.free}). A large command stays unread until it fits in the process's memory budget.
    * A command over the limit gets error 1153.
-   * @throws as {@link read}; SessionEnded if the budget stays exhausted
+   * @throws ConnectionLost or ProtocolError if reading fails; SessionEnded if the memory budget
+   * stays exhausted
    */
   async readCommand(limit: number): Promise<Buffer> {
     this.#freeCommand();
     for (;;) {
       const length = this.#nextLength() ?? 0;
-      // With a maximum length of 0, the command is read, discarded and refused.
+      // The command is too large. `#readLarge(0)` reads and discards it, and refuses it with an
+      // error.
       if (length > limit) return this.#readLarge(0);
       if (length > LARGE_BYTES) return this.#readLarge(length < MAX_PAYLOAD ? length : limit);
       if (this.#has(4 + length)) return this.#payload(length);
@@ -142,7 +157,10 @@ export class Wire {
     }
   }
 
-  /** The next bytes, regardless of packets. @throws as {@link arrival} */
+  /**
+   * Reads the next `length` bytes, ignoring packet boundaries.
+   * @throws ConnectionLost, ProtocolError
+   */
   async readBytes(length: number): Promise<Buffer> {
     while (!this.#has(length)) await this.arrival();
     const bytes = this.inbox.take(length);
@@ -160,7 +178,10 @@ export class Wire {
     }
   }
 
-  /** The next payload in pieces, with the packets that continue it. @throws as {@link arrival} */
+  /**
+   * Yields the next payload in pieces, even if it spans several packets.
+   * @throws ConnectionLost, ProtocolError
+   */
   async *streamPayload(): AsyncGenerator<Buffer> {
     for (let length = MAX_PAYLOAD; length === MAX_PAYLOAD;) {
       const header = await this.readBytes(4);
@@ -196,8 +217,9 @@ export class Wire {
   }
 
   /**
-   * Sends commands in order, without waiting for their responses. Small commands share one write.
-   * If any command is large, the buffers must not change until the responses arrive.
+   * Sends commands in order, without waiting for their responses. Small commands are combined into
+   * one socket write. Large commands are sent in pieces in the background, so the caller must then
+   * leave all buffers unchanged until the responses arrive.
    */
   send(commands: readonly Buffer[]): void {
     if (this.#outbox !== undefined) {
@@ -259,8 +281,9 @@ export class Wire {
   }
 
   /**
-   * Copies a command into `target` as it arrives. A command that does not fit is still read to its
-   * end, because a client that is still writing would get a reset instead of the error.
+   * Copies a command into `target` as its bytes arrive. A command that does not fit is still read
+   * to the end. Otherwise, a client that is still writing would get a connection reset instead of
+   * the "packet too large" error.
    * @returns the command's length
    * @throws ConnectionLost, ProtocolError
    */
@@ -289,8 +312,8 @@ export class Wire {
   }
 
   /**
-   * Writes in pieces, because TLS would encrypt one large write into a second full copy. The socket
-   * never gets the command's own memory, which can be freed during a write.
+   * Writes in pieces, because TLS would make a full encrypted copy of one large write. The socket
+   * is never given the command's own buffer, because that buffer can be freed during a write.
    */
   async #sendInPieces(
     outbox: Buffer[],
@@ -330,8 +353,9 @@ export class Wire {
   }
 
   /**
-   * Defers closing the socket. A failing member ends thousands of connections, and closing them all
-   * at once would delay the failover.
+   * Reports that the peer has disconnected, but closes the socket after a random delay where
+   * possible. A failing member drops thousands of connections, and closing all those sockets at
+   * once would delay the failover.
    */
   #closeLater(): void {
     if (this.onClose === undefined || !this.isFlushed) this.destroy();
@@ -341,7 +365,10 @@ export class Wire {
     this.onClose?.();
   }
 
-  /** `onread` spares each read an allocation and the stream's bookkeeping. */
+  /**
+   * Connects to a server. The `onread` option reuses one buffer, which avoids an allocation and the
+   * stream overhead on each read.
+   */
   #connect({ host, port }: Endpoint): Socket {
     const callback = (length: number): boolean => {
       this.inbox.append(READ_BUFFER, length);
@@ -356,15 +383,15 @@ export class Wire {
   }
 
   #received(): void {
-    // Pausing cannot stall a larger packet, because `arrival` resumes the socket until it is
-    // complete.
+    // Pausing is safe even in the middle of a packet larger than HIGH_WATER_BYTES, because
+    // `arrival` keeps resuming the socket until the packet is complete.
     if (this.inbox.length > HIGH_WATER_BYTES) this.#pause();
     this.#notify();
   }
 
   /**
-   * Pauses the socket, and probes it with empty writes, because a paused socket reports a reset
-   * only when a write fails.
+   * Pauses reading from the socket. A paused socket reports a connection reset only when a write
+   * fails, so this also starts periodic empty writes.
    */
   #pause(): void {
     this.#isPaused = true;

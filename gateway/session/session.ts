@@ -18,8 +18,8 @@ import { SessionState } from './state/state.ts';
 /** The timeout for each of the client's steps in a login. */
 const LOGIN_MS = 10_000;
 /**
- * The minimum idle time before a switchover releases a session's connection. A more active session
- * would probably need it again immediately.
+ * How long a session must be idle before its connection to the primary is closed ahead of a
+ * switchover. A more active session would probably need the connection again immediately.
  */
 const RELEASE_AFTER_MS = 1000;
 
@@ -80,7 +80,9 @@ export class GatewaySession {
     this.#shard?.remove(this);
   }
 
-  /** Whether the member can close its connection without interrupting anything. */
+  /**
+   * Whether this session's connection to the member can be closed without interrupting anything.
+   */
   get isQuiet(): boolean {
     return this.#commands?.coordinator.isQuiet ?? true;
   }
@@ -94,14 +96,18 @@ export class GatewaySession {
   }
 
   /**
-   * Closes an idle session's connection before a switchover, if it can continue on another member.
+   * Closes an idle session's connection to the primary before a switchover, if the session can
+   * continue on another member.
    */
   releaseIfIdle(): void {
     const isIdle = performance.now() - (this.#idleSince ?? Infinity) >= RELEASE_AFTER_MS;
     if (isIdle && this.isQuiet) this.#commands?.coordinator.release();
   }
 
-  /** Tells a binary log client to reconnect, since it would never leave by itself. */
+  /**
+   * Tells a client that streams the binary log to reconnect, because such a client never
+   * disconnects by itself.
+   */
   endStream(): void {
     this.#commands?.replication.drain();
   }
@@ -168,7 +174,7 @@ export class GatewaySession {
     return commands;
   }
 
-  /** Starts with an empty state on a connection that is new or was reset. */
+  /** Creates an empty session state for a member connection that is new or was reset. */
   #begin(connector: Connector, link: Link, schema: Buffer): Commands {
     const state = new SessionState(schema, connector.collation, link.entry, connector.choices);
     const coordinator = new RecoveryCoordinator(connector, this.#client, state, link);
@@ -190,7 +196,7 @@ export class GatewaySession {
 
   /**
    * Reports the error that ends the session. A client that has logged in gets no error packet,
-   * because it could conclude that nothing was written.
+   * because the client could wrongly conclude that its last statement wrote nothing.
    */
   #fail(error: unknown): void {
     const { log, metrics } = this.#shard?.context ?? this.#gatewayContext;

@@ -1,12 +1,15 @@
 import { commitsIn, type Survey } from './survey.ts';
 
 /**
- * Commit counts are read from the primary again once this many GTID tags have an unknown count, or
- * this fraction of all tags if that is more.
+ * How many GTID tags must have an unknown commit count before the counts are reread from the
+ * primary. The threshold is `tags`, or the fraction `part` of all tags, whichever is greater.
  */
 const BATCH = { tags: 16, part: 1 / 16 };
 
-/** A GTID tag that no other session can commit with, and the number of its commits on the primary. */
+/**
+ * A GTID tag that is reserved for one session, and the number of commits with that tag on the
+ * primary.
+ */
 export interface Tag {
   readonly name: string;
   readonly commits: number;
@@ -15,9 +18,10 @@ export interface Tag {
 export const NO_TAG: Tag = { name: '', commits: 0 };
 
 /**
- * The GTID tags of one lease in one epoch. No other gateway uses them, so the pool knows their
- * commit counts without a query. A tag stays in `gtid_executed` forever, so free tags are reused,
- * even for other accounts.
+ * The GTID tags that this gateway owns in one epoch, under one lease (the gateway's registration on
+ * the primary). No other gateway uses these tags, so the pool knows their commit counts without a
+ * query. A tag stays in `gtid_executed` forever, so free tags are reused, even for other accounts,
+ * to keep that set small.
  */
 export class TagPool {
   /**
@@ -25,13 +29,16 @@ export class TagPool {
    */
   readonly survey: Survey;
   /**
-   * The state of the GTID tags as first read on a later primary, before any tag was reused. It has
-   * the final commit counts of this pool's tags.
+   * The final number of commits under each of this pool's GTID tags. The numbers are read from a
+   * later primary, before any session reuses the tags on that primary.
    */
   successor: Survey | undefined;
   readonly #takeSurvey: () => Promise<Survey>;
   readonly #free: Tag[] = [];
-  /** Tags whose last session may have unreported commits, or may still commit. */
+  /**
+   * The GTID tags with an unknown commit count. The session that last used such a tag may have
+   * unreported commits, or may still commit.
+   */
   readonly #uncounted = new Set<string>();
   /** The number of tags released with an unknown commit count since the counts were last read. */
   #unsurveyed = 0;
@@ -61,9 +68,9 @@ export class TagPool {
   }
 
   /**
-   * Returns a tag to the pool.
-   * @param commits the tag's commit count, or undefined if it is inexact or the session may still
-   * commit
+   * Returns a session's GTID tag to the pool.
+   * @param commits the number of transactions committed with the tag. Undefined if that number is
+   * uncertain, or if the session might still commit
    */
   release(name: string, commits: number | undefined): void {
     if (name === '') return;

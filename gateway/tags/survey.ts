@@ -8,19 +8,25 @@ import { SURVEY } from '../procedures/leases.ts';
 const QUERY_MS = 30_000;
 
 /**
- * The state of all GTID tags on a primary. The cost of reading it grows with the number of tags, so
- * sessions share one survey.
+ * A snapshot of a primary's executed GTIDs, and of the GTID tags that sessions are using there.
+ * Sessions share one snapshot, because taking it is slow when there are many tags.
  */
 export interface Survey {
   readonly serverUuid: string;
   /** The tags of sessions that may still commit on this primary. */
   readonly marked: ReadonlySet<string>;
   readonly executed: GtidSet;
-  /** This process's lease. The ID of a revoked lease is never reused. */
+  /**
+   * This gateway process's row in the lease table, which registers the running gateways. The row is
+   * deleted if the process is presumed dead. A deleted row's ID is never reused.
+   */
   readonly lease: { readonly id: string; readonly slot: number } | undefined;
 }
 
-/** @throws ConnectionLost if the member is no longer the primary; as {@link runOn} */
+/**
+ * Reads the state of all GTID tags from the primary.
+ * @throws ConnectionLost if the member is no longer the primary, or any error from {@link runOn}
+ */
 export async function takeSurvey(
   topology: Topology,
   primary: Primary,

@@ -8,8 +8,9 @@ import { takeSurvey, type Survey } from './survey.ts';
 
 const RETRY_MS = 100;
 /**
- * Logins wait at most this long for the gateway's lease row to be written, so that clients can
- * still read from a primary whose commits hang.
+ * How long a login waits for the gateway to write its lease, the row that reserves its GTID tags.
+ * After this time the login proceeds without a tag, so that clients can still read from a primary
+ * whose commits hang.
  */
 const ACQUIRE_MS = 5000;
 
@@ -18,8 +19,8 @@ export class Tags {
   readonly #topology: Topology;
   readonly #lease: Lease;
   /**
-   * The tag pools whose final commit counts have not yet been read on a later primary, with their
-   * epochs.
+   * Maps pools of GTID tags to their epochs. A pool stays here until the final number of commits
+   * under each of its tags has been read from a later primary.
    */
   readonly #open = new Map<TagPool, number>();
   #epoch = 0;
@@ -31,7 +32,11 @@ export class Tags {
     this.#lease = lease;
   }
 
-  /** @throws as {@link loginError} */
+  /**
+   * Returns the pool of GTID tags for the primary's epoch, and opens the pool on first use.
+   * @throws ServerError at `max_connections`, and ConnectionLost for other failures (see {@link
+   * loginError})
+   */
   async poolFor(primary: Primary): Promise<TagPool> {
     if (primary.epoch < this.#epoch) throw new ConnectionLost();
     if (primary.epoch > this.#epoch) this.#forget();
@@ -45,7 +50,7 @@ export class Tags {
     }
   }
 
-  /** Discards a pool after the primary has refused its lease. */
+  /** Discards a tag pool after the primary has rejected the gateway's lease. */
   wasRevoked(pool: TagPool): void {
     if (pool !== this.#pool) return;
     this.#forget();
@@ -77,8 +82,10 @@ export class Tags {
   }
 
   /**
-   * Acquires the lease in the background. A dump tool can hold the global read lock until its other
-   * sessions are admitted, so those sessions are admitted without a tag.
+   * Acquires the gateway's lease, a row on the primary that reserves GTID tags for this gateway, in
+   * the background. Meanwhile, new sessions get no GTID tag.
+   * Making new sessions wait for the lease could deadlock. A dump tool's global read lock blocks
+   * writing the row, and the tool might hold that lock until its other sessions have logged in.
    */
   async #acquireLater(pool: TagPool, primary: Primary, first?: Promise<boolean>): Promise<void> {
     await first?.catch(() => false);

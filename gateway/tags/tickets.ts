@@ -8,7 +8,10 @@ import { TICKET_KEY } from '../procedures/sessions.ts';
  */
 export type Signer = (tag: string, connectionId: number) => string;
 
-/** Signs the tickets without which an account cannot use a GTID tag. */
+/**
+ * Signs tickets. An account needs a ticket to use a GTID tag, as proof that a gateway assigned the
+ * tag.
+ */
 export class Tickets {
   readonly #topology: Topology;
   readonly #signers = new WeakMap<Primary, Promise<Signer>>();
@@ -17,7 +20,12 @@ export class Tickets {
     this.#topology = topology;
   }
 
-  /** @throws as {@link loginError} */
+  /**
+   * Returns the function that signs tickets for a primary. A ticket authorizes one connection to
+   * use one GTID tag. The signing key is read from the primary on first use.
+   * @throws ServerError if the primary is at `max_connections`, or ConnectionLost if reading the
+   * key fails for another reason
+   */
   signerFor(primary: Primary): Promise<Signer> {
     const signer = this.#signers.get(primary) ?? this.#readKey(primary);
     this.#signers.set(primary, signer);

@@ -26,7 +26,7 @@ export class BinlogClient extends Backend {
   readonly tokens: string[] = [];
   readonly types: number[] = [];
   position: BinlogPosition = { file: '', offset: 0 };
-  /** The bytes that are expected before each event. */
+  /** The bytes that are expected before each binlog event. */
   prefix: Buffer = Buffer.of(0);
   readonly #tableIds = new Set<number>();
 
@@ -43,7 +43,10 @@ export class BinlogClient extends Backend {
     return client;
   }
 
-  /** Reads the current position. Works only through a gateway, which sends EOF packets. */
+  /**
+   * Reads the current binlog position. Works only through a gateway, because this method relies on
+   * the EOF packets that the gateway sends.
+   */
   async status(): Promise<BinlogPosition> {
     this.send([queryPacket('SHOW BINARY LOG STATUS')]);
     const packets: Buffer[] = [];
@@ -53,7 +56,10 @@ export class BinlogClient extends Backend {
     return { file, offset: Number(offset) };
   }
 
-  /** @param serverId 0 for a non-blocking dump */
+  /**
+   * Requests a binlog dump of the transactions that are not in `gtids`.
+   * @param serverId 0 for a non-blocking dump
+   */
   after(gtids: string, serverId = 100): this {
     this.send([dumpRequest(serverId, parseGtidSet(gtids))]);
     return this;

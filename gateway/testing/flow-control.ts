@@ -63,8 +63,9 @@ export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   await first.query(updateOf(ROWS));
   assert.deepEqual(await throttling(), [{ shard: 0, sessions: 0 }]);
   const commit = outcomeOf(first.query('COMMIT'));
-  // These two writes need the first writer's row locks, which must be free during its delay. Their
-  // own delays would outlast it, but a KILL and a disconnect cut them short.
+  // Flow control delays the response to the COMMIT of `first`. The row locks must already be
+  // released, because the next two writes update the same rows. Those two writes get even longer
+  // delays, which the test cuts short: one with KILL, and the other by disconnecting.
   const write = outcomeOf(killed.query(updateOf(ROWS / 4)));
   void outcomeOf(leaving.query(updateOf(ROWS / 4)));
   await untilDelayed(3);

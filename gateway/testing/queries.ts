@@ -28,6 +28,7 @@ export const outcomeOf = (sent: Promise<unknown>): Promise<string | number | und
   );
 
 /**
+ * Waits until another session is running `sql`.
  * @param observer a connection to the same member, with the same account or the PROCESS privilege
  */
 export const untilRunning = (observer: Connection, sql: string): Promise<unknown> =>

@@ -26,7 +26,10 @@ export const closeStatement = (id = 1): Buffer => join([COM.closeStatement], int
 const has = (end: Buffer, flag: number): boolean =>
   end[0] !== HEADER.error && (end.readUInt16LE(statusOffset(end)) & flag) !== 0;
 
-/** A client with cursors and session tracking, which shows the bytes of each response. */
+/**
+ * A test client that returns the raw bytes of each response. It supports cursors and session
+ * tracking.
+ */
 export class RawClient {
   /** The OK packet of the login, as latin1 text. */
   login = '';
@@ -37,7 +40,10 @@ export class RawClient {
     this.#wire = new Wire({ host: SHOP.host, port });
   }
 
-  /** Supports only fast authentication, so another client must have logged in before. */
+  /**
+   * Connects and logs in. Supports only the fast path of `caching_sha2_password`, so another client
+   * must have logged in with the same account before.
+   */
   static async connect(port: number): Promise<RawClient> {
     const client = new RawClient(port);
     const wire = client.#wire;
@@ -56,7 +62,11 @@ export class RawClient {
     return client;
   }
 
-  /** @returns for each command, its packets as latin1 text, or `closed` */
+  /**
+   * Runs the commands in order.
+   * @returns for each command, the response packets as latin1 text, or `closed` if the connection
+   * was lost
+   */
   async run(...commands: readonly RawCommand[]): Promise<string[]> {
     const responses: string[] = [];
     for (const command of commands) {
@@ -90,8 +100,8 @@ export class RawClient {
     if (first[0] === HEADER.ok || first[0] === HEADER.error) return first;
     const afterColumns = await this.#readToEnd();
     if (has(afterColumns, STATUS.cursorExists)) return afterColumns;
-    // Ignore the EOF packet after the columns, whose warning count and flags the gateway cannot
-    // know.
+    // Drop the EOF packet after the column definitions, because the gateway cannot reproduce that
+    // packet's warning count and flags.
     this.#packets.pop();
     return this.#readToEnd();
   }

@@ -10,7 +10,10 @@ after(() => bed.stop());
 /** Opens a connection through a gateway, and runs the statements on it. */
 export const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
 
-/** @returns a function that waits until a gateway has held a statement since this call */
+/**
+ * Starts watching for held statements, which a gateway delays until a member can serve them.
+ * @returns a function that waits until a gateway has held a statement since this call
+ */
 export async function watchHolds(): Promise<() => Promise<void>> {
   const counts = async () => {
     const pages = await Promise.all(bed.gateways.map((_, index) => bed.metrics(index)));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-test("the bug that the release check injects into commit recovery still applies to the gateway's source", async () => {
+test("without-resolution.ts, which deliberately breaks commit recovery for a test, can still patch the gateway's current source code", async () => {
   await import('./without-resolution.ts');
   await assert.doesNotReject(import('../session/recovery/transfer.ts'));
 });

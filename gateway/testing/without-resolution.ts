@@ -1,6 +1,9 @@
 import { registerHooks } from 'node:module';
 
-/* A mutant of the gateway that treats every commit in flight during a failover as failed. */
+/*
+ * Injects a deliberate bug into the gateway for testing: every commit that is in flight during a
+ * failover is treated as failed.
+ */
 
 const ORIGINAL = 'Math.min(final, current) - commits.value';
 const MUTATED = '0';

@@ -21,9 +21,9 @@ const inTransaction: Write = async (connection, table, token) => {
 };
 
 /**
- * Starts clients that never reconnect and never retry. By default, each has its own table.
- * @returns a function that stops the clients, and asserts that none got an error and that the
- * primary has each write exactly once, with the ID that its client received
+ * Starts clients that never reconnect and never retry. By default, each client has its own table.
+ * @returns a function that stops the clients and asserts that none got an error. The function also
+ * asserts that the primary has each write exactly once, with the ID that the client received.
  */
 export async function startWriters(
   connect: () => Promise<Connection>,

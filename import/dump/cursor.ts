@@ -48,7 +48,8 @@ export class Cursor extends TokenCursor {
   }
 
   /**
-   * Rejects the dump with an error that quotes this statement and its line number.
+   * Rejects the dump with an error that quotes the statement being parsed, and gives its line
+   * number.
    * @param reason the text after the quoted statement, such as `is incomplete`
    */
   refuse(reason: string): never {

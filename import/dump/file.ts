@@ -155,8 +155,8 @@ function decoderFor(first: Buffer): Decoder {
 }
 
 /**
- * Decodes UTF-16, but accepts only ASCII. PowerShell writes such files after decoding a program's
- * output with the console's code page, which corrupts everything else.
+ * Decodes UTF-16, but accepts only ASCII characters. PowerShell writes such files after decoding a
+ * program's output with the console's code page, which corrupts all non-ASCII characters.
  */
 function utf16(encoding: string): Decoder {
   const decoder = new TextDecoder(encoding);

@@ -35,7 +35,7 @@ export function readObject({
   const on = findWords(tokens, 'ON');
   const tableAt = tokens[on + 2]?.word === '.' ? on + 3 : on + 1;
   const table = type === 'TRIGGER' ? tokens[tableAt] : undefined;
-  // mysqldump keeps the semicolon that ended a trigger's body. Remove it, because MySQL would
+  // Remove the semicolon that mysqldump leaves at the end of a trigger's body, because MySQL would
   // reject it.
   const semicolon = tokens.slice(-1).filter(({ word }) => word === ';');
   const text = edited(sql, [...cursor.edits, ...removal(semicolon)]);

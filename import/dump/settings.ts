@@ -10,8 +10,8 @@ const DEFAULTS = {
   /** May also be a character set name, which means that character set's default collation. */
   collation_connection: 'utf8mb4',
   /**
-   * The value that mysqldump sets in its header. It is the default here because `--compact` dumps
-   * omit that header.
+   * The `sql_mode` that mysqldump sets at the top of a dump. The import uses it by default, because
+   * `--compact` dumps omit that SET statement.
    */
   sql_mode: 'NO_AUTO_VALUE_ON_ZERO',
   time_zone: '+00:00',
@@ -92,7 +92,8 @@ type Value = string | null | undefined;
 /** The effects of a SET statement other than changes to the tracked settings. */
 export interface Effects {
   /**
-   * Assignments to user and session variables to run on the server, for later statements to read.
+   * The assignments to user and session variables that must run on the server, because later
+   * statements may read those variables.
    */
   readonly forwarded: string[];
   /** Names of the system variables whose assignments are skipped. */
@@ -148,15 +149,15 @@ export class SettingsTracker {
     if (isGlobal || SKIPPED.test(name)) effects.skipped.push(name);
     else if (isSetting(variable)) {
       const result = value[0]?.word === 'DEFAULT' ? null : this.#evaluate(value);
-      // The footer of a partial dump restores variables that were never saved. Use the default for
-      // those.
+      // If a dump's header is missing, its footer restores settings from user variables that were
+      // never set and are NULL. Use the setting's default in that case.
       this.#set(statement, variable, result === null ? CLIENT_SETTINGS[variable] : result);
     } else if (!IGNORED.has(name)) effects.forwarded.push(sqlOf(tokens));
   }
 
   #save(name: string, value: readonly Token[]): void {
-    // A `mysqldump --compact` file starts with this statement. Its rows need the settings of the
-    // omitted header, so apply those.
+    // A `mysqldump --compact` file has no header, and starts with `SET @saved_cs_client`. Apply the
+    // settings of the omitted header, because the dump's rows depend on them.
     if (name === 'saved_cs_client' && this.current === CLIENT_SETTINGS) this.current = DEFAULTS;
     this.#saved.set(name, this.#evaluate(value));
     if (RESTORED_IN_FOOTER.test(name)) {

@@ -25,7 +25,10 @@ export interface Statement {
   readonly line: number;
 }
 
-/** The server's `max_allowed_packet`, less some room for rewriting. */
+/**
+ * The maximum size of a statement: the server's `max_allowed_packet`, minus room for the import's
+ * edits to the statement.
+ */
 export const MAX_STATEMENT_BYTES = 64 * 1024 * 1024 - 1024;
 
 /** Bytes that must be buffered past a position to recognize the token that starts there. */
@@ -42,8 +45,8 @@ const WARNING =
 const DELIMITER = /^delimiter[ \t]+(\S+)[^\n]*(?:\n|$)/i;
 
 /**
- * Returns the end of the comment at `at`, or `at` itself if there is no comment or the server would
- * execute it.
+ * Returns the end of the comment at `at`. Returns `at` if no comment starts there, or if the
+ * comment is one that MySQL executes.
  */
 function commentEnd(bytes: Buffer, at: number): number {
   if (isLineComment(bytes, at)) {
@@ -77,7 +80,11 @@ export class Splitter {
     this.#quoting = quoting;
   }
 
-  /** @throws Refusal for a truncated or oversized statement, or a client command */
+  /**
+   * Yields the statements of the SQL text in order.
+   * @throws Refusal for a truncated or oversized statement, or an unsupported command of the
+   * `mysql` client
+   */
   async *statements(): AsyncGenerator<Statement> {
     try {
       while (await this.#skipToStatement()) {
@@ -96,7 +103,10 @@ export class Splitter {
     return this.#bytes.toString('latin1', 0, LOOKAHEAD);
   }
 
-  /** @returns false at the end of the text */
+  /**
+   * Advances to the start of the next statement.
+   * @returns false at the end of the text
+   */
   async #skipToStatement(): Promise<boolean> {
     for (;;) {
       if (this.#bytes.length < LOOKAHEAD && (await this.#readMore())) continue;
@@ -125,8 +135,9 @@ export class Splitter {
   }
 
   /**
-   * @returns the position of the delimiter (`isEnd`), or the position at which to resume after
-   * reading more text
+   * Searches the buffered text for the end of the statement.
+   * @returns the position of the delimiter if `isEnd` is true, or else the position at which to
+   * resume after reading more text
    */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
     const bytes = this.#bytes;

@@ -124,8 +124,9 @@ export class StepReader {
   }
 
   /**
-   * Whether the dump starts with mysqldump's SET statements, and so must end with those that
-   * restore the settings. Without that footer, truncation between two statements is undetectable.
+   * Whether the dump must end with mysqldump's footer, which restores the session settings. True if
+   * the dump starts with the matching header of SET statements. Only a missing footer can reveal
+   * that a dump was truncated between two statements.
    */
   get hasFooter(): boolean {
     return this.#tracker.hasHeader;
@@ -266,8 +267,9 @@ const mayHaveEffect = (cursor: Cursor): boolean =>
   cursor.rest().some(({ word }) => word === 'INTO' || word === ':=' || word === '(');
 
 /**
- * Larger INSERT statements are not searched for subqueries. If a table reference is missed as a
- * result, the statement fails for lack of privileges.
+ * The import does not search INSERT statements larger than this for subqueries, and so does not
+ * rewrite the table names in their subqueries. A statement that needed such a rewrite fails with a
+ * privilege error.
  */
 const MAX_QUERY_BYTES = 64 * 1024;
 

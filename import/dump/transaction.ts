@@ -6,8 +6,8 @@ const COMMITS =
   /^(?:COMMIT|BEGIN|START|CREATE|ALTER|DROP|TRUNCATE|LOCK|UNLOCK|FLUSH|ANALYZE|OPTIMIZE|GRANT|REVOKE)$/;
 
 /**
- * Tracks the file's transactions. An import commits all rows, so it rejects a file that leaves
- * changes uncommitted.
+ * Tracks the transactions in a dump file, in order to reject a dump that leaves changes
+ * uncommitted. The import commits all rows, so it would otherwise commit those changes too.
  */
 export class TransactionTracker {
   #hasBegun = false;
@@ -28,8 +28,8 @@ export class TransactionTracker {
   }
 
   /**
-   * Call at the end of the file.
-   * @param autocommit the final value of the setting
+   * Checks at the end of the dump that all changes were committed.
+   * @param autocommit the final value of the `autocommit` variable
    * @throws Refusal if the file leaves changes uncommitted
    */
   end(autocommit: string): void {

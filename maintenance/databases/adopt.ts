@@ -15,8 +15,9 @@ import { SETUP, type Query } from './primary.ts';
 
 /*
  * Makes an application's account the definer of imported objects. MySQL can change the definer of a
- * routine or a trigger only by DROP and CREATE. The CREATE statement is first saved in an attribute of
- * the account, which is replicated, so the next attempt finishes whatever was interrupted.
+ * routine or a trigger only by DROP and CREATE. Before the DROP, the CREATE statement is saved in
+ * an attribute of the account. The attribute is replicated, so the next attempt can recreate the
+ * object after any interruption.
  */
 
 interface Owner {
@@ -105,8 +106,9 @@ async function adoptOne(
     sql: await statementFor(query, object, definition.sql, owner.user),
   };
   try {
-    // This alters a view or an event. For a routine or a trigger it is a CREATE … IF NOT EXISTS,
-    // which only proves that MySQL accepts the definition before the object is dropped below.
+    // For a view or a scheduled event, this call changes the definer. A routine or trigger must
+    // instead be dropped and recreated below. For those, this call runs CREATE … IF NOT EXISTS,
+    // only to check that MySQL still accepts the definition.
     await run(query, statement);
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
@@ -124,9 +126,10 @@ async function adoptOne(
 }
 
 /**
- * Transfers the imported objects of a database to an account that has all privileges on it. Safe to
- * retry after an interruption at any step.
- * @returns messages that say which objects were transferred and which were not
+ * Makes the database's owner (an account with all privileges on the database) the definer of the
+ * imported views, routines, triggers and scheduled events. Safe to retry after an interruption at
+ * any step.
+ * @returns messages that say which objects got the new definer and which did not
  */
 export async function adopt(query: Query, owner: Owner): Promise<readonly string[]> {
   const { user, database } = owner;

@@ -13,21 +13,22 @@ export interface Created extends AccessChange {
   /** The database in the account's connection URL. */
   readonly database: string;
   /**
-   * `password added`: the account had a different password, which remains valid. `password
-   * replaced`: the account had two passwords, of which only the newer one remains valid.
+   * What happened to the account. Two outcomes mean that an existing account got a new password.
+   * With `password added`, its previous password remains valid too. With `password replaced`, it
+   * already had two passwords, and the older of those is no longer valid.
    */
   readonly outcome: 'created' | 'unchanged' | 'password added' | 'password replaced';
   /** Null if the account already existed and its password is unknown. */
   readonly password: string | null;
   /**
-   * False if the login was not stored, because the database's stored login belongs to another
-   * account.
+   * False if the account's credentials were not saved, because the credential store already has
+   * another account's credentials for this database.
    */
   readonly isStored: boolean;
   readonly address: Address;
   /**
-   * Messages that say which imported views, routines, triggers and events now have this account as
-   * their definer.
+   * Messages that list the imported views, routines, triggers and scheduled events whose definer
+   * was changed to this account.
    */
   readonly adoption: readonly string[];
   /** The account's TLS requirement, if it was changed. */
@@ -78,7 +79,10 @@ async function existingAccount(query: Query, wanted: Wanted): Promise<Account | 
   );
 }
 
-/** @throws Problem when an account with a role is to be granted access to a nonexistent database */
+/**
+ * For an account with a role, such as `read-only`, checks that each database to be granted exists.
+ * @throws Problem if a database does not exist
+ */
 async function checkAccess(
   query: Query,
   wanted: Wanted,
@@ -96,8 +100,9 @@ async function checkAccess(
 }
 
 /**
- * @throws Problem when the account would gain write access to a database that `holdfast migrate` is
- * still replicating from another server
+ * Checks that the account gains no write access to a database that `holdfast migrate` is still
+ * replicating from another server.
+ * @throws Problem if the account would gain such access
  */
 async function checkMigration(
   query: Query,
@@ -115,8 +120,9 @@ async function checkMigration(
 }
 
 /**
- * Saves the user name and password in the credential store, unless it already has another account's
- * login for the database. An account declared in the settings replaces that login.
+ * Saves the user name and password in the credential store. If the store already has another
+ * account's login for the database, that login is replaced only if the new account is declared in
+ * the settings.
  */
 async function storeLogin(
   { read, store }: Primary,
@@ -132,17 +138,20 @@ async function storeLogin(
 }
 
 /**
- * Chooses the database for the connection URL. When a command adds databases to an existing account
- * with a role, the URL does not change.
+ * Chooses the database to name in the account's connection URL, normally the requested database.
+ * The exception is a command that grants more databases to an existing account with a role (such as
+ * `read-only`). That account's URL keeps naming the first database that the account can access.
  */
 function urlDatabase({ role, isDeclared, database }: Wanted, account: Account | undefined): string {
   return role === undefined || isDeclared ? database : (account?.access[0] ?? database);
 }
 
 /**
- * Makes the account the definer of its database's imported objects. For an existing account
- * declared in the settings, this only finishes an interrupted change: the settings are applied at
- * every start, which must not recreate the routines of a running application.
+ * Makes the account the DEFINER of the views and stored programs that were imported into its
+ * database.
+ * Changing a definer recreates the object, which could disturb a running application. Accounts that
+ * the settings declare are processed at every start of holdfast. So if such an account already
+ * exists, this function only finishes a definer change that was interrupted.
  */
 async function adoptImported(
   query: Query,
@@ -217,9 +226,9 @@ export async function ensureDatabase(
   }
   if (account.mark === fingerprint) return { ...result, outcome: 'unchanged' };
   if (!isStored) return { ...result, password: null, outcome: 'unchanged' };
-  // The account's password in MySQL differs from the stored one, after a restore or because the
-  // stored one was lost. Set the stored password, but keep the other valid, since clients may still
-  // use it.
+  // The account's password in MySQL differs from the one in the credential store. That happens
+  // after a restore, or if the stored password was lost. Set the stored password in MySQL, but keep
+  // the previous password valid, since clients may still use it.
   await setPassword('RETAIN CURRENT PASSWORD');
   return { ...result, outcome: account.hasOldPassword ? 'password replaced' : 'password added' };
 }

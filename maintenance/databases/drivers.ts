@@ -9,8 +9,8 @@ import { serverOf, urlOf, type Address } from './home.ts';
  */
 
 /**
- * An address and login. Names must have been validated by common/mysql/database-names.ts.
- * `database` is empty if there is none.
+ * The parts of a connection string. The user and database names must have been validated by
+ * common/mysql/database-names.ts. `database` is empty if the connection has no default database.
  */
 export interface Target extends Address {
   readonly user: string;

@@ -60,8 +60,9 @@ export interface AccessChange {
 }
 
 /**
- * Computes the databases to grant and revoke. A CLI command only grants. A declaration in the
- * settings also revokes unlisted databases that holdfast granted earlier.
+ * Computes the databases to which an account gains or loses access. A CLI command only adds access.
+ * An account that is declared in the settings also loses any access that holdfast granted earlier
+ * and that the settings do not list.
  */
 export function accessChange(
   { access, database, role, isDeclared }: Wanted,

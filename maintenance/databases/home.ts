@@ -14,7 +14,7 @@ export interface Address {
 export interface Credentials {
   /** The login's key in the credential store. Default: the database name. */
   readonly key?: string;
-  /** The database in the connection URL. Empty for an administrator. */
+  /** The database in the connection URL. Empty for an administrator account. */
   readonly database: string;
   readonly user: string;
   readonly password: string;
@@ -29,7 +29,10 @@ export const subjectOf = (key: string): string => ownerOf(key).join(' ');
 
 /** An account to create. Names must have been validated by common/mysql/database-names.ts. */
 export interface Wanted extends Omit<Credentials, 'password'> {
-  /** If absent, the account owns `database`, and both are created together. */
+  /**
+   * The account's role. An account without a role owns `database`, and is created together with
+   * that database.
+   */
   readonly role?: Role;
   /**
    * The databases that the account may access, apart from one that it owns. Undefined means no
@@ -37,8 +40,8 @@ export interface Wanted extends Omit<Credentials, 'password'> {
    */
   readonly access?: readonly string[] | undefined;
   /**
-   * Whether the account is declared in the settings. If so, it replaces any login stored for its
-   * database.
+   * Whether the account is defined in holdfast's settings. If so, the account's credentials
+   * overwrite any credentials that are already stored for the same database.
    */
   readonly isDeclared: boolean;
   /** Whether the account must use TLS. Undefined means no change. */

@@ -8,11 +8,14 @@ import type { Query } from './primary.ts';
 export interface ImportedObject {
   readonly type: 'VIEW' | 'FUNCTION' | 'PROCEDURE' | 'TRIGGER' | 'EVENT';
   readonly name: string;
-  /** The table of a trigger, or the ON COMPLETION of an event. */
+  /** For a trigger, its table. For a scheduled event, its ON COMPLETION setting. */
   readonly detail: string;
 }
 
-/** A statement, with the session settings that MySQL stores with an object. */
+/**
+ * The statement that creates a stored object, with the `sql_mode` and collation that MySQL saved
+ * for that object.
+ */
 export interface Definition {
   readonly sql: string;
   readonly mode: string;
@@ -77,8 +80,8 @@ export async function nextTrigger(query: Query, name: string): Promise<string | 
 }
 
 /**
- * Whether an application account has routine-level privileges on the object, which DROP would
- * revoke.
+ * Whether an application account has routine-level privileges on the object. Dropping the object
+ * would revoke those privileges.
  */
 export async function hasOwnGrants(query: Query, { type, name }: ImportedObject): Promise<boolean> {
   const grants = await query(

@@ -26,7 +26,7 @@ const CASES: readonly (readonly [Results, string])[] = [
 ];
 
 for (const [results, expected] of CASES)
-  test(`given the results so far, the operation that creates databases and accounts decides ${JSON.stringify(expected)}`, () => {
+  test(`database and account setup chooses this next step from the results so far: ${JSON.stringify(expected)}`, () => {
     const { kind, reason } = next(request, results);
     assert.equal(`${kind}: ${reason}`, expected);
   });

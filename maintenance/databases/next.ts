@@ -3,13 +3,16 @@ import type { Decision } from '../operation.ts';
 import { keyOf, subjectOf, type Wanted } from './home.ts';
 
 export interface Placed extends Wanted {
-  /** The target shard. An account with a role may omit it, to use the shard of its databases. */
+  /**
+   * The shard on which to create the account. Optional for an account with a role, which defaults
+   * to the shard of the account's databases.
+   */
   readonly shard?: number | undefined;
 }
 
 /**
- * A request to create databases and accounts. It contains no passwords: the reconciler generates
- * them, and writes them only to the credential store.
+ * A request to create databases and accounts. The request contains no passwords. The maintenance
+ * reconciler generates the passwords, and writes them only to the credential store.
  */
 export interface DatabasesRequest {
   readonly kind: 'databases';
@@ -35,8 +38,9 @@ export interface CreateAction {
 }
 
 /**
- * Creates the databases, one at a time per shard, and then the accounts with roles. A failure does
- * not block the others. The outcome has one line for each failure and each change.
+ * Decides what to create next. Databases and their owner accounts come first, one at a time per
+ * shard. Accounts that specify a `role` follow. If one creation fails, the remaining ones still
+ * run. The final decision's `reason` has one line for each failure and each change.
  */
 export function next({ accounts }: DatabasesRequest, results: Results): Decision<CreateAction> {
   const pending = accounts.filter((one) => !Object.hasOwn(results, keyOf(one)));

@@ -12,7 +12,10 @@ export interface Account {
    * marker that the account is still being created.
    */
   readonly mark: string | null;
-  /** The `holdfast_database` attribute: the key under which its password is stored. */
+  /**
+   * The account attribute `holdfast_database`: the key under which the account's password is
+   * stored.
+   */
   readonly storedWith: string | null;
   /**
    * The role (`read-only`, `cdc` or `admin`) from the account attribute `holdfast_role`, if any.
@@ -110,10 +113,14 @@ export async function listDatabases(query: Query): Promise<readonly Database[]> 
 export interface ListedAccount {
   readonly user: string;
   readonly host: string;
-  /** `owner` for the account of a database; null for one that holdfast has not set up. */
+  /**
+   * The account's role: `owner` for a database's own account, and null for an account that holdfast
+   * has not set up.
+   */
   readonly role: string | null;
   /**
-   * The databases on which the account has database-level privileges, whether or not they exist.
+   * The databases on which the account has database-level privileges, including databases that do
+   * not exist.
    */
   readonly databases: readonly string[];
   readonly hasOldPassword: boolean;

@@ -13,8 +13,9 @@ import {
 import { createOnShard, shardForAccount } from './placement.ts';
 
 /**
- * Creates databases and accounts. MySQL's state is read in `act` rather than `observe`, because it
- * stays valid only while the lock in primary.ts is held.
+ * The maintenance operation that creates databases and accounts. It reads the existing ones in
+ * `act` rather than in `observe`, because only `act` holds the lock (see primary.ts) that prevents
+ * concurrent changes.
  */
 export const databases: Operation<DatabasesRequest, Results, CreateAction, Results> = {
   timeoutMs: 60_000,

@@ -25,8 +25,10 @@ const isCurrent = ({ user, password }: Credentials, account: Account | undefined
   account?.mark === fingerprintOf(user, password);
 
 /**
- * Returns the stored login of a database, and refreshes the address that is stored with it.
- * @throws Problem when no login is stored, or its password is not the current one in MySQL
+ * Returns the stored credentials of a database. Also stores them again, to update the connection
+ * address that is saved with them.
+ * @throws Problem if no credentials are stored, or the stored password is not the account's current
+ * one
  */
 export async function currentCredentials(
   { query, read, store }: Primary,
@@ -48,7 +50,7 @@ export async function currentCredentials(
 
 /**
  * Like {@link currentCredentials}, but looks up the login by user name.
- * @throws Problem
+ * @throws Problem if the account does not exist, or its current password is not stored
  */
 export async function credentialsOfUser(
   { query, read, store }: Primary,
@@ -77,9 +79,10 @@ export interface Rotated {
 }
 
 /**
- * Gives an account a new password, and keeps the old one valid. MySQL is updated before the store,
- * so an application never reads a password that does not work yet.
- * @param replaceNew if a rotation is unfinished, replace its new password instead of failing
+ * Gives an account a new password, and keeps the old one valid. MySQL is updated before the stored
+ * credentials, so an application never reads a password that does not work yet.
+ * @param replaceNew if an earlier rotation is unfinished, replace that rotation's new password
+ * instead of failing
  */
 export async function rotatePassword(
   { query, read, store }: Primary,
@@ -92,8 +95,8 @@ export async function rotatePassword(
   const fingerprint = fingerprintOf(user, password);
   if (mark !== fingerprint) {
     checkRotation(user, account, replaceNew);
-    // If the account already has a secondary (old) password, omit RETAIN, so that MySQL keeps it
-    // and replaces only the newer one.
+    // If the account already has a secondary (old) password, omit RETAIN. MySQL then keeps the
+    // secondary password, and replaces only the primary password.
     const retain = hasOldPassword ? '' : 'RETAIN CURRENT PASSWORD';
     const alter = `ALTER USER ?@'%' IDENTIFIED BY ? ${retain} ${marked(fingerprint)}`;
     await query(alter, [user, password]);
@@ -147,8 +150,8 @@ export async function discardOldPassword(
         { code: 'PASSWORD_ROTATION_REFUSED' },
       );
     }
-    // Store the login again, because an interrupted rotation may have left the old password in a
-    // copy of the Kubernetes Secret.
+    // Before discarding the old password, store the current credentials again. This updates any
+    // copy of the Kubernetes Secret in which an interrupted rotation left the old password.
     await store(stored);
   }
   await query("ALTER USER ?@'%' DISCARD OLD PASSWORD", [user]);

@@ -14,8 +14,8 @@ import { onPrimaries, onPrimary, type Query } from './primary.ts';
  */
 
 /**
- * After one shard has reported the database or account, how long the search still waits for the
- * other shards.
+ * How long a search for a database or account still waits for the other shards after one shard has
+ * reported a match.
  */
 const GRACE_MS = 2000;
 
@@ -24,7 +24,10 @@ const NEVER = new AbortController().signal;
 export const hasAccount = async (query: Query, user: string): Promise<boolean> =>
   (await accountsOf(query, user)).length > 0;
 
-/** @throws Problem when there is no such shard */
+/**
+ * Returns the adapter for a shard number.
+ * @throws Problem when there is no such shard
+ */
 export function adapterAt<Adapter>(adapters: readonly Adapter[], shard: number): Adapter {
   const adapter = adapters[shard];
   if (adapter !== undefined) return adapter;
@@ -37,7 +40,8 @@ export function adapterAt<Adapter>(adapters: readonly Adapter[], shard: number):
 /**
  * Returns the shards on which `test` is true. An unavailable shard is ignored if another shard
  * matches.
- * @throws Problem if a shard is unavailable and no other matches; or the signal's reason
+ * @throws Problem if a shard is unavailable and no other shard matches
+ * @throws the signal's reason if the signal aborts the search
  */
 export async function shardsWith(
   adapters: readonly Databases[],
@@ -81,8 +85,9 @@ export async function shardOf(
 }
 
 /**
- * Chooses the shard for an account with a role: the shard of its first database or, for an
- * administrator, the shard where the account already exists. Default: 0.
+ * Chooses the shard for an account that specifies a `role`: the shard of the first database that
+ * the account can access. An administrator account names no database, so it stays on the shard
+ * where it already exists. Returns 0 if no shard has the database or account.
  */
 export const shardForAccount = (
   adapters: readonly Databases[],
@@ -131,8 +136,9 @@ async function conflictOn(
 }
 
 /**
- * Runs {@link createDatabase} on a shard. Unless the database and its account already exist there,
- * every shard must have a primary, so that all can be checked for the same names.
+ * Runs {@link createDatabase} on a shard. All shards are first checked for conflicting names, so
+ * each must have a primary. That check is skipped if the database and its account already exist on
+ * the given shard.
  * @throws Problem when another shard has the database or the user name
  */
 export async function createOnShard(
@@ -155,8 +161,8 @@ export async function createOnShard(
   )
     return createDatabase(adapter, wanted, signal);
 
-  // First look for name conflicts on each shard separately, so that no shard's lock is held while
-  // waiting for another shard that is down.
+  // First check each shard separately for a database or account of the same name. If a shard is
+  // down, the wait then happens here, and not below while the other shards are locked.
   let conflict: Problem | undefined;
   const conflicts = async (query: Query, other: number): Promise<boolean> => {
     const found = await conflictOn(query, other, wanted, shard);

@@ -37,9 +37,10 @@ export const SETUP = `SET autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
 const LOCK = "SELECT GET_LOCK('holdfast.database', 10) AS ok";
 
 /**
- * Checks after each statement that the member is still writable. This session uses the operator's
- * account, so it survives a demotion of the primary, and could get an OK for a commit that no
- * replica has. A demotion sets offline_mode first, which this query detects.
+ * Checks that the member is still writable. This query runs after each statement, because demoting
+ * a primary does not disconnect the operator's account. The session could then get an OK for a
+ * commit that no replica has. Every demotion begins by setting offline_mode, so this query detects
+ * that case.
  */
 const IS_OPEN = 'SELECT @@global.read_only = 0 AND @@global.offline_mode = 0 AS ok';
 
@@ -47,8 +48,8 @@ const IS_OPEN = 'SELECT @@global.read_only = 0 AND @@global.offline_mode = 0 AS 
 class NotReady extends Error {}
 
 /**
- * Converts a driver error. It is not kept as the cause, because its SQL text can contain a
- * password.
+ * Converts a driver error. The original error is not attached as `cause`, because its SQL text can
+ * contain a password.
  */
 function translated(error: unknown, operation: string): Error {
   const { errno = 0, code, sqlState, message } = error as DriverError;
@@ -103,8 +104,9 @@ async function attempt<T>(
       hasTls: login.ssl !== undefined,
       query: (sql, values) => confirmed(send(sql, values)),
       read: adapter.store.read,
-      // Check the session after writing to the credential store. If it was lost, so was its lock,
-      // and the retry makes the passwords in MySQL and the store agree.
+      // After storing the credentials, check that the MySQL session is still alive. A lost session
+      // no longer holds the named lock that keeps other commands from changing the password. The
+      // operation is then retried, so that MySQL and the store end up with the same password.
       store: (credentials) => confirmed(adapter.store.write(credentials, address)),
     });
   } finally {

@@ -26,7 +26,7 @@ test('refuses to use a database on shard 0 when its Secret records that it is on
   assert.throws(() => checkShard(secret, 0), /database-blog belongs to a database on shard 1/);
 });
 
-test('stores an account in its own Secret, and rejects another user name that maps to the same Secret', () => {
+test('each account gets its own Secret, and a second user name that normalizes to the same Secret name is rejected', () => {
   const login = { key: 'account/On_Call', database: '', user: 'On_Call', password: 'secret' };
   const secret = updatedSecret(undefined, login, serviceAddress('db', true, 0));
   assert.equal(secret?.metadata.name, 'account-on-call');

@@ -44,8 +44,9 @@ export const shardAnnotations = (shard: number): Strings =>
   shard === 0 ? {} : { [SHARD]: String(shard) };
 
 /**
- * Checks the shard that a Secret records. If the manifests declare too few shards, the reconciler
- * cannot see the others, and would create an empty duplicate of a database.
+ * Checks that a database's Secret names the expected shard. The maintenance reconciler sees only
+ * the shards that the manifests declare, so a database on an undeclared shard looks missing.
+ * Without this check, the reconciler would create an empty duplicate of that database.
  * @throws Problem when the Secret records a different shard
  */
 export function checkShard(secret: Secret | undefined, shard: number): void {
@@ -84,7 +85,8 @@ export function credentialsIn(secret: Secret | undefined, key: string): Credenti
 }
 
 /**
- * The Secret to write. It has the `resourceVersion` of `found`, so a concurrent write makes it fail.
+ * Builds the updated Secret. The result keeps the `resourceVersion` of `found`, so that the update
+ * fails if the Secret was changed concurrently.
  * @returns undefined when `found` is up to date
  * @throws Problem when `found` is not the Secret of this database
  */

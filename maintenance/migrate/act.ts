@@ -136,8 +136,9 @@ async function compare(
 }
 
 /**
- * Checks the source's replicas named in `--replicas`, so that a mistake is reported before the
- * table comparison, which can take hours. The cutover checks them again.
+ * Checks the source server's replicas that `--replicas` names. Runs before the table comparison,
+ * which can take hours, so that a wrong replica list is reported early. The cutover checks the
+ * replicas again.
  */
 async function chosenReplicas(
   servers: Sides<Server>,
@@ -163,8 +164,8 @@ async function chosenReplicas(
 }
 
 /**
- * Verifies and cuts over in a single action, so that a cutover never relies on a verification from
- * before an interruption.
+ * Verifies that both servers have the same data, and then performs the cutover. The two steps form
+ * one action, so that after an interruption the data is verified again before the cutover.
  */
 async function verifyAndCutOver(found: Found, context: MigrateContext): Promise<void> {
   const { installation, report, save } = context;
@@ -211,8 +212,9 @@ async function withControl(
 }
 
 /**
- * Removes the stored login and leftover accounts after a migration has ended, or after a start that
- * failed before it wrote the migration row.
+ * Deletes the stored credentials of the source server, and drops any accounts that the migration
+ * left behind. Runs after a migration has ended, or after `migrate start` failed before recording
+ * the migration's state.
  */
 async function forget({ installation, signal }: MigrateContext): Promise<void> {
   const { assignment } = (await installation.migration.read()).value;

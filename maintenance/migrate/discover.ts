@@ -8,7 +8,11 @@ import { findMigration } from './observe.ts';
 import { isRecovery, type StepRequest } from './request.ts';
 
 const RECOVER: StepRequest = { kind: 'migrate', step: 'recover' };
-/** The delay before cleanup or retries that do not block any application. */
+/**
+ * The delay before two cleanup tasks: removing source credentials that a killed command left
+ * behind, and retrying the recovery of an interrupted migration step. No application is blocked
+ * during this delay.
+ */
 const DELAY_MS = 30_000;
 
 let lastOffer = { id: '', seenAt: 0 };
@@ -35,8 +39,9 @@ export async function discover(
 }
 
 /**
- * Removes a source login that `migrate check` or `migrate start` stored for the reconciler, but
- * left behind because it was killed before it recorded its request.
+ * Removes abandoned source credentials. `migrate check` and `migrate start` store the credentials
+ * before they record their request, so a command that is killed in between leaves the credentials
+ * behind.
  */
 async function expireOffer(store: Store<Logins>, { offer }: Logins): Promise<void> {
   if (offer === undefined) return;

@@ -20,8 +20,8 @@ export async function updateLogins(
 }
 
 /**
- * Removes the source login that a CLI command stored for the reconciler (its offer), unless a later
- * command has replaced it.
+ * Deletes the source server's credentials that a `holdfast migrate` command stored in `offer` for
+ * the maintenance reconciler. Does nothing if a later command has replaced those credentials.
  */
 export const withdraw = (store: Store<Logins>, id: string): Promise<void> =>
   updateLogins(store, (stored) => {

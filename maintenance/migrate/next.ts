@@ -10,8 +10,8 @@ export interface Checkpoint {
   /** The result message, which is reported once any remaining cleanup is done. */
   readonly summary: string;
   /**
-   * Whether this request has attempted its cutover. Each attempt pauses application writes, so
-   * there is no automatic second one.
+   * Whether this request has already attempted a cutover. A failed cutover is not retried
+   * automatically, because each attempt pauses application writes.
    */
   readonly hasAttempted: boolean;
   readonly pausedMs: number;
@@ -23,16 +23,18 @@ export interface Observed extends Partial<Checkpoint> {
   readonly found?: Found | undefined;
   /** Why the cluster cannot be read. */
   readonly unavailable?: string;
-  /** The ID of the migration whose source login is stored. */
+  /** The ID of the online migration for which the source server's credentials are stored. */
   readonly assigned: string | undefined;
   /**
-   * Whether the current operation is the one that stored the source login, and so is still starting
-   * the migration.
+   * Whether the current operation is starting the migration, and has itself stored the source
+   * server's credentials. If so, the credentials are kept even though the cluster has no record of
+   * the migration yet.
    */
   readonly isStarting: boolean;
   /**
-   * Whether a cutover may have blocked writes on the source, but has not yet tried to promote the
-   * cluster, so that unblocking the source is safe.
+   * Whether an unfinished cutover can be undone by making the source server writable again. Becomes
+   * true once the cutover may have made the source read-only. Becomes false once the cutover tries
+   * to make the holdfast cluster writable.
    */
   readonly canReopen: boolean;
   readonly hasReopened: boolean;
@@ -59,15 +61,17 @@ const SETTLING = {
 export function next(request: MigrateRequest, observed: Observed): Next {
   const { step } = request;
   const { found, unavailable, summary, repairError } = observed;
-  // Fail, so that other operations can run. discover() requests the recovery again later.
+  // A `recover` operation cleans up after an interrupted migration step. If that cleanup fails, end
+  // the operation so that it does not block other maintenance. discover() starts another `recover`
+  // operation later.
   if (step === 'recover' && repairError !== undefined)
     return {
       kind: 'failed',
       code: 'UNAVAILABLE',
       reason: `A step of the migration is incomplete, and will be retried. ${repairError}`,
     };
-  // `start` and `cancel` continue even if unfencing the source has failed, because they must work
-  // when the source is gone or rejects the stored login.
+  // `start` and `cancel` continue even if the source could not be made writable again. Both
+  // commands must work when the source is gone or rejects the stored credentials.
   const mayGoOn = ['start', 'cancel'].includes(step) && repairError !== undefined;
   if (observed.canReopen && !mayGoOn) return { kind: 'reopen', reason: 'reopening the source' };
   if (unavailable !== undefined)
@@ -108,8 +112,8 @@ function toContinue({ step }: StepRequest, found: Found, observed: Observed): Ne
 
   const hasSwitched =
     step === (phase === 'promoted' ? 'cutover' : 'back') && migration.wasPromoted === true;
-  // Report the cutover as successful even though cleanup on the previously writable server has
-  // failed, because the user must redirect applications now.
+  // Writes have already moved to the other server, and only the cleanup of the old server has
+  // failed. Report the cutover as successful, because the user must redirect applications now.
   if (hasSwitched && cutover?.stage === 'retiring' && observed.repairError !== undefined)
     return switched(
       migration,

@@ -24,8 +24,8 @@ export const shardsBesides = async (
     .map((shard) => clusterOf(installation, shard));
 
 /**
- * Finds the MySQL row that holds the migration's state. If the login store does not name its shard,
- * as after a restore from a backup, all shards are searched.
+ * Finds the MySQL row that holds the online migration's state. Reads only the shard named in
+ * `assignment`. If `assignment` is missing, as after a restore from a backup, searches all shards.
  */
 export async function findMigration(
   installation: Installation,

@@ -16,8 +16,8 @@ export interface StartRequest extends Selection {
 }
 
 /**
- * Cutover options that select which of the source's replicas must be confirmed to reject
- * application writes too.
+ * Selects which replicas of the source server a migration's cutover checks. The cutover verifies
+ * that those replicas, like the source, reject application writes.
  */
 export interface ReplicaOptions {
   readonly replicas?: readonly Pick<SourceLogin, 'host' | 'port'>[];
@@ -37,8 +37,8 @@ export type MigrateRequest = StartRequest | StepRequest;
 
 /**
  * Whether the operation is the automatic `recover` step, which completes an interrupted migration
- * step. Any user-requested step may replace it, because it can be stuck waiting for a new password
- * or an unreachable source.
+ * step. A step that the user requests is allowed to preempt `recover`, because `recover` can be
+ * stuck waiting for a new password or an unreachable source.
  */
 export const isRecovery = ({ request }: OperationRecord): boolean =>
   request.kind === 'migrate' && (request as MigrateRequest).step === 'recover';
@@ -46,10 +46,11 @@ export const isRecovery = ({ request }: OperationRecord): boolean =>
 type Report = (line: string) => void;
 
 /**
- * Requests a check or a start. The login is offered to the reconciler, which keeps it only if a
- * migration starts or continues with it. Does not wait for the copy to finish.
+ * Asks the reconciler to run `migrate check` or `migrate start`. The reconciler keeps the source's
+ * credentials only if a migration starts or continues with them. Does not wait for the data to be
+ * copied.
  * @returns the summary, including the findings of the check
- * @throws Problem
+ * @throws Problem if the request is refused or fails
  */
 export async function requestStart(
   { records, logins }: { readonly records: RecordStore; readonly logins: Store<Logins> },
@@ -78,9 +79,9 @@ export async function requestStart(
 }
 
 /**
- * Requests a migration step and waits for it.
- * @returns the summary
- * @throws Problem
+ * Requests a migration step, and waits until the step ends.
+ * @returns the step's summary
+ * @throws Problem if the step is refused or fails
  */
 export const requestStep = (
   records: RecordStore,

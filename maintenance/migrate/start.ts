@@ -18,8 +18,9 @@ import type { MigrateRequest, StartRequest } from './request.ts';
 export type MigrateContext = Context<MigrateRequest, Checkpoint>;
 
 /**
- * Runs `work` with the source login that the CLI command stored (its offer), then deletes that
- * offer, unless the work will be retried.
+ * Runs `work` with the source server's credentials, which the CLI has stored temporarily as
+ * `offer`. Deletes `offer` if `work` succeeds or throws Refused. After any other error, keeps
+ * `offer` for the retry.
  * @param work returns the summary for the user
  */
 async function withOffer(
@@ -75,8 +76,9 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
 const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n');
 
 /**
- * Starts a migration. Its state row in MySQL is written last, so if the start is interrupted, the
- * reconciler finds a stored login without that row and removes everything created so far.
+ * Starts an online migration. Stores the source server's credentials first, and writes the
+ * migration's state row last. Credentials without a state row therefore indicate an interrupted
+ * start, which the maintenance reconciler then undoes.
  */
 async function start(
   request: StartRequest,

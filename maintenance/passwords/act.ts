@@ -54,8 +54,8 @@ async function change(
       // Add the passwords again, because a forced failover with data loss may have undone the `add`
       // step.
       await addToMysql(installation, secrets, next);
-      // Add the new passwords to Redis just before storing them as current. If that were done
-      // earlier, a restarting Redis server would lose them.
+      // Add the new passwords to Redis as late as possible. Until `store` has made them the current
+      // passwords, a Redis server that restarts forgets them.
       await addToRedis(installation, next);
       return await store(next);
     case 'switch over':

@@ -10,8 +10,8 @@ export interface Checkpoint extends SwitchoverCheckpoint {
   /** The shard whose passwords are being rotated. Shards are processed in order. */
   readonly shard: number;
   /**
-   * The kinds of the completed actions and the names of the restarted clients, for the current
-   * shard.
+   * The progress on the current shard: the `kind` of each completed action, and the name of each
+   * restarted client.
    */
   readonly completed: readonly string[];
 }
@@ -43,9 +43,9 @@ export type PasswordAction =
 const action = (kind: keyof typeof REASONS): PasswordAction => ({ kind, reason: REASONS[kind] });
 
 /**
- * Decides the next rotation step. Servers accept both the old and new passwords from before the new
- * ones are published until every client has them. The stored passwords therefore work even if the
- * rotation stops midway.
+ * Decides the next step of a password rotation. The servers start to accept the new passwords
+ * before clients receive them, and accept the old passwords until every client has switched. The
+ * stored passwords therefore work even if the rotation stops midway.
  */
 export function next(_: Request, observed: Observed): Decision<PasswordAction> {
   const { shard, isUpgrading } = observed;
@@ -80,7 +80,7 @@ function nextOnShard(observed: Observed): Decision<PasswordAction> {
   const unhealthy = whyNotHealthy(status.operator);
   if (unhealthy !== undefined) return wait(unhealthy);
   if (rotation === 'generated') return action(completed.includes('add') ? 'publish' : 'add');
-  // Switch over before revoking, because a replica gets the new replication password only when its
-  // primary changes.
+  // Switch over before revoking the old passwords, because a replica gets the new replication
+  // password only when it is pointed at a new primary.
   return action(completed.includes('switch over') ? 'revoke' : 'switch over');
 }

@@ -11,7 +11,10 @@ const NEXT = 'next.';
 /** The cookie secret is not rotated, because that would invalidate clients' pagination cursors. */
 const ROTATED = SECRET_KEYS.filter((key) => key !== 'cookie');
 
-/** The state of a rotation. Once it is `published`, processes start with the new passwords. */
+/**
+ * The stage of a password rotation. At `generated`, the new passwords are stored but not in use. At
+ * `published`, any process that starts gets the new passwords.
+ */
 export type Rotation = 'none' | 'generated' | 'published';
 
 export function rotationIn(secrets: Secrets): Rotation {
@@ -20,7 +23,7 @@ export function rotationIn(secrets: Secrets): Rotation {
   return next === secrets['root'] ? 'published' : 'generated';
 }
 
-/** Generates the `next.` passwords, keeping any that already exist. */
+/** Generates the new passwords under keys such as `next.root`, keeping any that already exist. */
 export const withGenerated = (secrets: Secrets): Secrets => ({
   ...Object.fromEntries(ROTATED.map((key) => [NEXT + key, newSecret()])),
   ...secrets,

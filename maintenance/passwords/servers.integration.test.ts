@@ -14,7 +14,7 @@ const secrets = (prefix: string) =>
     ]),
   );
 
-test('every member still accepts both the old and new passwords when the rotation step that adds the new ones is retried', async (t) => {
+test('retrying the rotation step that adds new passwords leaves both the old and the new passwords valid on every member', async (t) => {
   const { members, stop } = await startMembers({ count: 3 });
   t.after(stop);
   await openReplication(members);

@@ -10,8 +10,9 @@ const ACCOUNTS = [
 ];
 
 /**
- * Gives every account both its current and its new password, in one transaction. The current
- * password is set first, because otherwise a retry of RETAIN CURRENT PASSWORD would discard it.
+ * Makes every account accept both its old and its new password, in one transaction. The old
+ * password is set again first. Otherwise, on a retry, RETAIN CURRENT PASSWORD would retain the new
+ * password and discard the old one.
  */
 export async function addToMysql(
   installation: Pick<Installation, 'sql'>,
@@ -32,8 +33,8 @@ const setUsers = (next: Secrets, first = ''): readonly string[] => [
 ];
 
 /**
- * Makes all Redis servers and Sentinels accept the new passwords, before any of them logs in with
- * one.
+ * Makes all Redis servers and Sentinels accept the new passwords, and only then makes them use the
+ * new password to log in to each other.
  */
 export async function addToRedis(installation: Installation, next: Secrets): Promise<void> {
   await installation.redis('redis', setUsers(next));

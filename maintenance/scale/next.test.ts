@@ -76,7 +76,7 @@ for (const [title, [tier, before, wanted, nodes, expected, more]] of Object.entr
     assert.match(`${step.kind} ${step.reason} ${why}`, expected);
   });
 
-test('when the new nginx count is rejected, the scale operation still scales the web tier before it fails', () => {
+test('if the requested nginx count is rejected, the scale operation still applies the requested web count, and then fails', () => {
   const checkpoint = { edge: { before: 2, expected: [2], refusal, isFinished: true } };
   const current = { count: 2, replicas: [], isOrdered: false };
   const decide = (counts: object) => next({ kind: 'scale', counts }, { checkpoint, current });
@@ -91,7 +91,7 @@ test('scaling down keeps ready replicas on different nodes', () => {
   assert.deepEqual(surplusOf(replicasOn('c?aab'), 3), ['r3', 'r1']);
 });
 
-test('rejects Sentinel counts that would lose their majority with one node, and more nginx pods than labeled nodes', () => {
+test('rejects scaling if one node failure would leave the Sentinels without a majority, or if too few nodes are labeled to run nginx', () => {
   assert.deepEqual(
     [3, 4, 5, 6, 7, 8, 9].filter((count) => whyNotSentinels(count, 3)),
     [4],

@@ -16,8 +16,8 @@ export interface ScaleRequest {
 export interface Progress {
   readonly before: number;
   /**
-   * The replica counts that the tier can have unless it is scaled externally. Holds both the old
-   * and the new count while a change is in flight.
+   * The replica counts that this operation expects the tier to have: one count, or both the old and
+   * the new count during a change. Any other count means that something else has scaled the tier.
    */
   readonly expected: readonly number[];
   /** The replica count for which the tier's clients were last updated. */
@@ -54,9 +54,9 @@ export const currentTier = ({ counts }: ScaleRequest, checkpoint: Checkpoint): T
   ORDER.find((tier) => counts[tier] !== undefined && checkpoint[tier]?.isFinished !== true);
 
 /**
- * Returns the replica counts from the settings that the last scale operation rejected. One `kubectl
- * apply` can cause two scale requests. The second repeats these counts, so that `holdfast status`
- * still shows the rejection.
+ * Returns the replica counts from the settings that the last scale operation rejected, so that the
+ * next request can include them again. One `kubectl apply` can cause two scale operations, and
+ * `holdfast status` shows only the last. The second operation would otherwise hide the rejection.
  */
 export function refusedSettings(
   last?: Pick<OperationRecord, 'request' | 'checkpoint'>,
@@ -113,8 +113,9 @@ function advance(situation: Situation): Decision<ScaleAction> {
   if (count < wanted) return set(situation, nextCount(situation));
   const draining = isFirstStep ? undefined : drain(situation);
   if (draining !== undefined) return draining;
-  // Wait for the platform's pending work even before the first scale-down step, because the
-  // Sentinels may still count peers that an earlier operation removed.
+  // Before every scale-down step, wait for any unfinished work that the platform reports in
+  // `pending`. Even the first step must wait, because the Redis Sentinels may not yet have
+  // forgotten the peers that an earlier scale-down removed.
   if (pending !== undefined && ready >= count) return wait(`${tier}: ${pending}`);
   if (count === wanted) return finish(situation);
   const down = remaining(situation).find(({ state }) => state !== 'ready');
@@ -123,11 +124,12 @@ function advance(situation: Situation): Decision<ScaleAction> {
 }
 
 function nextCount({ tier, count, wanted, isSetting, maxSurge = Infinity }: Situation): number {
-  // Scale Sentinels down in steps that each keep a majority of the current count, because they
-  // count removed peers toward the quorum until they are reset.
+  // Keep a majority of the Sentinels in each scale-down step. Until a SENTINEL RESET, the remaining
+  // Sentinels still count the removed ones as voters, so removing more would make a majority vote
+  // impossible.
   if (tier === 'sentinel') return Math.max(wanted, quorumOf(count));
-  // A count from the settings is applied in one step, because nothing would request it again if the
-  // operation timed out halfway.
+  // If a changed setting caused the request, scale to the final count in one step. Gradual scaling
+  // could time out halfway, and a changed setting triggers no second request.
   if (tier !== 'web' || isSetting) return wanted;
   // Scale up gradually, because many starting processes would take CPU from the few that are
   // serving.
@@ -158,8 +160,8 @@ function restore(situation: Situation): Decision<ScaleAction> {
   const { tier, count, wanted, replicas, pending, progress } = situation;
   if (count <= progress.before) return drain(situation) ?? finish(situation);
   const step = set(situation, nextCount({ ...situation, wanted: progress.before }));
-  // Between steps, wait for the Sentinels to drop the removed peers. That is possible only if all
-  // Sentinels are running.
+  // Between scale-down steps, wait for the Sentinels to forget the removed peers. If any Sentinel
+  // is not ready, that wait would never end, so take the next step immediately.
   const isReady = replicas.slice(0, count).every(({ state }) => state === 'ready');
   if (tier !== 'sentinel' || count === wanted || !isReady) return step;
   return drain(situation) ?? (pending === undefined ? step : wait(`${tier}: ${pending}`));

@@ -23,8 +23,9 @@ export const scale: Operation<ScaleRequest, Observed, ScaleAction, Checkpoint> =
   async act(action, { installation: { tiers }, desired, checkpoint, save, report }) {
     const { tier, progress } = action;
     if (action.kind === 'begin' && desired.isSetting === true) {
-      // The request is now in the operation record. Acknowledge the setting, so that a rejected
-      // count is not requested again forever.
+      // A changed replica count in the settings started this operation. Mark that change as
+      // handled, now that the operation is stored. Otherwise, if the count is rejected, the same
+      // change would start new operations forever.
       await tiers.settings?.acknowledge(tier, desired.counts[tier] ?? progress.before);
     } else if (action.kind === 'route') {
       await tiers.route?.(report);

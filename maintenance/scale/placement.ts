@@ -8,8 +8,8 @@ import type { ObservedTier, Replica } from './tiers.ts';
  */
 export function whyNotSentinels(count: number, nodes: number): string | undefined {
   const together = Math.ceil(count / nodes);
-  // Accept any count on fewer than three nodes, where no Sentinel count could survive the loss of
-  // any node.
+  // With fewer than three nodes, accept any Sentinel count. One node then always runs at least half
+  // of the Sentinels, so no count would keep a majority if that node failed.
   if (nodes < 3 || count - together >= quorumOf(count)) return undefined;
   return (
     `sentinel=${count} is not highly available on ${nodes} nodes: one node would run ${together} ` +
@@ -42,9 +42,9 @@ export function whyNotEdges(
 }
 
 /**
- * Checks a replica count against the nodes on which the replicas were scheduled, because listing
- * all nodes needs a cluster-wide permission. A scale-up can therefore be checked only after it is
- * applied.
+ * Returns an error message if the wanted replica count does not suit the number of nodes. Only
+ * nodes that already run a replica are counted, because listing all nodes needs a cluster-wide
+ * permission. A scale-up can therefore be checked only after its pods are scheduled.
  */
 export function whyMisplaced(
   tier: Tier,
@@ -61,9 +61,9 @@ export function whyMisplaced(
 }
 
 /**
- * Chooses the replicas to remove so that the remaining ones are spread over the nodes. Kubernetes
- * ranks the pods only once, and so may leave all of them on one node. In a tie, the pod is removed
- * from the node whose name sorts last.
+ * Chooses the pods to remove in a scale-down, so that the remaining pods are spread over the nodes.
+ * Kubernetes' own choice could leave all pods on one node, because it does not rank the pods again
+ * after each removal. A tie removes the pod on the node whose name sorts last.
  */
 export function surplusOf(replicas: readonly Replica[], count: number): readonly string[] {
   const { ready = [], starting = [] } = Object.groupBy(replicas, ({ state }) => state);

@@ -5,8 +5,9 @@ import type { ShardsRequest } from '../shards/next.ts';
 import type { ScaleRequest } from './next.ts';
 
 /**
- * A new request may replace a stalled scale operation, so that users can back out of an unreachable
- * count.
+ * Whether a new scale request is allowed to replace the running maintenance operation. Only a
+ * stalled scale operation can be replaced, so that users can correct a replica count that cannot be
+ * reached.
  */
 const replaces = (running: OperationRecord): boolean =>
   running.request.kind === 'scale' && isStalled(running);

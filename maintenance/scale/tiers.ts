@@ -36,25 +36,36 @@ export interface ObservedTier {
 
 /** The platform adapter for scaling. */
 export interface Tiers {
-  /** @throws Problem when the installation cannot have these counts */
+  /**
+   * Validates the requested replica counts.
+   * @throws Problem when the installation cannot have these counts
+   */
   readonly check: (counts: Partial<Counts>) => Promise<void>;
   readonly observe: (tier: Tier) => Promise<ObservedTier>;
   /**
-   * Stores a count, and starts the missing replicas without waiting for them.
-   * @param surplus the replicas to remove, unless the tier is ordered
+   * Stores the desired number of instances of a tier, such as web or Redis. Starts the missing
+   * instances without waiting for them.
+   * @param surplus the instances to remove. Ignored if the tier has `isOrdered`, because such a
+   * tier always removes its highest-numbered instances.
    */
   readonly setCount: (
     change: { readonly tier: Tier; readonly count: number; readonly surplus: readonly string[] },
     report: (text: string) => void,
   ) => Promise<void>;
-  /** Points clients at the remaining replicas, and stops the others. Absent if that is automatic. */
+  /**
+   * After scaling down, routes clients to the remaining replicas, and stops the surplus replicas.
+   * Absent if the platform does both automatically.
+   */
   readonly route?: (report: (text: string) => void) => Promise<void>;
   /**
-   * Detects changed replica count settings. Absent on a platform where only a command changes
-   * settings.
+   * Detects changes to the replica counts in the settings. Absent on a platform where settings
+   * change only through a command.
    */
   readonly settings?: {
-    /** The counts whose settings have changed since they were acknowledged. */
+    /**
+     * Returns the replica counts that have changed in the settings since `acknowledge` was last
+     * called for their tier.
+     */
     readonly changed: () => Promise<Partial<Counts>>;
     readonly acknowledge: (tier: Tier, count: number) => Promise<void>;
   };

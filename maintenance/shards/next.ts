@@ -5,7 +5,7 @@ import { nextRestart } from '../rolling-restart.ts';
 import type { ObservedShard, ObservedShards } from './shards.ts';
 
 /**
- * How long a new shard's first backup may keep failing before adding the shard fails. A running
+ * Adding a shard fails once the shard's first backup has kept failing for this long. A running
  * backup attempt is allowed to finish.
  */
 const BACKUP_PROBLEM_MS = 30_000;
@@ -17,8 +17,8 @@ export interface ShardsRequest {
 
 export interface Observed extends ObservedShards {
   /**
-   * The installation's health, read only while processes still need a restart to learn of the new
-   * shards.
+   * The installation's health. It is observed only while some processes must still be restarted to
+   * learn of the new shards.
    */
   readonly health?: Observation | undefined;
 }
@@ -29,7 +29,10 @@ export type ShardsAction = { readonly reason: string } & (
   | { readonly kind: 'publish' | 'join' }
 );
 
-/** @throws Problem when the count would remove a shard */
+/**
+ * Checks that the requested number of shards is at least the installed number.
+ * @throws Problem when the count would remove a shard
+ */
 export function checkGrowth(count: number, installed: number): void {
   if (count >= installed) return;
   throw new Problem(
@@ -60,8 +63,8 @@ function provision(shards: readonly ObservedShard[]): Decision<ShardsAction> | u
   );
   if (shard < 0) return undefined;
   const absent = shards.findIndex(({ state }) => state === 'absent');
-  // Start new shards only after shard 0 is prepared, so that no partial shard is left behind if its
-  // schema migration fails.
+  // Start new shards only after the schema migration of shard 0 has succeeded. A failure of that
+  // migration then leaves no half-installed shard behind.
   if (shard > 0 && absent > 0)
     return { kind: 'start', shard: absent, reason: `starting shard ${absent}` };
   const pending = shards[shard]?.pending;

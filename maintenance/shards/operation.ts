@@ -27,13 +27,14 @@ export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
   },
 
   /**
-   * Requests the operation for shards added to the manifests, but only once they are ready for use,
-   * so that a shard that cannot start does not block other maintenance.
+   * Requests this operation when the manifests declare additional shards. The request is made only
+   * once those shards are ready for use, so that a shard that cannot start does not block other
+   * maintenance.
    */
   async discover({ shards }, last) {
     const request = { kind: 'shards', count: shards.declared ?? 1 } as const;
     if (request.count === 1) return undefined;
-    // After a failed attempt, wait until twice the timeout has passed since it began, so that other
+    // Do not retry a failed attempt until 2 × TIMEOUT_MS after that attempt began, so that other
     // maintenance operations get time to run.
     const hasFailed =
       last?.request.kind === 'shards' && last.outcome?.kind === 'failed' && last.step !== null;

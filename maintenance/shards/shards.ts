@@ -13,7 +13,7 @@ export interface ObservedShard {
    * on the shard.
    */
   readonly state: 'absent' | 'started' | 'prepared';
-  /** Why the shard cannot be prepared or used yet. */
+  /** Why the shard cannot be used yet, or cannot get its schema and stored procedures yet. */
   readonly pending?: string | undefined;
   /** Present while a new shard has no verified backup. */
   readonly backup?: FirstBackup | undefined;
@@ -24,20 +24,26 @@ export interface ObservedShards {
   readonly isJoined: boolean;
   /** The state of each shard, indexed by shard number. */
   readonly shards: readonly ObservedShard[];
-  /** Whether a client that starts now is configured with all shards. */
+  /**
+   * Whether the shard list has been updated, so that a newly started process connects to all
+   * shards.
+   */
   readonly isPublished: boolean;
   /**
    * The processes that do not know all shards yet, in the order in which the reconciler must
    * restart them.
    */
   readonly outdated: readonly { readonly name: string; readonly kind: string }[];
-  /** Why the platform's own rollout of the clients is incomplete. */
+  /** Why the platform has not finished restarting the processes that connect to the shards. */
   readonly rollout?: string | undefined;
 }
 
 /** The platform adapter for adding shards. */
 export interface Shards {
-  /** @throws Problem when the installation cannot have that many shards */
+  /**
+   * Reads the current state of an installation that is being expanded to `count` shards.
+   * @throws Problem when the installation cannot have that many shards
+   */
   readonly observe: (count: number) => Promise<ObservedShards>;
   /** The provisioning steps. Absent on Kubernetes, where the manifests perform them. */
   readonly provision?: {
@@ -45,7 +51,7 @@ export interface Shards {
     readonly prepare: (shard: number, report: Report) => Promise<void>;
     readonly publish: (count: number) => void;
   };
-  /** Gives every shard its share of the API's rows, and records that it is in use. */
+  /** Makes the API distribute new rows over all shards, and records that the shards are in use. */
   readonly join: (count: number, report: Report) => Promise<void>;
   /** The number of shards in the manifests. */
   readonly declared?: number;

@@ -9,7 +9,10 @@ import { QUERIES_MS, refuse } from './check.ts';
 import type { RollbackAction, RollbackCheckpoint, RollbackRequest } from './next-rollback.ts';
 import type { Checkpoint, UpgradeAction, UpgradeRequest } from './next.ts';
 
-/** Backups are retried, because a member may fail while one is running. */
+/**
+ * The maximum number of backup attempts. Retries are needed because a member may fail during a
+ * backup.
+ */
 const BACKUP_ATTEMPTS = 5;
 
 type Upgrading = Context<UpgradeRequest, Checkpoint>;
@@ -31,8 +34,9 @@ export async function act(action: UpgradeAction, context: Upgrading): Promise<vo
       report(
         `switchover: promoting a member with MySQL ${seriesOf(desired.to.version)}; this cannot be undone`,
       );
-      // This empty save throws if a rollback request has replaced the upgrade during the checks,
-      // which prevents the irreversible switchover.
+      // The switchover cannot be undone, so first check whether the user has requested a rollback
+      // of the upgrade in the meantime. `save({})` serves as that check: it throws if there is such
+      // a request.
       await save({});
       return report(`switchover: ${await switchOver(installation, context)}`);
     case 'finish':
@@ -82,8 +86,9 @@ export async function actOnRollback(
     }
     case 'set aside':
       await own.releases.setDataAside(action.member);
-      // The member moves its data aside asynchronously, and may fail to. Throw a retryable error,
-      // so that the reconciler waits for it with a timeout.
+      // `setDataAside` only asks the member to move its upgraded data directory away. The move
+      // happens later, and can fail. So throw a retryable error, which makes the maintenance
+      // reconciler check again until the move is done or a timeout expires.
       throw new Problem(`${action.member} still has its upgraded data`, { code: 'UNAVAILABLE' });
     case 'abandon':
       return await own.releases.abandon();

@@ -38,7 +38,10 @@ export interface Checked {
   readonly hasBackups: boolean;
 }
 
-/** @throws Problem that lists the problems, unless there are none */
+/**
+ * Refuses the upgrade if there are any problems.
+ * @throws Problem that lists all of `problems`
+ */
 export function refuse(problems: readonly string[]): void {
   if (problems.length === 0) return;
   const list = problems.map((text) => `  ${text}`);
@@ -63,8 +66,8 @@ export function whyUnsupported(from: string, to: string): string | undefined {
 }
 
 /**
- * Polls until the cluster is healthy or the timeout expires, and returns the last status. A single
- * slow poll should not block an upgrade.
+ * Polls until the cluster is healthy or the timeout expires, and returns the last status. Checking
+ * only once could refuse an upgrade merely because a member responded slowly at that moment.
  */
 async function settledStatus({ observe, progress }: Checking): Promise<Observation> {
   for (const deadline = performance.now() + SETTLE_MS; ; await sleep(POLL_MS)) {
@@ -78,7 +81,7 @@ async function settledStatus({ observe, progress }: Checking): Promise<Observati
 
 /**
  * Runs the read-only checks before an upgrade.
- * @returns undefined when the members already run the target series
+ * @returns undefined when the members already run the requested MySQL release series
  * @throws Problem that lists everything that blocks the upgrade
  */
 export async function check(checking: Checking): Promise<Checked | undefined> {

@@ -15,9 +15,9 @@ export interface RollbackRequest {
 
 export interface RollbackCheckpoint {
   /**
-   * By rolled-back member, the GTID set that the other members must have before its upgraded data
-   * is discarded. It is the primary's gtid_executed, read after that member failed to start on the
-   * old release.
+   * For each member being rolled back, the GTIDs that the other two members must have before that
+   * member's data is discarded. The GTIDs are the primary's gtid_executed, read once the member is
+   * down because the old MySQL release refuses the upgraded data.
    */
   readonly required: Readonly<Record<string, string | undefined>>;
 }
@@ -39,8 +39,9 @@ export const NOTHING_TO_UNDO =
   'No upgrade is in progress. A finished one cannot be rolled back: restore a backup from before it.';
 
 /**
- * Explains why the upgrade can no longer be rolled back: the primary runs the new release, or all
- * members are configured for it. Otherwise returns undefined.
+ * Explains why the upgrade can no longer be rolled back, or returns undefined if it can. A rollback
+ * is impossible once the primary runs the new release, or all members are configured for that
+ * release.
  */
 export function whyIrreversible(
   operator: OperatorView | null,
@@ -72,8 +73,9 @@ export function nextRollback(
     ({ name, problem = '' }) => !assigned.includes(name) && REFUSES.test(problem),
   );
   if (refusing !== undefined) return discardData(operator, refusing.name, required[refusing.name]);
-  // Also check the running version: after an interrupted step, a member may still run the new
-  // release although it is configured for the old one.
+  // Find a member that is configured for the new MySQL release or still runs it. After an
+  // interrupted rollback step, a member can be configured for the old release but still run the new
+  // one.
   const member = operator?.members.find(
     (one) =>
       assigned.includes(one.name) || (runs(one, upgrade.to.version) && one.role !== 'unreachable'),
@@ -97,8 +99,9 @@ function ending(operator: OperatorView | null, series: string): Decision<never> 
 }
 
 /**
- * Sets a member's upgraded data aside, but only once both other members have every transaction that
- * it may contain.
+ * Plans to move a member's upgraded data directory out of the way, so that the member can be
+ * re-seeded on the old release. First waits until both other members have every transaction that
+ * the directory might contain.
  */
 function discardData(
   operator: OperatorView | null,

@@ -24,7 +24,7 @@ for (const [members, until, step] of [
   ['8.4 replica, 9.7 primary, 9.7 closed', 'end', 'wait'],
   ['8.4 fenced, 8.4 fenced, 9.7 fenced', 'end', 'wait'],
 ] as const)
-  test(`the next step is "${step}" when upgrading [${members}] until the ${until}`, () => {
+  test(`the next upgrade step is "${step}" when the members are [${members}] and the upgrade should stop at the ${until}`, () => {
     const observed = { status: observation(members), upgrade: UPGRADE, backedUp: [], followUp: '' };
     assert.equal(brief(next({ ...DESIRED, until }, observed)), step);
   });
@@ -35,7 +35,7 @@ for (const [series, backedUp, step] of [
   ['9.7', ['8.4.2'], 'back up'],
   ['9.7', ['8.4.2', '9.7.4'], 'done'],
 ] as const)
-  test(`an upgrade from 8.4 to 9.7 continues with "${step}" when the members run ${series} and it has taken ${backedUp.length} backups`, () => {
+  test(`the next step of an upgrade from 8.4 to 9.7 is "${step}" when the members run ${series} and ${backedUp.length} backups have been taken`, () => {
     const status = { ...observation(`${series} primary`), backup: {} };
     assert.equal(next(DESIRED, { status, upgrade: undefined, backedUp, followUp: '' }).kind, step);
   });
@@ -51,7 +51,7 @@ for (const [members, assigned, step] of [
   ['8.4 primary, 8.4 replica, 8.4 replica', [], 'abandon'],
   ['8.4 closed, 9.7 primary, 9.7 replica', ['mysql-1', 'mysql-2'], 'failed'],
 ] as const)
-  test(`the next step is "${step}" when rolling back [${members}]`, () => {
+  test(`the next step of an upgrade rollback is "${step}" when the members are [${members}]`, () => {
     const status = observation(members, 'holds data of MySQL 9.7');
     const observed = {
       status,

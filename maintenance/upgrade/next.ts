@@ -37,8 +37,8 @@ export interface Observed extends Pick<Checkpoint, 'backedUp'> {
 export type UpgradeAction = { readonly reason: string } & (
   | { readonly kind: 'back up'; readonly version: string }
   /**
-   * `move primary` switches over to another member on the old series, so that the current primary
-   * can be upgraded as a replica.
+   * `move primary` switches over to another member that still runs the old MySQL version. The
+   * former primary can then be upgraded as a replica.
    */
   | { readonly kind: 'upgrade' | 'move primary'; readonly member: string }
   | { readonly kind: 'begin' | 'switch over' | 'finish' }
@@ -68,8 +68,9 @@ export function next(desired: UpgradeRequest, observed: Observed): Decision<Upgr
 }
 
 /**
- * Upgrades members in descending order, as a StatefulSet partition requires. Each is upgraded as a
- * replica, while the other two can acknowledge writes.
+ * Plans the next member's upgrade. Members are upgraded from the highest ordinal down, as a
+ * partitioned StatefulSet rollout requires. A member is upgraded only while it is a replica, and
+ * while the other two members can commit writes without it.
  */
 function nextMember(
   { until }: UpgradeRequest,
@@ -81,9 +82,10 @@ function nextMember(
   const old = (operator?.members ?? []).filter((member) => !runs(member, series));
   const first = old[0];
   const last = old.at(-1);
-  // Once the primary is upgraded, do not wait for the last old member to be healthy: it does not
-  // replicate from a newer primary, and may have errant transactions. It is repaired after its own
-  // upgrade, when it can clone from a member of the same version.
+  // Once the primary is upgraded, do not wait for the last old-version member to be healthy. That
+  // member does not replicate from a newer primary, and may have transactions that the primary
+  // lacks. The member can be repaired only after its own upgrade, because CLONE needs a donor of
+  // the same version.
   const isDetached =
     runs(primaryIn(operator), series) && !['unreachable', 'reseeding'].includes(last?.role ?? '');
   const unhealthy = whyNotHealthy(operator, isDetached ? last?.name : undefined);
@@ -106,7 +108,10 @@ function nextMember(
   return { kind: 'done', reason };
 }
 
-/** @returns undefined unless a member keeps failing with the new release */
+/**
+ * Returns a failed outcome if a member keeps failing on the new MySQL release, and otherwise
+ * undefined.
+ */
 function failedStart(
   { operator, processes }: Observation,
   { to, assigned }: Upgrade,
@@ -121,9 +126,9 @@ function failedStart(
 }
 
 /**
- * Returns a progress line for each upgraded member, and a warning once the primary is upgraded,
- * which rules out a rollback. The lines come from the observed state, so they also cover a
- * promotion by failover.
+ * Returns a progress line for each upgraded member. If the primary is upgraded, adds a warning that
+ * a rollback is no longer possible. The warning depends only on the cluster's state, so it also
+ * appears if an unplanned failover promotes an upgraded member.
  */
 export function milestones({ operator }: Observation, version: string): readonly string[] {
   const upgraded = (operator?.members ?? []).filter(

@@ -19,8 +19,8 @@ import {
 } from './next.ts';
 
 /**
- * The timeout allows for large schemas, which upgrade slowly. The settle time lets clients
- * reconnect to a restarted member.
+ * `timeoutMs` is long, because MySQL upgrades large schemas slowly. `settleMs` is a pause that lets
+ * clients reconnect to a restarted member.
  */
 const TIMING = { timeoutMs: 1_800_000, settleMs: 1500 };
 
@@ -39,9 +39,9 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
   next,
   act,
   /**
-   * Resumes an upgrade that holdfast 0.3.0 left unfinished and that can no longer be rolled back.
-   * One that can still be rolled back may have been stopped on purpose, so only a command resumes
-   * it.
+   * Resumes a MySQL upgrade that holdfast 0.3.0 left unfinished, but only if a rollback is no
+   * longer possible. Otherwise, the administrator may have stopped the upgrade on purpose, and must
+   * resume it explicitly.
    */
   async discover(installation, last) {
     if (last?.outcome?.kind === 'failed' || last?.request.kind === 'upgrade') return undefined;

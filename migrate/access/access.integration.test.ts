@@ -4,7 +4,7 @@ import { startPlainServer } from '../../proof/harness/stock-server.ts';
 import { MigrationSession } from '../session.ts';
 import { testRoundTrip } from './testing/round-trip.ts';
 
-test('migrates accounts and events to the cluster and back to the source', async (t) => {
+test('migrates accounts and scheduled events to the cluster and back to the source', async (t) => {
   const servers = await Promise.all([
     startPlainServer(),
     startPlainServer({ options: ['--partial-revokes'] }),
@@ -13,11 +13,14 @@ test('migrates accounts and events to the cluster and back to the source', async
   await using cluster = servers[1];
   await testRoundTrip(t, source, { ...cluster, server: cluster.as('cluster') });
 
-  await t.test('closing a session rejects its pending and later queries', async () => {
-    const session = await MigrationSession.open(source.as('source'), t.signal);
-    const pending = session.query('DO SLEEP(600)');
-    session[Symbol.dispose]();
-    await assert.rejects(pending, { name: 'Unavailable' });
-    await assert.rejects(session.query('DO 1'), { name: 'Unavailable' });
-  });
+  await t.test(
+    'closing a MigrationSession makes its running query and all later queries fail',
+    async () => {
+      const session = await MigrationSession.open(source.as('source'), t.signal);
+      const pending = session.query('DO SLEEP(600)');
+      session[Symbol.dispose]();
+      await assert.rejects(pending, { name: 'Unavailable' });
+      await assert.rejects(session.query('DO 1'), { name: 'Unavailable' });
+    },
+  );
 });

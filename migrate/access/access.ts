@@ -30,8 +30,9 @@ export interface Sides extends Selection {
   readonly cluster: Server;
   readonly otherShards?: readonly Server[] | undefined;
   /**
-   * The caller's existing sessions, used instead of new ones so that a process that takes over the
-   * migration can stop the caller by killing them. `source` is absent if the source is unreachable.
+   * The caller's open sessions, to use instead of new connections. If another process takes over
+   * the migration, it kills these sessions, which stops the caller from making further changes.
+   * `source` is absent if the source is unreachable.
    */
   readonly held?: {
     readonly cluster: MigrationSession;
@@ -41,7 +42,11 @@ export interface Sides extends Selection {
 
 type Kind = Server['kind'];
 
-/** Connects to a side lazily, because opening the cluster must work even if the source is down. */
+/**
+ * Returns a session on the migration's source or on the cluster. The source is connected only on
+ * first use. A step that needs only the cluster, such as unlocking its accounts, therefore works
+ * while the source is down.
+ */
 type On = (kind: Kind) => Promise<Target>;
 
 const ER_CANT_CREATE_USER_WITH_GRANT = 1410;
@@ -73,8 +78,8 @@ async function step(
 }
 
 /**
- * Blocks application writes to the cluster's copy, and creates the migrated accounts there. Does
- * not change the source.
+ * Blocks application writes to the migrated databases on the cluster, and creates the migrated
+ * accounts on the cluster. Does not change the source server.
  */
 export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<void> {
   {
@@ -109,18 +114,20 @@ export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =
     signal,
     async ({ entries: { source, cluster } }, on) => {
       if (Boolean(source) === Boolean(cluster)) return;
-      // Kill the locked accounts' sessions again: if the source has failed over, the promoted
-      // replica still has sessions from before the lock.
+      // Kill the sessions of the accounts that are locked on the source. This must be repeated,
+      // because the source may have failed over to a replica that has sessions from before the
+      // accounts were locked.
       if (source) await disconnect(await on('source'), source.locked);
       await synchronize(on, source ? 'cluster' : 'source', false);
     },
   );
 
 /**
- * Prepares a cutover: synchronizes accounts and, with `--way-back`, disables the scheduled events
- * on `origin`, the side that applications now use. Call this before making that side read-only,
- * which blocks ALTER EVENT. After a failure, call {@link openSide} for it.
- * @throws Refused
+ * Prepares a cutover by synchronizing accounts. With `--way-back` (reverse replication after the
+ * cutover), also disables the scheduled events on `origin`, the server that applications now use.
+ * Call this before making `origin` read-only, because READ ONLY blocks ALTER EVENT. If the cutover
+ * fails, call {@link openSide} for `origin`.
+ * @throws Refused if a check shows that the cutover is unsafe
  */
 export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
@@ -134,16 +141,19 @@ export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
       const rootWrites = await countRootWrites(target.session);
       await ledger.record({ rootWrites });
       // Refuse the cutover if root has written on the source since the last check. A server restart
-      // resets the counter, so any change to a nonzero value counts, even a decrease.
+      // resets `rootWrites` to 0. So a count that is lower than before, but above 0, also means new
+      // writes.
       if (rootWrites !== last && rootWrites > 0) refuse([ROOT_HAS_WRITTEN]);
     }
     await pauseEvents(target);
   });
 
 /**
- * Synchronizes accounts and checks scheduled events a final time during a cutover. Call this while
- * writes to `origin` are blocked, once the other side has caught up.
- * @throws Refused
+ * Synchronizes accounts and checks scheduled events a final time during a cutover. Call this once
+ * writes are blocked on `origin` (the server that applications are leaving), and the destination
+ * has caught up.
+ * @throws Refused if the cutover cannot proceed, for example because a scheduled event was enabled
+ * meanwhile
  */
 export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
@@ -157,9 +167,9 @@ export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
   });
 
 /**
- * Lets applications use the source or the cluster: unlocks its accounts and resumes its scheduled
- * events. Call this for the new side once a cutover is committed, or for the unfenced old side
- * after an abort.
+ * Lets applications use the source or the cluster, by unlocking the accounts and resuming the
+ * scheduled events there. After a committed cutover, call this for the new server. After an aborted
+ * cutover, call this for the old server, once READ ONLY is lifted.
  */
 export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (ledger, on) => {
@@ -180,8 +190,8 @@ export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise
   });
 
 /**
- * After a cutover, locks application accounts out of the side that they used before, while its
- * databases are still read-only. If this throws, they must stay read-only.
+ * Locks application accounts out of the old server after a cutover. Call this while that server's
+ * databases are still read-only. If the call throws, the databases must stay read-only.
  */
 export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
   step(sides, signal, async (_, on) =>
@@ -189,8 +199,8 @@ export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promis
   );
 
 /**
- * Drops the follower's account and, optionally, the migrated accounts from the cluster, and
- * restores revoked grants.
+ * Cleans up the cluster after a migration: drops the account that copied the data, and restores the
+ * grants that the migration revoked. With `dropAccounts`, also drops the migrated accounts.
  */
 export async function endAccess(
   cluster: Server,

@@ -127,8 +127,8 @@ const split = (list = ''): readonly string[] =>
     .map((name) => (name === 'GRANT' ? 'GRANT OPTION' : name));
 
 /**
- * Finds the `mysql.db` row that applies to an account. A session also gets the privileges of its
- * user name at `%`, and of the anonymous user.
+ * Finds the `mysql.db` row that applies to an account. As MySQL does, falls back to the same user
+ * name with the host `%`, and then to the anonymous user.
  */
 function databaseRow(
   account: AccountName,

@@ -155,7 +155,8 @@ export function findingsFor(
 }
 
 /**
- * Reports user names that already exist on a server.
+ * Reports the accounts that cannot be migrated to a server because their user names already exist
+ * there.
  * @param where the server's name in messages, such as `the cluster`
  */
 export const collisions = (
@@ -179,7 +180,7 @@ export const collisions = (
 const REDEFINE = "Recreate them with the application's account as their definer.";
 
 /**
- * Reports definers that are reserved, missing or root.
+ * Reports stored objects whose DEFINER is a reserved account, a missing account or root.
  * @param foreign the cluster's accounts that are not part of the migration
  */
 export const definerFindings = (

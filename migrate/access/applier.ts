@@ -13,8 +13,8 @@ const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
   ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT, SYSTEM_USER`;
 
 /**
- * Creates the account with which the migration writes the source's data to the cluster. Demoting
- * the primary blocks this account like any application account.
+ * Creates the account with which the migration writes the source's data to the cluster. Like an
+ * application account, this account cannot write to a demoted primary.
  */
 export async function applierOn(
   cluster: Server,
@@ -23,8 +23,8 @@ export async function applierOn(
 ): Promise<Server> {
   const operator = (await cluster.access())?.login;
   if (operator === undefined) throw new Unavailable('The cluster has no primary');
-  // Derive the password from the operator's, so that all processes agree on it without another
-  // secret.
+  // Derive the password from the operator's password, so that all processes compute the same value
+  // and no extra secret is needed.
   const password = createHmac('sha256', operator.password ?? '')
     .update(FOLLOWER_USER)
     .digest('base64');

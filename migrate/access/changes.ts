@@ -2,8 +2,8 @@ import { nameOf, type Account, type AccountName, type Grant } from './accounts.t
 import { PLUGIN, type Application } from './applications.ts';
 
 /*
- * Pure functions that generate the statements to make an existing account match a migrated one.
- * They never lock or unlock the account.
+ * Pure functions that generate SQL to give an existing account the same settings as its counterpart
+ * on the other server of a migration. The SQL never locks or unlocks the account.
  */
 
 const without = (all: readonly string[], some: readonly string[] = []): readonly string[] =>

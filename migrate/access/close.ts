@@ -58,8 +58,9 @@ export async function closeCluster(target: Target): Promise<void> {
   const migrated = users.filter((user) => user !== 'root').map((user) => ({ user, host: '%' }));
   await ledger.close('cluster', {});
   await setLock(target, migrated, 'LOCK');
-  // Two passes are needed: a REVOKE removes a database-level privilege if there is one, and only
-  // otherwise restricts a global privilege.
+  // Revoke in two passes, because an account may have a privilege both on the database and
+  // globally. The first REVOKE removes the database-level privilege, and only the second restricts
+  // the global one.
   for (let pass = 0; pass < 2; pass += 1) {
     const catalog = await readCatalog(session, databases);
     const revoked = catalog.accounts
@@ -89,16 +90,17 @@ export async function setLock(
 }
 
 /**
- * Kills running events and the accounts' sessions, which survive ACCOUNT LOCK and REVOKE. A login
- * in progress may already have passed the lock check, so it is polled until its user name is known.
+ * Kills running scheduled events and the accounts' sessions, because ACCOUNT LOCK and REVOKE end
+ * neither. A login in progress may already have passed MySQL's account lock check, so the process
+ * list is polled until that login shows its user name.
  */
 export async function disconnect(
   { ledger, session, databases, signal }: Target,
   accounts: readonly AccountName[],
 ): Promise<void> {
   const users = accounts.map(({ user }) => user);
-  // Also search performance_schema, because information_schema lists a session that is running a
-  // stored routine under the routine's definer instead of its own user.
+  // Also search performance_schema. While a session runs a stored routine, information_schema shows
+  // the routine's definer instead of the session's user.
   const list = (): Promise<readonly Record<'id' | 'user', string>[]> =>
     session.query(`SELECT id AS id, user AS user FROM information_schema.processlist
       WHERE CAST(user AS BINARY) IN ${literals([...users, 'unauthenticated user'])}

@@ -6,8 +6,9 @@ import { nameOf, parseName } from './accounts.ts';
 import type { Target } from './ledger.ts';
 
 /*
- * During a migration, scheduled events are disabled on the server that receives the replicated
- * changes. A cutover enables there the events that were enabled on the other server.
+ * During an online migration, scheduled events (CREATE EVENT) are disabled on the server that
+ * receives the replicated data. The cutover enables on that server each event that was enabled on
+ * the old server.
  */
 
 interface ScheduledEvent {
@@ -33,8 +34,9 @@ export async function readEvents(
 }
 
 /**
- * Whether the event is still REPLICA_SIDE_DISABLED after a failover. The operator will restore its
- * earlier status, which could overwrite a change made before then.
+ * Whether a scheduled event on the cluster is still REPLICA_SIDE_DISABLED after a failover. The
+ * operator will restore such an event's original status. Wait for that before enabling or disabling
+ * the event, or the operator could overwrite the change.
  */
 const awaitsOperator = ({ status }: ScheduledEvent, { server }: MigrationSession): boolean =>
   server.kind === 'cluster' && status === 'REPLICA_SIDE_DISABLED';
@@ -78,8 +80,8 @@ export async function resumeEvents(target: Target): Promise<void> {
 }
 
 /**
- * Enables or disables events. ALTER EVENT also overwrites the definer and the character set, so the
- * original values are passed again.
+ * Enables or disables scheduled events. ALTER EVENT also overwrites the definer and the character
+ * set, so the original values are passed again.
  */
 async function setStatus(
   { ledger, session }: Target,

@@ -17,16 +17,19 @@ type Program = Readonly<Record<'kind' | 'db' | 'name' | 'text' | 'definer' | 'se
 const COMMENT = /\/\*.*?\*\/|(?:#|--)[^\n]*/gs;
 const DYNAMIC_SQL = /\bprepare\s+\S+\s+from\b|execute_prepared_stmt/;
 /**
- * System databases to which administrators may add objects. Built-in routines there use dynamic
- * SQL, so only explicit references to a migrated database are reported.
+ * System databases, to which administrators might have added stored objects that write to a
+ * migrated database. An object in these databases is reported only if it names a migrated database.
+ * Elsewhere, using dynamic SQL is enough to be reported, but here that rule would match MySQL's
+ * built-in routines.
  */
 const SYSTEM = new Set(['mysql', 'sys']);
 /** Matches write statements, but not the string functions INSERT() and REPLACE(). */
 const WRITE = /\b(?:insert|replace|delete)\s+[\w`"]|\bupdate\b.*\bset\b/s;
 /**
- * SQL conditions under which a view or event may write. A non-updatable view can still call a
- * stored function. Only quoting distinguishes that from a built-in function, so views created
- * without sql_quote_show_create are included too.
+ * SQL conditions that select the views and scheduled events that may write. A non-updatable view
+ * can still write by calling a stored function. In a view's definition, only backticks distinguish
+ * a stored function from a built-in one. Views created without sql_quote_show_create lack those
+ * backticks, so they are selected too.
  */
 const MAY_WRITE: Readonly<Record<string, string>> = {
   view: "is_updatable = 'YES' OR view_definition REGEXP '`[(]| AS [^`]'",
@@ -34,10 +37,11 @@ const MAY_WRITE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds stored objects and proxy users that could still write to the migrated databases on a server
- * after its application accounts are locked.
- * @param migrated on the cluster, the user names that get locked; other application accounts lose
- * their privileges instead
+ * Finds stored objects and proxy users that could still write to the migrated databases after a
+ * server's application accounts are locked.
+ * @param migrated the names of the migrated users. Needed only when checking the holdfast cluster,
+ * where just these users are locked, and other application accounts lose their write privileges
+ * instead
  */
 export async function indirectWriters(
   session: MigrationSession,
@@ -88,8 +92,8 @@ async function programsOn(session: MigrationSession): Promise<readonly Program[]
 }
 
 /**
- * Returns the programs that may reference the databases, directly or by calling a SQL SECURITY
- * INVOKER program that does.
+ * Returns the stored programs and views that might access one of `databases`. The access can be
+ * direct, or through a call to a program with SQL SECURITY INVOKER.
  */
 function reaching(programs: readonly Program[], databases: readonly string[]): readonly Program[] {
   const names = databases.map((name) => word(name, '[`"]?\\s*\\.'));

@@ -5,13 +5,14 @@ import { StoredRow, type Sequenced } from '../stored-row.ts';
 import type { AccountName } from './accounts.ts';
 
 /**
- * The account changes that keep applications from writing to the source or the cluster. They are
- * reverted when applications move to that server.
+ * The account locks and revoked privileges that keep applications from writing to one side of a
+ * migration: the source or the cluster. Access is restored when applications move to that side.
  */
 export interface Closure {
   readonly locked: readonly AccountName[];
   /**
-   * Privileges revoked from the cluster's non-migrated accounts. `what` is `PRIVILEGES ON OBJECT`.
+   * The privileges that the migration revoked from the cluster's own accounts, meaning those not
+   * copied from the source. `what` has the form `PRIVILEGES ON OBJECT`, as in a GRANT statement.
    */
   readonly revoked: readonly (AccountName & { readonly what: string })[];
 }
@@ -21,18 +22,22 @@ interface Entries {
   readonly databases: readonly string[];
   /** The user names whose accounts are kept in sync between the source and the cluster. */
   readonly users: readonly string[];
-  /** The subset of `users` that is unlocked on the side that applications use. */
+  /**
+   * The subset of `users` that is allowed to log in. Their accounts are unlocked on the server that
+   * applications currently use: the source or the cluster.
+   */
   readonly logins: readonly string[];
   /**
-   * The scheduled events to enable on the server that applications use once the cutover completes
-   * or aborts.
+   * The scheduled events to enable when the cutover completes or aborts. They are enabled on
+   * whichever server applications then use.
    */
   readonly events: readonly string[];
   /** The number of write statements that root had run on the source at the last check. */
   readonly rootWrites?: number;
   /**
-   * `source` and `cluster` are each set while applications are locked out of that server, and list
-   * the changes to revert.
+   * The account locks and revoked privileges that keep applications from writing to the source.
+   * Undefined while applications have access. The next field, `cluster`, holds the same for the
+   * cluster.
    */
   readonly source?: Closure | undefined;
   readonly cluster?: Closure | undefined;
@@ -45,8 +50,9 @@ export interface Target {
   readonly databases: readonly string[];
   readonly otherShards?: readonly Server[] | undefined;
   /**
-   * If set, a new source account is not copied yet unless it is needed as a definer. The background
-   * replication process sets this, because it cannot check other shards for user name conflicts.
+   * If true, a new account on the source is not copied yet, unless the account is the DEFINER of a
+   * stored object. The migration's background replication process sets this flag, because it cannot
+   * check whether another shard already has the user name.
    */
   readonly postponesNewUsers?: boolean;
   readonly signal: AbortSignal;
@@ -106,8 +112,8 @@ export class Ledger {
   }
 
   /**
-   * Records that applications are locked out of the source or the cluster, and adds the given
-   * account locks and revoked privileges to those to revert later.
+   * Records that applications are locked out of the source or the cluster. Also records the given
+   * account locks and revoked privileges, so that they can be reverted later.
    */
   close(kind: Server['kind'], { locked = [], revoked = [] }: Partial<Closure>): Promise<void> {
     const last = this.entries[kind] ?? { locked: [], revoked: [] };
@@ -118,8 +124,9 @@ export class Ledger {
   }
 
   /**
-   * Runs a statement on the source or the cluster, after checking that the cluster session, which
-   * holds the named lock for account changes, is still on a writable primary.
+   * Runs a statement on the source or the cluster. Account changes require a named lock, which the
+   * session `this.cluster` holds. A failover or disconnect would invalidate that lock, so this
+   * method first checks that the session is still connected to a writable primary.
    */
   async change(
     session: MigrationSession,

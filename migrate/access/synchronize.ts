@@ -24,8 +24,8 @@ import { lockOut } from './close.ts';
 import type { Ledger, Target } from './ledger.ts';
 
 /**
- * MySQL errors for an unknown database, table, column or routine. A grant can refer to an object
- * that is not copied yet or was dropped.
+ * MySQL errors for an unknown database, table, column or routine. These errors are expected when
+ * grants are copied, because a grant's object may have been dropped, or not have been copied yet.
  */
 export const NO_SUCH_OBJECT = [1049, 1146, 1054, 1305];
 
@@ -79,8 +79,9 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
       await ledger.change(session, `DROP USER ${nameOf(account)}`);
   const missing = wanted.filter((one) => !before.accounts.some((account) => isSame(account, one)));
   await ledger.record({
-    // Record only the accounts that this migration creates. A locked account that an earlier
-    // migration left as a definer is omitted, so that `migrate cancel` does not drop it.
+    // Record only the accounts that this migration creates, because `migrate cancel` drops every
+    // recorded account. Existing accounts must survive, such as a locked account that an earlier
+    // migration created as the DEFINER of its objects.
     users: wanted
       .filter((one) => users.includes(one.user) || missing.includes(one))
       .map(({ user }) => user),
@@ -107,8 +108,8 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
 }
 
 /**
- * Applies the cluster's account changes to the source. An account that was dropped on the cluster
- * stays locked on the source.
+ * Copies account changes from the holdfast cluster back to the migration's source server. If an
+ * account was dropped on the cluster, the source's account is left locked instead of being dropped.
  */
 export async function synchronizeSource(cluster: Catalog, target: Target): Promise<void> {
   const { ledger, session, databases } = target;
@@ -133,8 +134,8 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
     users: [...users, ...added.map(({ user }) => user)],
     logins: loginsOf(wanted),
   });
-  // Read-only accounts stay unlocked on the source, so lock any that is about to get a write
-  // privilege.
+  // Only read-only accounts may stay unlocked on the source. Lock any account that is about to get
+  // a write privilege.
   const writers = wanted.filter(({ accounts }) => accounts.some((one) => canWrite(one, cluster)));
   await lockOut(
     target,
@@ -143,8 +144,8 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
   );
   const fresh = wanted.filter(({ user }) => !before.accounts.some((one) => one.user === user));
   await ledger.close('source', { locked: fresh });
-  // Also create missing definer accounts: an object created on the cluster as `app@'%'` needs that
-  // account on the source, which may have only `app@localhost`.
+  // Also create missing definer accounts. For example, an object with the definer `app@'%'` needs
+  // that exact account on the source, but the source may have only `app@localhost`.
   const definers = wanted.filter(
     (one) =>
       cluster.definers.some((name) => isSame(name, one)) &&

@@ -5,9 +5,9 @@ import { nameOf, type Account, type Catalog } from './accounts.ts';
 import { canWrite, isAdministrator, withRoles } from './applications.ts';
 
 /*
- * With `--way-back`, the old server keeps receiving changes after a cutover, so it cannot be
- * read-only, and only account locks keep applications from writing to it. These checks find writers
- * that the locks would miss.
+ * With `--way-back`, changes are replicated back to the old server after a cutover, so that server
+ * cannot be read-only. Only account locks then keep applications from writing to it. These checks
+ * find writers that the account locks would miss.
  */
 
 const OR_ONE_WAY = 'or migrate without a way back.';
@@ -16,8 +16,9 @@ const OWN_ACCOUNT = `Give the application an account of its own, ${OR_ONE_WAY}`;
 export const STATEMENT_COUNTS = 'events_statements_summary_by_user_by_event_name';
 
 /**
- * Returns the non-administrator accounts to lock because they can write to the migrated databases.
- * All hosts of such a user name are included, because a grant for one host can apply to the others.
+ * Returns the non-administrator accounts that can write to the migrated databases, and so must be
+ * locked. Accounts with the same user name and another host are included, because a grant for one
+ * host can apply to the others.
  */
 export function writersIn(catalog: Catalog): readonly Account[] {
   const ordinary = catalog.accounts.filter((one) => !isAdministrator(one, catalog));
@@ -83,8 +84,9 @@ export async function unclosableOnSource(
 }
 
 /**
- * Counts root's write statements, to detect an application whose sessions are too short to appear
- * in the process list. The follower's own writes are excluded.
+ * Counts the write statements that root has run on the source server. The count reveals an
+ * application that logs in as root too briefly to appear in the process list. Returns 0 if the
+ * migration itself logs in as root, so that the migration's own writes are not counted.
  */
 export const countRootWrites = async (source: MigrationSession): Promise<number> =>
   Number(

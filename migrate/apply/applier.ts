@@ -27,8 +27,9 @@ const nameOf = ({ transaction, end }: StreamedPart): string =>
     : `${end?.file}:${end?.offset}`;
 
 /**
- * Whether `next` may be committed in the same batch as `first`. A transaction may not join a batch
- * that starts with a non-transaction event, because lag is measured from the timestamp of `first`.
+ * Whether `next` can be committed in the batch that starts with `first`. A transaction cannot join
+ * a batch that starts with something other than a transaction, because replication lag is measured
+ * from the commit time of the batch's first item.
  */
 const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
   next.format === first.format &&
@@ -61,17 +62,19 @@ export class Applier {
   }
 
   /**
-   * Applies a batch of buffered transactions, up to the position at which a verification has
-   * requested a pause, if any. Only the first transaction of a batch may contain DDL.
-   * @returns false if the stored replication position was removed, which ends replication
+   * Applies a batch of buffered transactions. If a data verification has asked replication to pause
+   * at a position, the batch ends there. Only the first transaction of a batch is allowed to
+   * contain DDL.
+   * @returns false if replication must stop, which is signaled by deleting the stored replication
+   * position
    */
   async applyNext(): Promise<boolean> {
     const first = await this.#parts.peek();
     if (first.isIdle) {
       await this.#parts.take();
-      // On a heartbeat, check whether replication has been ended (cursor removed), but only if
-      // nothing else is buffered. Heartbeats pile up during long DDL, and one query for each would
-      // delay later changes.
+      // On a binlog heartbeat, check for the signal to stop replicating: the deletion of the stored
+      // replication position. Skip the check if more binlog events are buffered. Heartbeats pile up
+      // during long DDL, and one query per heartbeat would delay the changes behind them.
       return !this.#parts.isEmpty || (await CURSOR.read(this.#session)) !== undefined;
     }
     await this.#session.query(`SET wait_timeout = ${SILENCE_SECONDS}`);
@@ -138,8 +141,9 @@ export class Applier {
       }
     }
     this.#progress.add(part);
-    // Keep the session alive, because skipping a large transaction of an unrelated database sends
-    // no statements.
+    // Send a periodic no-op, so that the session does not reach `wait_timeout`. The session would
+    // otherwise be idle while the applier skips a large transaction on a database outside the
+    // migration.
     if (performance.now() - this.#keptAliveAt < KEEPALIVE_MS) return;
     this.#keptAliveAt = performance.now();
     await this.#session.query('DO 0');

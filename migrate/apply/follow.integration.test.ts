@@ -25,13 +25,15 @@ const untilSessions = (server: typeof origin, state: string, count = 1) =>
         .length === count,
   );
 
-test('applies row changes from a server with stock settings', (t) =>
+test('replication applies row changes from a source that has the default MySQL settings', (t) =>
   rowCases(t, origin, destination));
-slowTest('applies row changes to a server with stock settings', {}, (t) =>
-  rowCases(t, destination, origin),
+slowTest(
+  'replication applies row changes to a destination that has the default MySQL settings',
+  {},
+  (t) => rowCases(t, destination, origin),
 );
 
-test('applies a backlog of 500 transactions in few commits, and can restart from a position that has a tagged GTID', async () => {
+test('replication batches a backlog of 500 transactions into fewer than 50 commits, and can restart from a position that has a tagged GTID', async () => {
   using pair = await link(origin, destination);
   const commits = async () => (await CURSOR.read(pair.session))?.sequence ?? NaN;
   const before = await commits();
@@ -43,7 +45,7 @@ test('applies a backlog of 500 transactions in few commits, and can restart from
   await pair.assertEqual('TABLE app.t');
 });
 
-test('replication pauses exactly at the position that a verification requests, and ends when its stored position is removed', async () => {
+test('replication pauses exactly at the position that a data verification requests, and ends when the stored replication position is deleted', async () => {
   using pair = await link(origin, destination);
   const position = await pair.position();
   await origin.sql(insert(1, 2));
@@ -62,7 +64,7 @@ test('replication pauses exactly at the position that a verification requests, a
   await follower.ended;
 });
 
-test('reports replication lag while a table lock on the destination blocks the first transaction', async () => {
+test('a migration reports replication lag even if a table lock on the destination blocks the very first transaction', async () => {
   using pair = await link(origin, destination);
   await pair.session.query('LOCK TABLES app.t READ');
   await origin.sql(insert(1));
@@ -96,7 +98,7 @@ test('replication stops with an error when a failover of the source has lost a t
   assert.equal(await pair.ids(), '1,2');
 });
 
-test('stops when the source reuses a GTID that was already applied', async () => {
+test('replication stops with an error when the source gives an already applied GTID to a different transaction', async () => {
   using pair = await link(origin, destination);
   const [kept] = await origin.sql<{ gtids: string }>('SELECT @@gtid_executed AS gtids');
   await pair.apply(insert(1));
@@ -114,7 +116,7 @@ test('replication stops with an error when the source has purged binary logs tha
   );
 });
 
-test('does not replicate a commit that lacks a semisync acknowledgment, even when demoting that primary lets the commit return', async (t) => {
+test('a migration does not replicate a commit that no semisync replica has acknowledged, even after a demotion of the primary lets the commit finish', async (t) => {
   using pair = await link(origin, destination);
   t.after(() =>
     origin.sql('SET GLOBAL rpl_semi_sync_source_enabled = OFF, GLOBAL offline_mode = OFF'),
@@ -144,13 +146,13 @@ for (const [what, sabotage, sql, message] of [
   ],
   ['XA', 'DO 0', `XA START 'x'; ${insert(2)}; XA END 'x'; XA COMMIT 'x' ONE PHASE`, /Broken: .*XA/],
 ] as const)
-  test(`replication stops with an error at ${what}`, async () => {
+  test(`replication stops with an error when it encounters ${what}`, async () => {
     using pair = await link(origin, destination, insert(1));
     await destination.sql(sabotage);
     await assert.rejects(pair.apply(sql), message);
   });
 
-test('stops at an Incident event in the binary log', async (t) => {
+test('replication stops at an Incident event, with which MySQL marks changes that are missing from the binary log', async (t) => {
   using pair = await link(origin, destination, 'CREATE TABLE other.m (id INT) ENGINE = MyISAM');
   t.after(() =>
     origin.sql(

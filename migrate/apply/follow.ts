@@ -27,8 +27,9 @@ interface Backlog {
 
 /**
  * Replicates the origin server's changes to the destination, each exactly once. Starts at the
- * position stored on the destination (the cursor), and returns when that is removed. Statements
- * have no timeout, since DDL may take hours, so the caller must abort if a server freezes.
+ * cursor, a position that is stored on the destination, and returns when the cursor is deleted.
+ * Statements have no timeout, since DDL may take hours. The caller must therefore abort if a server
+ * freezes.
  * @throws Unavailable, Broken, Rejected, or the signal's reason
  */
 export async function follow(direction: Direction, options: FollowOptions): Promise<void> {
@@ -66,8 +67,8 @@ async function apply(direction: Direction, backlog: Backlog, signal: AbortSignal
 }
 
 /**
- * Reports the replication lag periodically. Uses only the origin's clock, so clock skew has no
- * effect.
+ * Reports the replication lag periodically. All times come from the server that is replicated from
+ * (`origin`), so clock skew has no effect.
  */
 async function reportLag(
   origin: Server,

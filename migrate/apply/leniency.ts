@@ -1,8 +1,8 @@
 import type { MigrationSession } from '../session.ts';
 
 /**
- * Returns the name of a setting that makes BINLOG statements skip or truncate rows, if one is
- * enabled. `replica_exec_mode` has no such effect.
+ * Returns the name of an enabled server setting that makes BINLOG statements skip or truncate rows,
+ * if any. `replica_exec_mode` is not checked, because it has no such effect.
  */
 export async function lenientSetting(destination: MigrationSession): Promise<string | undefined> {
   return await destination.value(`SHOW GLOBAL VARIABLES

@@ -50,8 +50,9 @@ export class Progress {
     if (stopAt === undefined || transaction === undefined) return true;
     if (stopAt.kind === 'gtid' && holds(parseGtidSet(stopAt.executed), transaction)) return true;
     if (hasReached(this.position, stopAt)) return false;
-    // Allow a transaction outside `stopAt` if it changes no migrated data: that GTID set can have
-    // gaps where transactions in other databases were still committing.
+    // A transaction outside the GTID set `stopAt` is still allowed if it changes no migrated data.
+    // Such a transaction can come before the stop position, because `stopAt` omits transactions in
+    // other databases that were still committing when `stopAt` was read.
     if (stopAt.kind === 'file' || changes.every(({ kind }) => kind === 'savepoint')) return true;
     throw new Unavailable(
       `Cannot pause for a verification: ${gtidOf(transaction)} is logged out of order`,

@@ -26,7 +26,10 @@ export class RowWriter {
     this.#session = session;
   }
 
-  /** Starts a transaction for events that this Format_description event describes. */
+  /**
+   * Starts a transaction in which to apply row events.
+   * @param format the Format_description event of the binary log that contains the row events
+   */
   async begin(format: Buffer): Promise<void> {
     if (format !== this.#format) {
       const setting = await lenientSetting(this.#session);
@@ -44,9 +47,9 @@ export class RowWriter {
       this.#maxPacket = Number(await this.#session.value('SELECT @@max_allowed_packet'));
       this.#format = format;
     }
-    // Tell MySQL which version wrote the events. Otherwise it guesses which server's table has a
-    // generated invisible primary key, and can shift all columns by one. Each commit resets this
-    // variable.
+    // Tell MySQL which version wrote the row events. Otherwise, MySQL guesses which server's table
+    // has a generated invisible primary key, and a wrong guess shifts all columns by one. Set the
+    // variable for every transaction, because each commit resets it.
     await this.#session.query(`SET immediate_server_version = ${versionIn(format)}`);
     await this.#session.query('BEGIN');
   }
@@ -80,18 +83,20 @@ export class RowWriter {
   }
 
   async commit(): Promise<void> {
-    // Reset the session timestamp that row events set. A new binary log file would otherwise be
-    // dated with it.
+    // Applying row events sets the session timestamp. Reset it, or a new binary log file would get
+    // that old timestamp.
     await this.#session.query('SET timestamp = DEFAULT');
     await this.#session.query('COMMIT').catch((cause: unknown) => {
-      // The rows were accepted, so a failed COMMIT is a retryable server failure. On retry, the
-      // replication position stored in this transaction shows whether it committed.
+      // MySQL has accepted the rows, so treat a failed COMMIT as a retryable server failure. The
+      // transaction also stores the replication position, so the retry can tell whether the commit
+      // took effect.
       throw new Unavailable(`Committing changes failed. ${(cause as Error).message}`, { cause });
     });
   }
 
   async #explained(cause: Rejected, rows: readonly Rows[]): Promise<Error> {
-    // Check for a demotion first, because it can surface as any error number.
+    // Check first whether the primary was demoted, because a demotion can cause any MySQL error
+    // number.
     await this.#session.confirm();
     const tables = [...new Set(rows.map(({ table }) => table))].join(', ');
     const failure = `Applying changes to ${tables} failed. ${cause.message}`;

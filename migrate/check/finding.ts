@@ -23,7 +23,10 @@ export const warning = finding('warning');
 export const found = (...all: readonly (Finding | false)[]): readonly Finding[] =>
   all.filter((one) => one !== false);
 
-/** @throws Refused if any finding is an error */
+/**
+ * Stops the operation if the checks found any errors. Warnings are ignored.
+ * @throws Refused with the problem and remedy of each error
+ */
 export function refuse(findings: readonly Finding[]): void {
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (errors.length > 0)

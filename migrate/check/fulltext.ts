@@ -30,8 +30,8 @@ const TOKEN_SIZES: Readonly<Record<string, readonly string[]>> = {
   ngram: ['ngram_token_size'],
 };
 /**
- * MySQL errors for an unknown database, column, table or index, which is not copied yet or was just
- * dropped.
+ * MySQL errors for an unknown database, column, table or index. The check ignores these errors,
+ * because the object may not be copied yet, or may just have been dropped.
  */
 const MISSING = new Set([1049, 1054, 1146, 1191]);
 const DROP = 'Drop the FULLTEXT indexes that use it until the migration has ended.';
@@ -78,8 +78,9 @@ async function settings(sides: Sides, parsers: readonly string[]): Promise<reado
       ),
     );
   }
-  // Reject a custom stopword table even if the source and the cluster name the same one, because
-  // FULLTEXT indexes would be built before the stopwords are copied.
+  // Reject a custom stopword table even if the source and the cluster name the same table. The
+  // migration would build the cluster's FULLTEXT indexes before copying that table's rows, so the
+  // indexes would not use the stopwords.
   for (const name of ['innodb_ft_server_stopword_table', 'innodb_ft_user_stopword_table']) {
     const [there, here] = await onBoth(sides, `SELECT @@global.${name}`);
     if (!there && !here) continue;
@@ -94,8 +95,8 @@ async function settings(sides: Sides, parsers: readonly string[]): Promise<reado
 }
 
 /**
- * Whether the index uses different stopwords on the two sides. A table keeps the stopword settings
- * of the session that indexed it, and only a search reveals them.
+ * Whether the index uses different stopwords on the source and on the cluster. A table keeps the
+ * stopword settings of the session that indexed it, and only a search reveals those settings.
  */
 async function hasOtherStopwords(sides: Sides, { table, columns }: Index): Promise<boolean> {
   // Try short words first, because the ngram parser splits long ones into tokens that are not

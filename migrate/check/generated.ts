@@ -20,7 +20,10 @@ const TEXT_TYPE = /char|text|binary|blob|json/;
 const TO_TIME =
   / (?:as|returning) (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
 
-/** @param columns the table's generated, TIMESTAMP and text columns */
+/**
+ * Whether the value of a generated column or index expression depends on the time zone.
+ * @param columns the table's generated, TIMESTAMP and text columns
+ */
 function dependsOnZone({ type, expression }: Row, columns: readonly Row[]): boolean {
   const text = expression.replaceAll(NEUTRAL, '').toLowerCase();
   if (ZONED.test(text) || (type === 'timestamp' && text !== '')) return true;
@@ -63,10 +66,11 @@ async function zonedValues({ source, databases }: Schema): Promise<readonly stri
 }
 
 /**
- * Reports stored values that depend on the time zone. MySQL computes a value such as
- * DATE(timestamp) in the writer's time zone, even from a row event, and the migration writes in
- * UTC. Lookups in such an index then miss rows, although all rows are equal. This also affects a
- * server in UTC, because any session can set its own zone.
+ * Reports stored generated columns and indexes that depend on the time zone. MySQL computes a value
+ * such as DATE(timestamp) in the writing session's time zone, even when applying a row event. The
+ * migration writes in UTC, so index lookups on the copy can miss rows, although both servers have
+ * identical rows. A source that runs in UTC is affected too, because any session can set its own
+ * time zone.
  */
 export async function generatedValues(schema: Schema): Promise<readonly Finding[]> {
   return (await zonedValues(schema)).map((what) =>

@@ -22,8 +22,8 @@ const GLOBAL = [
   'XA_RECOVER_ADMIN',
 ];
 /**
- * The privileges needed on each migrated database. TRIGGER and EVENT are required even to read
- * those objects, and ALTER lets the cutover make the database READ ONLY.
+ * The privileges needed on each migrated database. TRIGGER and EVENT are required even to read the
+ * definitions of triggers and scheduled events. ALTER lets the cutover make the database READ ONLY.
  */
 const TO_READ = ['SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'LOCK TABLES', 'ALTER'];
 const TO_APPLY = ['REPLICATION_APPLIER', 'SESSION_VARIABLES_ADMIN'];

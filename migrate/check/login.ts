@@ -25,7 +25,8 @@ export async function logIn(source: Server, signal: AbortSignal): Promise<Migrat
     signal.throwIfAborted();
     if (!(cause instanceof Rejected || cause instanceof Unavailable)) throw cause;
     const { host, port, user } = (await source.access())?.login ?? {};
-    // Say "server", because this function also logs in to the source's replicas.
+    // Replace "source" with "server" in the message, because this function also logs in to the
+    // source's replicas.
     const reason = cause.message.replace(/^The source/, 'The server').replace(/[.: ]*$/, '.');
     throw new Refused(
       `Cannot log in to ${host}:${port} as ${user}. ${reason}\n${remedyFor(cause)}`,

@@ -10,7 +10,7 @@ import type { Schema } from './subject.ts';
 
 type Row = Readonly<Record<'db' | 'owner' | 'name' | 'shown', string>>;
 
-/** ER_BAD_FIELD_ERROR, ER_NO_SUCH_TABLE. */
+/** The MySQL error codes for a dropped column (ER_BAD_FIELD_ERROR) or table (ER_NO_SUCH_TABLE). */
 const DROPPED = new Set([1054, 1146]);
 
 const columnsWhere = ({ source, databases }: Schema, condition: string): Promise<readonly Row[]> =>
@@ -45,8 +45,8 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
   for (const { db, owner, name, shown } of columns) {
     const table = qualified(db, owner);
     const column = quoted(name);
-    // DEFAULT() needs a row, so read it from a derived table, which inherits the column's default
-    // and has one row even if the table is empty.
+    // DEFAULT() needs a row, but the table may be empty. So query a derived table, which inherits
+    // the column's default and always has one row.
     const sql = `SELECT DEFAULT(v) * 1e0 FROM
       (SELECT t.${column} AS v FROM (SELECT 1) AS one LEFT JOIN ${table} AS t ON FALSE LIMIT 1) AS d`;
     const exact = await schema.source.value(sql).catch((error: unknown) => {

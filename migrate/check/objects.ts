@@ -50,9 +50,10 @@ export const references = async ({ source, databases }: Schema): Promise<readonl
     const certain = new Set(
       text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
     );
-    // Report an error if both the tokenizer and the regular expression find the database name, and
-    // a warning if only one does. The tokenizer can miss a name, because information_schema
-    // unescapes strings.
+    // Two methods search the object's definition for names of databases that are not migrated: a
+    // tokenizer and a regular expression. Report an error if both find a name, and a warning if
+    // only one does. The tokenizer alone could miss a name, because information_schema removes the
+    // escaping from string literals.
     return others
       .filter((name) => possible.has(name) || certain.has(name))
       .map((name) =>

@@ -109,8 +109,8 @@ export const tables: Inspection = async ({ source, databases }) => {
 };
 
 /**
- * Finds foreign keys between migrated and other databases. INNODB_FOREIGN also lists tables that
- * the account cannot access.
+ * Finds foreign keys between a migrated database and one that is not migrated. Reads
+ * INNODB_FOREIGN, because that view includes tables that the migration's account cannot access.
  */
 export const foreignKeys: Inspection = async ({ source, databases }) => {
   const rows = await source.query<Record<'child' | 'parent', string>>(

@@ -36,8 +36,9 @@ export const binaryLog: Inspection = ({ there, wayBack }) => {
 };
 
 /**
- * Rejects every binary log filter. Any filter can drop DDL, because MySQL matches it against the
- * session's default database.
+ * Rejects a source with any binary log filter. MySQL filters DDL by the session's default database,
+ * not by the database that the DDL changes. So even a filter for an unrelated database can keep a
+ * migrated database's DDL out of the log.
  */
 export const filters: Inspection = async ({ source, version }) => {
   const [status] = await source.query(

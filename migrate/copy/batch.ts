@@ -6,7 +6,10 @@ import type { Column, Table } from '../snapshot/tables.ts';
 import { escaped } from './escaped.ts';
 import { jsonExpression } from './json.ts';
 
-/** The results of `exactValue` for each column, as latin1 strings (one character per byte). */
+/**
+ * A source row, as read losslessly by the SQL expressions from `exactValue`. Values are latin1
+ * strings (one character per byte).
+ */
 export type Row = readonly (string | null)[];
 
 const BATCH_BYTES = 2 ** 20;
@@ -15,7 +18,10 @@ const BATCH_BYTES = 2 ** 20;
  * overflow.
  */
 const BATCH_VALUES = 50_000;
-/** A longer value is sent in pieces, because escaping can double it beyond `max_allowed_packet`. */
+/**
+ * A value longer than this is sent in pieces, because escaping can double its size and exceed
+ * `max_allowed_packet`.
+ */
 const PIECE_BYTES = 4 * 2 ** 20;
 
 /** The rows of one INSERT. */
@@ -60,7 +66,10 @@ export class Batch {
     this.#tuples.push(`(${values.join()})`);
   }
 
-  /** @throws Broken if MySQL rejects or changes a value */
+  /**
+   * Inserts the batch's rows.
+   * @throws Broken if MySQL rejects or changes a value
+   */
   async insert(session: MigrationSession): Promise<void> {
     for (const [index, value] of this.#large.entries()) {
       for (let at = 0; at < value.length; at += PIECE_BYTES) {

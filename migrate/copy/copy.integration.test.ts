@@ -75,7 +75,7 @@ slowTest('copies a value that exceeds max_allowed_packet once it is escaped', {}
   assert.deepEqual(await run.differences(), []);
 });
 
-test('fails when inserting a row causes a warning', async () => {
+test('the copy fails when inserting a row causes a warning', async () => {
   const seed = `CREATE TABLE a (x INT, y TINYINT AS (x) STORED); INSERT IGNORE INTO a (x) VALUES (999)`;
   await using run = await migration(source, cluster, seed);
   await assert.rejects(run.copy(), /Broken: Cannot copy a row of `shop`.`a` exactly. Out of range/);
@@ -113,7 +113,7 @@ test('releases the metadata locks of tables that have been copied', async () => 
 });
 
 slowTest(
-  'aborts the copy when its metadata lock blocks an ALTER TABLE and application queries queue behind that ALTER',
+  'aborts the copy if application queries are queued behind an ALTER TABLE that the copy is blocking',
   {},
   async () => {
     await using run = await migration(source, cluster, BIG);
@@ -147,7 +147,7 @@ test('a running copy stops writing once the migration is canceled', async () => 
   assert.equal(await CURSOR.read(run.session), undefined);
 });
 
-test('a superseded copy process cannot drop the databases after its successor has finished the copy', async () => {
+test('after a new process has taken over and finished the copy, the old process cannot drop the copied databases', async () => {
   await using run = await migration(source, cluster, TWINS);
   using stale = new Writer(run.direction.destination, 'first', run.signal);
   await stale.claim();
@@ -219,9 +219,9 @@ test('verification compares a table again after concurrent DDL changes it', asyn
 test('verification reports no difference when the source swaps two tables with RENAME and the cluster has not applied that yet', async () => {
   await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
   await run.copy();
-  // Verification calls one of these at each progress report. The first pauses replication and swaps
-  // the small tables before they are compared. The second resumes replication before the large
-  // table.
+  // Each progress report of the verification runs the next step. Step 1 pauses replication, and
+  // swaps the small tables before they are compared. Step 2 resumes replication before the large
+  // table is compared.
   const steps = [
     async () => {
       await run.session.query("DO GET_LOCK('holdfast.follow', 60)");

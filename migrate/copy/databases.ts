@@ -5,8 +5,8 @@ import { definitionsOf } from '../snapshot/definitions.ts';
 import { StoredRow } from '../stored-row.ts';
 
 /*
- * Records which databases a migration has created on the cluster, so that it never drops any
- * others. Callers must hold APPLY_LOCK (see cursor.ts).
+ * Records which databases a migration has created on the cluster, so that the migration never drops
+ * any other database. Callers must hold APPLY_LOCK (see cursor.ts).
  */
 
 interface Copied {

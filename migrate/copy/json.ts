@@ -15,7 +15,10 @@ interface Value {
   type?: string;
 }
 
-/** @returns all values and keys in document order */
+/**
+ * Parses JSON text.
+ * @returns all values and keys in document order
+ */
 function parse(text: string): readonly Value[] {
   const [values, open]: [Value[], Value[]] = [[], []];
   // Mask escape sequences, so that the regular expression for strings needs no backtracking stack.
@@ -42,7 +45,8 @@ const fromColumn = (type: string, value: string): string => `(SELECT CAST(v AS J
   FROM JSON_TABLE(JSON_ARRAY(${value}), '$[0]' COLUMNS (v ${type} PATH '$' ERROR ON ERROR)) AS j)`;
 
 /**
- * Builds the SQL for an opaque JSON value.
+ * Builds the SQL for a binary value (BLOB, BINARY or BIT, for example) inside a JSON document.
+ * MySQL calls such values opaque.
  * @param token such as `"base64:type252:YQ=="`, where 252 is the protocol's column type code
  */
 function opaque(token: string): string {
@@ -95,8 +99,9 @@ function scalar({ token, type = '' }: Value): string | undefined {
 }
 
 /**
+ * Builds the SQL that recreates a JSON document with the exact types of its values.
  * @param types one type code per value: see snapshot/values.ts
- * @returns an SQL expression for the document, or undefined if its JSON text is already lossless
+ * @returns an SQL expression, or undefined if the JSON text alone preserves all values
  */
 export function jsonExpression(text: string, types: string): string | undefined {
   if (/^[-if]*$/.test(types) && !/[\d.]{10}|\de/.test(text)) return undefined;

@@ -16,8 +16,8 @@ export interface SchemaObject {
   /** SET assignments that restore the session settings under which the object was created. */
   readonly settings: readonly string[];
   /**
-   * The database's default collation when the object was created. The object's variables inherit
-   * it.
+   * The database's default collation when the object was created. The variables of a stored program
+   * inherit this collation.
    */
   readonly collation: string | undefined;
 }
@@ -36,7 +36,10 @@ const KINDS = [
 
 const SETTINGS = ['sql_mode', 'time_zone', 'character_set_client', 'collation_connection'];
 
-/** Disables an event, and removes the table options that name files of the source. */
+/**
+ * Adapts a CREATE statement for the copy. A scheduled event is created disabled, and a table loses
+ * the options that refer to files on the source server.
+ */
 function adapted(type: string, sql: string, mode = ''): string {
   const quoting = { hasEscapes: true, hasAnsiQuotes: mode.includes('ANSI_QUOTES') };
   if (type === 'EVENT') return disabledEvent(sql, quoting);
@@ -51,8 +54,9 @@ function adapted(type: string, sql: string, mode = ''): string {
 }
 
 /**
- * Runs SHOW CREATE and returns raw bytes, because a stored program uses the character set of the
- * client that created it.
+ * Runs SHOW CREATE, and returns the raw bytes as latin1 strings. A stored program's definition
+ * cannot be decoded as UTF-8, because it is in the character set of the client that created the
+ * program.
  */
 async function showCreate(reader: MigrationSession, what: string): Promise<Record<string, string>> {
   const [rows] = await reader.connection
@@ -69,8 +73,8 @@ function refuseZone(path: string): never {
 }
 
 /**
- * Reads the objects that exist in the reader's snapshot. Their definitions are the current ones,
- * not the snapshot's.
+ * Reads the definitions of the source's schema objects. The list of objects comes from the `reader`
+ * session's snapshot. The definitions are the current ones, and may be newer than that snapshot.
  */
 export async function readObjects(
   reader: MigrationSession,
@@ -97,8 +101,8 @@ export async function readObjects(
         path,
         sql: adapted(type, sql, shown['sql_mode']),
         settings: [
-          // Backdate the session for events, because MySQL discards a new event whose scheduled
-          // time has passed.
+          // Backdate the session's clock for a scheduled event, because MySQL discards a new event
+          // whose scheduled time has passed.
           `timestamp = ${type === 'EVENT' ? 1 : 'DEFAULT'}`,
           ...SETTINGS.flatMap((key) =>
             key in shown ? `${key} = ${literal(shown[key] ?? '')}` : [],

@@ -9,8 +9,9 @@ import { systemZoneOn } from './time-zone.ts';
 import type { Writer } from './writer.ts';
 
 /**
- * Copying the definition of a table or stored object failed. A retry helps if the cause was DDL on
- * the source just after the snapshot.
+ * Thrown when the definition of a table or stored object cannot be copied. One possible cause is
+ * DDL that ran on the source just after the migration took its snapshot. In that case, repeating
+ * the copy can succeed.
  */
 export class SchemaNotCopied extends Broken {
   constructor(what: string, reason: string) {
@@ -40,9 +41,10 @@ export async function createObjects(
 }
 
 /**
- * Creates all objects and compares them with the snapshot, to detect problems before rows are
- * copied.
- * @returns the triggers, which are dropped again so that copied rows do not fire them
+ * Creates all schema objects on the cluster, and compares them with the source's snapshot, to
+ * detect problems before rows are copied. The triggers are then dropped again, so that copied rows
+ * do not fire them.
+ * @returns the dropped triggers
  */
 export async function copySchema(
   reader: MigrationSession,

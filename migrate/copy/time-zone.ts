@@ -10,8 +10,8 @@ async function offsetsOf(session: MigrationSession): Promise<readonly string[]> 
 }
 
 /**
- * Returns the destination's equivalent of the origin's SYSTEM time zone, or undefined if there is
- * none.
+ * Returns the time zone value that makes the `destination` server match the SYSTEM time zone of the
+ * `origin` server: `SYSTEM` or a fixed offset. Returns undefined if neither matches.
  */
 export async function systemZoneOn(
   destination: MigrationSession,

@@ -10,8 +10,9 @@ import { type Sequenced, StoredRow } from '../stored-row.ts';
 import type { Batch } from './batch.ts';
 
 /**
- * Session settings that accept any value that a source table can hold. Warnings are checked instead
- * of using strict mode.
+ * Session settings under which MySQL accepts any value that a source table can hold. With strict
+ * mode off, MySQL only warns when it alters a value, so the migration's initial copy checks for
+ * warnings.
  */
 export const LOAD_SETTINGS = `${SHOW_ALL_COLUMNS}, NAMES utf8mb4, time_zone = '+00:00', timestamp = DEFAULT,
   sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION',
@@ -19,9 +20,9 @@ export const LOAD_SETTINGS = `${SHOW_ALL_COLUMNS}, NAMES utf8mb4, time_zone = '+
   sql_generate_invisible_primary_key = OFF, explicit_defaults_for_timestamp = ON`;
 
 /**
- * Identifies the process that runs the initial copy, and counts its committed row batches. The
- * count is updated in each batch's transaction, so it shows after a failover whether the batch
- * committed.
+ * Identifies the process that runs the initial copy, and counts the row batches that the process
+ * has committed. Each batch updates the count in the same transaction. After a failover, the count
+ * therefore shows whether the last batch committed.
  */
 interface Copier {
   readonly owner: string;
@@ -39,8 +40,8 @@ const STEP_TIMEOUT_MS = 60_000;
 class Superseded extends Unavailable {}
 
 /**
- * Performs all writes of the initial copy. Rejects them once the copy is taken over, finished or
- * canceled.
+ * Performs all writes of the migration's initial copy. Rejects further writes once the copy is
+ * finished, canceled, or taken over by another process.
  */
 export class Writer {
   readonly #server: Server;
@@ -58,7 +59,7 @@ export class Writer {
   }
 
   /**
-   * Makes this process the only one allowed to write the copy.
+   * Makes this process the only one that may write the migration's initial data copy.
    * @returns false if the copy is already complete
    */
   claim(): Promise<boolean> {

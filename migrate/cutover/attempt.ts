@@ -7,9 +7,10 @@ import { takeControl } from './control.ts';
 import { unfence } from './fence.ts';
 
 /*
- * Records in the platform's secret store whether a cutover may have sent the commit that makes the
- * cluster the writable side. If it has not, the reconciler can safely make the source writable
- * again, even while the cluster is down.
+ * A migration's cutover takes effect with one commit on the cluster, which makes the cluster
+ * writable in place of the source. This module records, in the platform's secret store, whether
+ * that commit might have been sent. If it was certainly not sent, the maintenance reconciler can
+ * safely make the source writable again, even while the cluster is down.
  */
 
 export const isUndecided = (attempt: Attempt | undefined): attempt is Attempt =>
@@ -26,8 +27,9 @@ export async function noteAttempt(
 ): Promise<void> {
   for (;;) {
     const { value, version } = await logins.read();
-    // Check that the session is alive, and so still holds the cutover lock. A reconciler that takes
-    // over can then write only after the read above, which makes the compare-and-set below fail.
+    // Ping the session. If it is alive, it still holds the cutover lock, so no other maintenance
+    // reconciler took over before `logins.read()`. If one takes over later and updates the store,
+    // the version check in `logins.write()` fails.
     await source.query('DO 0');
     const { attempt: last } = value;
     const isOwn = last?.id === attempt.id && last.stage !== 'deciding';

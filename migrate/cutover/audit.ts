@@ -17,14 +17,14 @@ import { RowFilter } from '../stream/rows.ts';
 import type { Control } from './control.ts';
 
 /*
- * Scans the binary log of the server that receives the migrated changes for writes by anyone else,
- * such as an administrator. Replication may overwrite such a row, so comparing the tables would not
- * reveal the write.
+ * Detects writes that did not come from the migration, such as an administrator's, by scanning the
+ * destination server's binary log. Comparing the tables is not enough, because replication may have
+ * overwritten the changed row.
  */
 
 /**
- * A binary log range still to be scanned for unexpected writes, from a time when only the migration
- * should have written to that server.
+ * A range of a server's binary log that has yet to be scanned for unexpected writes. Within this
+ * range, only the migration should have written to the server.
  */
 interface Period {
   readonly kind: Server['kind'];
@@ -113,9 +113,11 @@ export async function audit(sides: Control, databases: readonly string[]): Promi
 }
 
 /**
- * Returns the server's binary log position, or undefined if it no longer receives replicated
- * changes. The position precedes any application write, because CURSOR is cleared before
- * applications are let in.
+ * Returns the server's binary log position, or undefined if the migration no longer replicates to
+ * the server.
+ * A cutover clears the stored replication position (CURSOR) before applications get access. So if
+ * CURSOR still exists after the binary log position was read, that position precedes all
+ * application writes.
  */
 async function positionWhileFollowing(
   side: MigrationSession,
@@ -125,8 +127,8 @@ async function positionWhileFollowing(
 }
 
 /**
- * Yields the writes that the migration did not make. Its own transactions are recognized because
- * they end by updating the stored replication position.
+ * Yields the writes that the migration did not make. The migration's own transactions are
+ * recognized by their last change, which updates the stored replication position.
  */
 async function* foreignWrites(
   side: MigrationSession,
@@ -157,7 +159,8 @@ function changedBy(event: Buffer, scope: Scope): string | undefined {
   if (query.threadId >= FIRST_OWN_THREAD) return undefined;
   try {
     const statement = classify(query, scope);
-    // Ignore ALTER EVENT, which the operator runs to restore event statuses after a failover.
+    // Ignore ALTER EVENT, which the operator runs after a failover to restore the status of
+    // scheduled events.
     if (statement.kind !== 'ddl' || statement.action === 'ALTER EVENT') return undefined;
     return [statement.target.database, statement.target.name].filter(Boolean).join('.');
   } catch (error) {

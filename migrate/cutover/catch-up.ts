@@ -7,7 +7,8 @@ import { MigrationSession } from '../session.ts';
 const TIMEOUT_MS = 30_000;
 
 /**
- * Waits until the follower applies the origin's latest change within `maxLagMs`.
+ * Waits until the migration's replication lag is low: the latest change on the writable server must
+ * be applied on the other server within `maxLagMs`.
  * @throws Refused if the lag stays high
  */
 export async function untilCaughtUp(

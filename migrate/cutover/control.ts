@@ -8,10 +8,12 @@ import type { Sequenced } from '../stored-row.ts';
 import { requireDistinct } from './watch.ts';
 
 /*
- * Only a session that holds the control lock (a MySQL named lock) on the source or the cluster may
- * block or allow application writes there. A process that takes over kills that session, and gets
- * the lock only after the session's last statement has ended. Neither a queued statement nor a
- * frozen process can therefore take effect later.
+ * The control lock ensures that only one process runs a migration's cutover. It is a MySQL named
+ * lock, taken on both the source and the cluster. A session must hold a server's lock to block or
+ * unblock application writes there.
+ * A new process takes over by killing the holder's session. MySQL releases the lock only after the
+ * killed session's last statement has ended. So the previous process can change nothing afterward,
+ * even if it was frozen or had queued a statement.
  */
 
 export type Sides<T> = Readonly<Record<Server['kind'], T>>;
@@ -23,7 +25,7 @@ export type Row = Sequenced<Migration>;
  */
 export interface Control {
   readonly cluster: MigrationSession;
-  /** Undefined if the source is unreachable. */
+  /** The session on the source server, or undefined if the source is unreachable. */
   readonly source: MigrationSession | undefined;
   readonly signal: AbortSignal;
 }
@@ -34,8 +36,8 @@ const UNREACHABLE: Server = {
 };
 
 /**
- * Builds the arguments for access/access.ts, so that accounts and events are changed in the
- * sessions that hold the control lock.
+ * Builds the arguments for access/access.ts, so that it changes accounts and scheduled events
+ * through the sessions that hold the cutover's named lock.
  */
 export const accessOf = (held: Control, { databases, wayBack }: Selection): AccessSides => ({
   databases,
@@ -64,16 +66,17 @@ async function seize(session: MigrationSession, lock: string): Promise<void> {
 }
 
 /**
- * Takes the named lock that replication needs to apply changes, killing its holder if necessary.
- * Nothing is replicated to this server until the session ends.
+ * Takes the named lock that the migration needs to apply changes, and kills the lock's current
+ * holder if necessary. The migration then applies nothing to this server until `session` ends.
  */
 export const seizeApplyLock = (session: MigrationSession): Promise<void> =>
   seize(session, APPLY_LOCK);
 
 /**
- * Opens a session and takes the control lock, killing its holder if necessary.
- * @param cluster when connecting to the source, the caller's cluster session, which must not be
- * killed if both addresses reach the same server
+ * Opens a session and takes the control lock (the named lock for cutovers). Kills the lock's
+ * current holder if necessary.
+ * @param cluster the caller's session on the cluster. Pass it when `server` is the source, so that
+ * it is not killed if the source and the cluster turn out to be the same server.
  * @returns a session that holds the control lock
  */
 export async function takeControl(
@@ -90,8 +93,8 @@ export async function takeControl(
 }
 
 /**
- * Like {@link takeControl}, but returns undefined on failure, because a committed cutover must be
- * able to make the cluster writable while the source is down.
+ * Like {@link takeControl}, but returns undefined instead of throwing. This lets a cutover that is
+ * past its point of no return make the cluster writable even if the source server is down.
  */
 export async function controlIfReachable(
   source: Server,

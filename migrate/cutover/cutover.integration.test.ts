@@ -8,7 +8,7 @@ import { Rig, startServers } from './testing/rig.ts';
 const servers = await startServers();
 const { source, cluster } = servers;
 
-test('a cutover is refused while data differs and aborts while an open transaction blocks it, then succeeds and can be reversed', async (t) => {
+test("a migration's cutover fails if the copy differs from the source or an open transaction blocks it; a later cutover succeeds and can be reversed", async (t) => {
   await using rig = await Rig.create(servers, 'shop', true);
   await rig.follow();
 
@@ -44,7 +44,7 @@ test('a cutover is refused while data differs and aborts while an open transacti
   assert.deepEqual((await rig.logins.read()).value, {});
 });
 
-test("the source stays writable when a killed reconciler's delayed READ ONLY statement arrives after the cutover was aborted", async () => {
+test("the source server stays writable if a killed reconciler's READ ONLY statement arrives after the cutover was aborted", async () => {
   await using rig = await Rig.create(servers, 'queued');
   await rig.follow();
   const fencing = rig.links.source.hold(LAST_FENCE);
@@ -58,7 +58,7 @@ test("the source stays writable when a killed reconciler's delayed READ ONLY sta
   assert.equal(await rig.writable(), 'source source');
 });
 
-test("a cutover completes if the source becomes unreachable after the cluster's promotion is committed", async () => {
+test('a cutover that has recorded its decision to switch completes even if the source server then becomes unreachable', async () => {
   await using rig = await Rig.create(servers, 'decided', true);
   await rig.follow();
   const opening = rig.links.reconciler.hold(UNLOCK);
@@ -116,7 +116,7 @@ slowTest(
 );
 
 slowTest(
-  'rejects a cutover while lag stays high, and cancel keeps the copy if the source is unreachable',
+  'a cutover fails while replication lag stays high, and migrate cancel keeps the copied data if the source is unreachable',
   {},
   async () => {
     await using rig = await Rig.create(servers, 'lost');

@@ -33,8 +33,8 @@ interface Options {
 }
 
 /**
- * Moves application writes from the source to the cluster, or back. Always call `settle` afterward
- * to complete or abort the cutover: after an error, it may or may not have been committed.
+ * Moves application writes from the source to the cluster, or back. After an error, the cutover may
+ * or may not be committed, so always call `settle` afterward to complete or abort the cutover.
  * @param verified the migration's state row as it was before the tables were compared
  * @returns how long neither server accepted writes, in milliseconds
  */
@@ -47,8 +47,8 @@ export async function cutOver(
   const roles = rolesIn(phase);
   const timeout = new AbortController();
   const inTime = AbortSignal.any([signal, timeout.signal]);
-  // The session on the currently writable server (origin) ignores the cutover timeout, because it
-  // is needed to undo READ ONLY after a timeout.
+  // Open `origin`, the session on the currently writable server, without the cutover's timeout. The
+  // session must stay open after a timeout, so that it can make that server writable again.
   using origin = await takeControl(servers[roles.origin], signal);
   using destination = await takeControl(servers[roles.destination], inTime);
   const isForward = roles.origin === 'source';
@@ -56,8 +56,10 @@ export async function cutOver(
   const control = { source, cluster, signal: inTime };
   const access = { ...accessOf(control, verified.value), otherShards };
 
-  // Check that replicas have applied READ ONLY only when leaving the source. On the cluster, the
-  // cutover is committed after READ ONLY, so any new primary that has the cutover is read-only too.
+  // The old server must stay read-only even if it fails over. If it is the source, the cutover
+  // therefore checks that the source's replicas have applied READ ONLY. If it is the holdfast
+  // cluster, no check is needed: READ ONLY precedes the cutover's commit in the binary log, so any
+  // new primary that has the commit is read-only too.
   using replicas = isForward ? new Replicas(source, choice) : undefined;
   await replicas?.connect(cluster, inTime);
   if (isForward) refuse(await replication({ source }));
@@ -86,8 +88,10 @@ export async function cutOver(
     equalAt = await currentPosition(destination);
   } catch (error) {
     const cause = timeout.signal.aborted ? tooSlow(roles.destination) : error;
-    // The cutover is not committed yet, so make the old server writable again. If that fails, the
-    // stage recorded below lets the reconciler retry even while the cluster is down.
+    // The cutover failed before it was committed, so make the old server writable again. That step
+    // can fail too, so also record outside MySQL that the cutover is still uncommitted (stage
+    // `fencing`). With that record, the maintenance reconciler can make the old server writable
+    // even while the cluster is down.
     await unfence(origin, writable).catch(() => undefined);
     if (isForward) await note('fencing').catch(() => undefined);
     throw cause;
@@ -106,8 +110,9 @@ const tooSlow = (kind: Server['kind']): Unavailable =>
   new Unavailable(`The ${kind} did not catch up within ${TIMEOUT_MS / 1000} s.`);
 
 /**
- * Checks on a new connection that the old server's databases are still READ ONLY. After a failover,
- * its address can point to a server that never received that statement.
+ * Checks that the old server's databases are still READ ONLY. The check uses a new connection,
+ * because a failover may have moved the old server's address to a replica that never applied READ
+ * ONLY.
  */
 async function requireFenced(
   origin: MigrationSession,
@@ -121,9 +126,9 @@ async function requireFenced(
     throw new Refused(`The ${kind} has failed over to another server.`);
   if ((await writableOf(current, databases)).length > 0)
     throw new Refused(`Another session has lifted READ ONLY on the ${kind}.`);
-  // Wait until the old side's current primary has everything that was replicated from it.
-  // Replication may still have been reading from a former primary, with transactions that this one
-  // lacks.
+  // Wait until the old server (`origin`) has every transaction that the new server (`destination`)
+  // has applied. The new server can be ahead if the old server had a failover, and the migration
+  // kept reading from the replaced primary.
   const cursor = await CURSOR.read(destination);
   if (cursor === undefined) throw new Refused(`The ${destination.server.kind} is not following.`);
   while (!hasReached(await currentPosition(current), cursor.value.position))

@@ -60,8 +60,9 @@ function canSettle(control: Control, migration: Migration): boolean {
 }
 
 /**
- * Whether the cluster's copy can be dropped without losing data: it is unfinished, or the source
- * provably has every write that it has.
+ * Whether the databases that were copied to the cluster can be dropped without losing data. They
+ * can if the initial copy is unfinished, or if the source is known to have every write that they
+ * contain.
  */
 async function isDisposable({ cluster, source }: Control, migration: Migration): Promise<boolean> {
   const { phase, databases, isRestored = false } = migration;

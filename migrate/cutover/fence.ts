@@ -24,8 +24,8 @@ export async function writableOf(
 }
 
 /**
- * Sets the databases READ ONLY, which stops all writes, even those of root. After an error, some of
- * them may be read-only.
+ * Sets the databases READ ONLY, which stops all writes, even those of root. If this function
+ * throws, some databases may already be read-only.
  */
 export async function fence(
   session: MigrationSession,
@@ -34,7 +34,10 @@ export async function fence(
   for (const name of await writableOf(session, databases)) await setReadOnly(session, name, 1);
 }
 
-/** Makes the databases writable again. If one fails, the others are still unfenced. */
+/**
+ * Makes the databases writable again. If that fails for one database, continues with the others,
+ * and then throws the error.
+ */
 export async function unfence(
   session: MigrationSession,
   databases: readonly string[],

@@ -11,8 +11,8 @@ import { requireDistinct, watched } from './watch.ts';
 
 const INTERVAL_MS = 5000;
 /**
- * The number of polls between scans of the binary log for unexpected writes. Scans are rare,
- * because with GTIDs each makes the server read a log file from its start.
+ * The number of polls between scans of the binary log for unexpected writes. Scans are infrequent
+ * because they are expensive: with GTIDs, the server reads a log file from the beginning.
  */
 const POLLS_PER_AUDIT = 60;
 
@@ -48,8 +48,8 @@ export async function monitor(
       );
       lastReason = undefined;
     } catch (error) {
-      // Only log the error: the old source may have been shut down. The commands repeat these
-      // checks and report their errors.
+      // Only log the error, because the source server may have been shut down. The `holdfast
+      // migrate` commands repeat these checks, and report any error to the user.
       const { message } = error as Error;
       if (!stop.aborted && message !== lastReason) log(`cannot monitor the migration: ${message}`);
       lastReason = message;
@@ -63,8 +63,9 @@ async function inspect({ source, cluster }: Sides<MigrationSession>, row: Row): 
   await rememberTopology(source, cluster);
   if (phase !== 'promoted' || wayBack || broken !== undefined) return;
   if ((await writableOf(source, databases)).length === 0) return;
-  // The source is writable again after the cutover. Return to the cutover's last stage, `retiring`,
-  // so that the reconciler makes it read-only again and warns the user.
+  // The source must stay read-only after the cutover, but has become writable. Set the cutover back
+  // to its last stage, `retiring`, in which the reconciler makes the source read-only and warns the
+  // user.
   const equalAt = await currentPosition(cluster);
   await record(cluster, row, { cutover: { stage: 'retiring', equalAt } });
 }

@@ -10,8 +10,9 @@ import { uuidOf } from './watch.ts';
 
 /*
  * Checks that the source's replicas have applied the cutover's ALTER DATABASE … READ ONLY (the
- * fence), since one that has not would accept writes once promoted. A replica can report any
- * address, so the password is sent only to replicas that the administrator names.
+ * fence). A replica without the fence would accept writes if it were promoted. The check logs in
+ * only to replicas that the administrator names, because a replica can report a false address and
+ * so obtain the password.
  */
 
 export interface ReplicaChoice {
@@ -27,8 +28,8 @@ export interface ReplicaChoice {
 type Topology = Readonly<Record<string, string>>;
 
 /**
- * Remembers the source and every replica of it seen during the migration, because SHOW REPLICAS
- * lists only those that are connected now.
+ * Stores the source server and every replica seen during the migration. The list must be stored
+ * because SHOW REPLICAS omits disconnected replicas.
  */
 export const TOPOLOGY = new StoredRow<Topology>('topology');
 
@@ -63,8 +64,8 @@ export async function replicasOf(session: MigrationSession): Promise<Topology> {
 }
 
 /**
- * Adds the currently visible servers to TOPOLOGY. This includes the source, which can rejoin as a
- * promotion candidate after a failover.
+ * Adds the source and its currently visible replicas to the stored list of servers (TOPOLOGY). The
+ * source is included because, after a failover, it can rejoin as a replica and be promoted again.
  */
 export async function rememberTopology(
   source: MigrationSession,
@@ -93,9 +94,9 @@ export class Replicas implements Disposable {
   }
 
   /**
-   * Connects to the replicas and waits for them to catch up. Call this before setting the source
-   * READ ONLY, so that a lagging replica's READ ONLY from an aborted cutover is not mistaken for
-   * the new one.
+   * Connects to the source's replicas, and waits for them to catch up. Call this before making the
+   * source's databases READ ONLY. Otherwise a lagging replica could still be READ ONLY from an
+   * earlier, aborted cutover, and {@link untilFenced} would wrongly accept that replica.
    */
   async connect(cluster: MigrationSession, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#choice.named)
@@ -106,8 +107,8 @@ export class Replicas implements Disposable {
   }
 
   /**
-   * Waits until every replica shows READ ONLY. Comparing positions is not enough, because a
-   * replication filter can skip the fence.
+   * Waits until the databases are READ ONLY on every replica. Comparing replication positions is
+   * not enough, because a replication filter can skip the ALTER DATABASE … READ ONLY statement.
    */
   async untilFenced(cluster: MigrationSession, databases: readonly string[]): Promise<void> {
     await this.#untilAll('applied READ ONLY', FENCE_MS, async (replica) => {

@@ -28,9 +28,10 @@ export async function settle(control: Control, last: Row): Promise<Row> {
     throw new Unavailable(
       `The source ${source} is unreachable, rejects the login, or is stuck in a statement`,
     );
-  // Rewrite the migration's state row unchanged. The commit that decides the cutover may still
-  // await a semisync acknowledgment, invisible to reads. This compare-and-set either fails or
-  // prevents that commit from taking effect.
+  // The migration's state row, just read, may be stale: an earlier update may still await a
+  // semisync acknowledgment, and reads do not see such an update. So write the row back unchanged,
+  // with a compare-and-set. Either this write fails, or the earlier update can no longer take
+  // effect.
   let row = await record(control.cluster, last, {});
   if (cutover.stage === 'fencing') {
     await unfence(session, cutover.writable);
@@ -44,8 +45,9 @@ export async function settle(control: Control, last: Row): Promise<Row> {
 }
 
 /**
- * Sets the databases on the previously writable server READ ONLY again if necessary. A failover
- * there can lose that setting even after the cutover is committed.
+ * After a cutover, makes the databases on the old server READ ONLY again if they have become
+ * writable. That can happen if the old server fails over to a replica that never received the READ
+ * ONLY setting.
  */
 export async function keepFenced(
   { cluster }: Control,
@@ -53,8 +55,9 @@ export async function keepFenced(
   row: Row,
 ): Promise<Row> {
   const writable = await writableOf(old, row.value.databases);
-  // With `--way-back`, an old server that has a replication position (CURSOR) is writable on
-  // purpose: it receives the new server's changes, and its application accounts are locked.
+  // Leave the old server writable if it is receiving the new server's changes (`--way-back`), which
+  // a stored replication position (CURSOR) indicates. In that case, account locks keep applications
+  // from writing to the old server.
   if (writable.length === 0 || (row.value.wayBack && (await CURSOR.read(old)))) return row;
   const broken =
     `The ${old.server.kind} lost its fence after the cutover, and was fenced again. Check its ` +
@@ -70,8 +73,9 @@ export async function openNewSide(
   row: Row,
   equalAt: MigrationPosition,
 ): Promise<Row> {
-  // End replication into this server before letting applications in. Each replicated change needs
-  // this lock and CURSOR, so even a frozen process that resumes much later cannot write.
+  // Stop replication into this server before letting applications in. To apply a change here, a
+  // migration process needs a lock (the apply lock) and the stored replication position (CURSOR).
+  // Seizing the lock and clearing the position stops even a frozen process that resumes much later.
   await seizeApplyLock(session);
   await CURSOR.clear(session);
   await openSide(accessOf(control, row.value), session.server.kind, control.signal);
@@ -87,8 +91,9 @@ async function retireOldSide(
   const { phase, wayBack, broken, databases } = row.value;
   await endPeriod(control.cluster, rolesIn(phase).origin, equalAt);
   if (wayBack && broken === undefined) {
-    // READ ONLY would also block replication back to the old server, so lock its application
-    // accounts instead, and then lift READ ONLY.
+    // To allow a return to the old server (`--way-back`), the new server's changes must replicate
+    // to the old one. READ ONLY would block those changes, so lift it. First lock the application
+    // accounts on the old server, to keep applications from writing there.
     await closeSide(accessOf(control, row.value), session.server.kind, control.signal);
     await beginPeriod(control.cluster, session);
     await CURSOR.reset(session, { position: equalAt });

@@ -32,8 +32,8 @@ export const uuidOf = (session: MigrationSession): Promise<string | undefined> =
   session.value('SELECT @@server_uuid');
 
 /**
- * Fails if the source's address reaches the cluster itself, which happens if applications were
- * redirected by repointing that address.
+ * Fails if the address of the migration's source server leads to the holdfast cluster. That happens
+ * if an administrator has pointed the source's address at the cluster to redirect applications.
  */
 export async function requireDistinct(
   source: MigrationSession,
@@ -58,9 +58,10 @@ export class Superseded extends Unavailable {
 }
 
 /**
- * Runs work of unknown duration. A frozen server never closes its connections, so the work is
- * aborted when new connections reach a different server, or fail for a minute.
- * @throws Unavailable in those cases
+ * Runs `work` without a timeout, while probing each server with new connections. Without the
+ * probes, `work` would wait forever on a frozen server.
+ * @throws Unavailable, and aborts `work`, if a probe reaches a server with a different UUID, or if
+ * probes fail for a minute
  */
 export async function watched<T>(
   { servers, isCurrent, signal: stop }: Watch,

@@ -15,11 +15,13 @@ import { timeZoneFor } from './time-zone.ts';
 
 export interface DdlContext {
   /**
-   * The replication position stored on the destination. It must already cover every earlier
-   * transaction that changed the destination.
+   * The migration's replication position, as stored on the destination server. Before applying DDL,
+   * the caller must advance this position past every transaction that has changed the destination.
    */
   readonly cursor: Sequenced<Cursor>;
-  /** Identifies the statement's transaction in the origin's log. */
+  /**
+   * Identifies the DDL statement's transaction in the binary log of the server that first ran it.
+   */
   readonly transaction: string;
   readonly origin: Server;
   readonly signal: AbortSignal;
@@ -29,13 +31,15 @@ const UNKNOWN_DATABASE = 1049;
 const LOCK_WAIT_TIMEOUT = 1205;
 
 /**
- * Session settings for replaying DDL. They keep the destination server from changing a table
- * definition, as by generating a primary key, or rejecting one that the origin accepted.
+ * Session settings for replaying DDL. They keep the destination server from altering a table
+ * definition, for example by generating a primary key, and from rejecting a definition that the
+ * original server accepted.
  */
 const NEUTRAL = {
   default_storage_engine: 'InnoDB',
-  // This variable is not in the binary log. Use its global value, which may have changed since the
-  // session began.
+  // The binary log does not record which innodb_ft_enable_stopword value the DDL ran with, so use
+  // the destination's global value. Assigning DEFAULT rereads that value, which may have changed
+  // since this session began.
   innodb_ft_enable_stopword: 'DEFAULT',
   innodb_strict_mode: 'OFF',
   restrict_fk_on_non_standard_key: 'OFF',
@@ -51,8 +55,9 @@ const SINCE: Readonly<Record<string, number>> = {
 };
 
 /**
- * Runs USE for the statement's default database. If that is not migrated, uses the migration's own
- * bookkeeping database, so that unqualified names cannot match unrelated tables on the destination.
+ * Runs USE for the statement's default database. If that database is not part of the migration,
+ * selects the migration's bookkeeping database instead, so that unqualified names cannot match
+ * unrelated tables on the destination.
  */
 async function useDatabase(session: MigrationSession, { statement }: Ddl): Promise<void> {
   await session.query(`USE ${FOLLOW_DATABASE}`);
@@ -82,10 +87,11 @@ async function execute(
 }
 
 /**
- * Applies a DDL statement, unless an earlier attempt already committed it. Call this with the apply
- * lock held and outside a transaction, and close the session after an error.
- * @returns the cursor, at the same position. The caller must preserve its `pendingDdl`
- * @throws Broken, Unavailable
+ * Applies a DDL statement, unless an earlier attempt already committed it. The session must hold
+ * the named lock APPLY_LOCK, and have no open transaction. Close the session after an error.
+ * @returns the stored replication position, not yet advanced past the DDL. The caller must preserve
+ * its `pendingDdl` field, which a retry needs to tell whether the DDL committed
+ * @throws Broken if the DDL cannot be applied, or Unavailable if the failure is temporary
  */
 export async function applyDdl(
   session: MigrationSession,
@@ -96,8 +102,8 @@ export async function applyDdl(
   if (await hasCommitted(session, cursor.value, transaction, signal)) return cursor;
   try {
     const stored = await storedColumns(session, ddl);
-    // Skip the statement if the table exists, because the origin then logged it without validating
-    // the definition.
+    // Skip CREATE TABLE IF NOT EXISTS if the table exists. In that case, the original server logged
+    // the statement without validating the table definition, so replaying the statement could fail.
     if (wordsOf(ddl.head) === 'CREATE TABLE IF NOT EXISTS' && stored.length > 0) return cursor;
     await refuseForeignDefiner(session, ddl);
     const hazard = await hazardOf(session, ddl, stored);

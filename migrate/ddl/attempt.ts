@@ -11,22 +11,24 @@ import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 
 /*
- * Makes replayed DDL apply exactly once. DDL commits implicitly, so it cannot update the stored
- * replication position atomically. Instead it runs under a random thread ID, which appears in the
- * destination's binary log if and only if the statement committed. A GTID tag would be easier to
- * look up, but MySQL 8.0 and many binary log readers fail on a server that has ever used one.
+ * Ensures that replicated DDL is applied exactly once. DDL commits implicitly, so the stored
+ * replication position cannot be updated in the same transaction. Instead, each DDL statement runs
+ * under a random thread ID, which appears in the destination's binary log if and only if the
+ * statement committed. A GTID tag would be easier to look up, but MySQL 8.0 and many binary log
+ * readers fail on a server that has ever used a tag.
  */
 
 interface Attempt {
   readonly transaction: string;
   readonly threadId: number;
-  /** The destination's own binary log position before the statement. */
+  /** The destination's own binary log position before the DDL statement ran. */
   readonly position: MigrationPosition;
 }
 
 /**
- * Records in the cursor that a DDL statement is about to run.
- * @returns the new cursor, and a `pseudo_thread_id` to use for this statement only
+ * Records in the cursor (the migration's stored replication position) that a DDL statement is about
+ * to run.
+ * @returns the new cursor, and a `pseudo_thread_id` to use only for that DDL statement
  */
 export async function recordAttempt(
   session: MigrationSession,
@@ -36,8 +38,8 @@ export async function recordAttempt(
 ): Promise<{ readonly cursor: Sequenced<Cursor>; readonly threadId: number }> {
   const threadId = randomInt(2 ** 31, 2 ** 32);
   const attempt: Attempt = { transaction, threadId, position: await currentPosition(session) };
-  // A cutover aborts if `lastDdl` has changed since the tables were compared. Leave it unchanged
-  // for ALTER EVENT … DISABLE, which the cutover itself runs.
+  // A cutover aborts if `lastDdl` changes after the source's tables were compared with the copy.
+  // The cutover itself runs ALTER EVENT … DISABLE, so that statement must not change `lastDdl`.
   const isPause = action === 'ALTER EVENT' && wordsOf(tail) === 'DISABLE';
   const lastDdl = isPause ? cursor.value.lastDdl : transaction;
   const value = { ...cursor.value, lastDdl, pendingDdl: JSON.stringify(attempt) };
@@ -45,8 +47,9 @@ export async function recordAttempt(
 }
 
 /**
- * Whether an earlier attempt committed the DDL. The result is final while the apply lock is held,
- * because a session keeps that lock until its statement ends.
+ * Whether an earlier attempt to apply the DDL statement committed. Call this while holding the lock
+ * for applying replicated changes. The earlier attempt held the same lock until its statement
+ * ended, so that statement cannot commit after this check.
  */
 export async function hasCommitted(
   session: MigrationSession,

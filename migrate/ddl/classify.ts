@@ -13,7 +13,7 @@ export interface Ddl {
   readonly action: string;
   /** The first object that the statement names. For an index, this is its table. */
   readonly target: Named;
-  /** The tokens before (`head`) and after (`tail`) the target's name. */
+  /** The tokens before (`head`) and after (`tail`) the name of the object in `target`. */
   readonly head: readonly Token[];
   readonly tail: readonly Token[];
 }
@@ -71,8 +71,8 @@ export function classify(query: QueryEvent, scope: Scope): Classified {
   // a migrated database.
   if (statement.take('XA')) return SKIP;
   // Reject statement-format writes, except to the `mysql` database, where managed services write
-  // heartbeats. Those are safe to skip, because its tables have no triggers that could change
-  // migrated data.
+  // heartbeats. Writes to `mysql` are safe to skip, because no table there has triggers that could
+  // change migrated data.
   if (statement.take(...WRITES))
     return query.changedDatabases.join() === 'mysql' ? SKIP : statement.refuse(NOT_ROWS);
   if (statement.take('SELECT', 'WITH', 'DO', 'LOAD')) statement.refuse(NOT_ROWS);
@@ -134,16 +134,19 @@ function hasUtf8Names(action: string, rest: readonly Token[]): boolean {
 }
 
 /**
- * Whether the statement is one of two kinds that are not replayed: ALTER DATABASE … READ ONLY,
- * which a cutover runs on one server only, or the creation of a loadable function, which belongs to
- * no database.
+ * Whether the statement is of a kind that is not replayed. One kind is ALTER DATABASE … READ ONLY,
+ * which a cutover runs on one server only. The other is the creation of a loadable function, which
+ * belongs to no database.
  */
 function isServerSetting({ action, tail }: Ddl): boolean {
   if (action === 'CREATE FUNCTION') return tail[0]?.word === 'RETURNS';
   return action === 'ALTER DATABASE' && /^READ ONLY (?:= )?\w+$/.test(wordsOf(tail));
 }
 
-/** Returns the databases of other objects that the statement changes or links to its target. */
+/**
+ * Returns the databases of the objects that the statement changes or references, besides the first
+ * object that it names (`target`).
+ */
 function otherDatabases({ statement, action, target, tail }: Ddl): readonly string[] {
   const after = (keywords: RegExp, tokens = tail, database = statement.database): string[] =>
     tokens.flatMap(({ word }, at) =>
@@ -168,8 +171,9 @@ function otherDatabases({ statement, action, target, tail }: Ddl): readonly stri
         clause.filter(({ word }) => !/^(?:TO|AS|=)$/.test(word)),
       ),
     );
-  // The table after LIKE counts only if the new table is in a migrated database. Copying a migrated
-  // table's definition to another database is harmless.
+  // For CREATE TABLE a LIKE b, report the database of b only if a is in a migrated database.
+  // Otherwise the statement only reads the definition of b, and changes nothing that is being
+  // migrated.
   const isCopy = /^(?:\( )?LIKE /.test(wordsOf(tail)) && statement.isSelected(target.database);
   return [
     ...renamed,

@@ -83,7 +83,10 @@ async function runCases(parent: TestContext, origin: PlainServer, destination: P
 const NOT_IDEMPOTENT = ['RENAME TABLE a TO c, b TO a, c TO b', 'CREATE TABLE c SELECT * FROM a'];
 
 async function interruptions(parent: TestContext, origin: PlainServer, destination: PlainServer) {
-  /** Waits until a follower connection matches the process list condition, and returns its ID. */
+  /**
+   * Waits until one of the migration's connections matches an SQL condition on the process list,
+   * and returns the connection ID.
+   */
   async function running(condition: string) {
     const read = () =>
       destination.sql<{ ID: number }>(
@@ -94,7 +97,7 @@ async function interruptions(parent: TestContext, origin: PlainServer, destinati
   }
   for (const sql of NOT_IDEMPOTENT)
     await parent.test(
-      `applies DDL exactly once when the applying session is killed before, and again after, its commit: ${sql}`,
+      `applies DDL exactly once if the first attempt is killed before the commit and the second after the commit: ${sql}`,
       async (t) => {
         const pair = await pairOf(t, origin, destination);
         await pair.run('CREATE TABLE a SELECT 1 AS n; CREATE TABLE b SELECT 2 AS n');
@@ -140,7 +143,7 @@ test('applies DDL from MySQL 9.7 to 9.7', async (t) => {
   await runCases(t, origin, current);
 });
 
-test('restores session settings after DDL, and ignores name case if the origin uses lower_case_table_names', async ({
+test('applying DDL leaves the session variables unchanged, and matches database names case-insensitively if the source uses lower_case_table_names', async ({
   signal,
 }) => {
   using session = await MigrationSession.open(current.as('cluster'), signal);
@@ -165,7 +168,7 @@ test('restores session settings after DDL, and ignores name case if the origin u
 
 for (const series of ['8.0', '8.4'] as const)
   slowTest(
-    `applies DDL between MySQL ${series} and 9.7`,
+    `replicates DDL in both directions between MySQL ${series} and 9.7`,
     { skip: skipWithout(series) },
     async (t) => {
       await using old = await startPlainServer({ series, gtids: series === '8.4' });

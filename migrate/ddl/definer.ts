@@ -27,22 +27,22 @@ function definingUser(ddl: Ddl): string | undefined {
 /** Whether the user name belongs to a cluster account that is not part of this migration. */
 async function isForeign(cluster: MigrationSession, user: string): Promise<boolean> {
   if (INTERNAL.test(user)) return true;
-  // Read the list of migrated accounts. A migration stores it before replication starts and removes
-  // it afterward, so it exists whenever DDL is applied.
+  // Read the list of migrated accounts. The list exists whenever DDL is applied, because it is
+  // stored before replication starts and removed only after replication ends.
   const ledger = (await ACCESS.read(cluster))?.value;
   if (ledger === undefined || user === 'root' || ledger.users.includes(user)) return false;
   const accounts = await cluster.query(`SELECT User FROM mysql.user WHERE User = ${literal(user)}`);
   if (accounts.length === 0) return false;
-  // Allow a definer that objects in the migrated databases already use: it may be a locked
-  // placeholder account from an earlier migration.
+  // Allow the account if it is already the definer of an object in the migrated databases. An
+  // earlier migration may have created it as a locked account, only to serve as that definer.
   const definers = await cluster.query<{ name: string }>(definersIn(ledger.databases));
   return !definers.some(({ name }) => parseName(name).user === user);
 }
 
 /**
- * Rejects an unrelated cluster account as a definer, because the object could use that account's
- * privileges as soon as it exists.
- * @throws Broken
+ * Rejects DDL whose definer is a cluster account outside this migration, because the created object
+ * could immediately use that account's privileges.
+ * @throws Broken if the definer is such an account
  */
 export async function refuseForeignDefiner(destination: MigrationSession, ddl: Ddl): Promise<void> {
   const user = destination.server.kind === 'cluster' ? definingUser(ddl) : undefined;

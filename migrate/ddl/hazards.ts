@@ -31,8 +31,9 @@ export const storedColumns = (
     WHERE table_schema = ${literal(target.database)} AND table_name = ${literal(target.name)}`);
 
 /**
- * Matches nondeterministic column defaults. MySQL rejects most of them in ADD COLUMN, but not in
- * every release or log format.
+ * Matches nondeterministic column defaults, with which ADD COLUMN would store different values on
+ * the two servers. The migration checks for these defaults, because MySQL does not reject all of
+ * them in every release and binlog format.
  */
 const VOLATILE =
   / DEFAULT \(.* (?:(?:UUID|UUID_SHORT|RAND|RANDOM_BYTES|SYSDATE|CONNECTION_ID|DATABASE|SCHEMA|(?:SESSION_|SYSTEM_)?USER|CURRENT_ROLE) \(|CURRENT_USER )/;
@@ -68,7 +69,10 @@ async function tableHazard(
   return undefined;
 }
 
-/** @returns why the statement must not be applied, with the remedy */
+/**
+ * Checks whether a DDL statement is safe to apply on the destination.
+ * @returns why the statement must not be applied, with the remedy; undefined if it is safe
+ */
 export async function hazardOf(
   session: MigrationSession,
   ddl: Ddl,
@@ -86,8 +90,9 @@ export async function hazardOf(
   if (action === 'ALTER TABLE') return tableHazard(session, ddl, stored);
   if (scope.version >= WITHOUT_MD5 || !/(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)$/.test(action))
     return undefined;
-  // Check for removed functions here, because MySQL resolves a stored program's calls only when it
-  // runs.
+  // Reject a stored program that calls a built-in function that the destination's MySQL version
+  // lacks, such as MD5(). MySQL would create the program, and report the error only when the
+  // program runs.
   const [problem] = refusedIn(textOf(query.sql));
   return problem && (await session.value(`SELECT 0 /*!${WITHOUT_MD5} + 1 */`)) === '1'
     ? `it ${problem}`

@@ -18,22 +18,25 @@ import { wordsOf } from './statement.ts';
 
 const MYSQL_9 = 90_000;
 /**
- * Words that are identifiers in some MySQL releases and reserved in others. None is a DDL keyword
- * in MySQL Community.
+ * Words that are valid identifiers in some MySQL releases and reserved in others, and so are quoted
+ * in replayed DDL. Quoting every occurrence is safe, because MySQL Community uses none of them as a
+ * DDL keyword.
  */
 const NEW_KEYWORDS = new Set([...RESERVED, 'MANUAL', 'PARALLEL']);
 
 /** Server-specific table options, each with a replacement that works on every server. */
 const TABLE_OPTIONS: readonly (readonly [RegExp, string])[] = [
-  // Forcing InnoDB is safe: hazards.ts rejects non-InnoDB tables, so if another engine is named
-  // here, the origin server substituted InnoDB for it.
+  // Replacing any engine with InnoDB is safe, because hazards.ts rejects non-InnoDB tables. So even
+  // if the statement names another engine, the server that first ran the statement must have
+  // created an InnoDB table.
   [/^ENGINE (?:= )?\S+/, 'ENGINE = InnoDB'],
   [/^(?:TABLESPACE|(?:DATA|INDEX) DIRECTORY) (?:= )?\S+/, 'ENGINE = InnoDB'],
   // Let the server choose the algorithm, because whether INSTANT is possible depends on the MySQL
   // version and the table's history.
   [/^ALGORITHM (?:= )?INSTANT/, 'ALGORITHM = DEFAULT'],
-  // MySQL appends START TRANSACTION to a logged CREATE TABLE … SELECT. Remove it, because such a
-  // transaction cannot also update the stored replication position.
+  // In the binary log, CREATE TABLE … SELECT appears as CREATE TABLE … START TRANSACTION. Remove
+  // that clause, because the migration could not update its stored replication position in the
+  // transaction that the clause opens.
   [/^START TRANSACTION/, ''],
 ];
 
@@ -64,9 +67,9 @@ function optionEdits({ tail }: Ddl): readonly Edit[] {
 }
 
 /**
- * Makes REFERENCES in a column definition act the same on every version. MySQL 8 ignores it, so it
- * is removed from that version's DDL. MySQL 9 enforces it, so there it becomes an explicit FOREIGN
- * KEY.
+ * Makes a REFERENCES clause in a column definition act the same on every version. MySQL 8 ignores
+ * the clause, so it is removed from DDL that ran on MySQL 8. MySQL 9 enforces the clause, so it
+ * becomes an explicit FOREIGN KEY in DDL that ran on MySQL 9.
  */
 function referenceEdits(ddl: Ddl): readonly Edit[] {
   return columnsOf(ddl).flatMap(({ name, definition }) => {

@@ -2,8 +2,9 @@ import { edited, findWords, removal, tokenize } from '../../common/sql/dump-toke
 import type { Quoting } from '../../common/sql/spans.ts';
 
 /**
- * Rewrites CREATE EVENT or ALTER EVENT so that the event is disabled. An event must neither run nor
- * expire on the destination, because the origin's log already has its writes and its removal.
+ * Rewrites CREATE EVENT or ALTER EVENT so that the scheduled event is disabled. The event must
+ * neither run nor expire on the destination, because the event's writes and its removal are already
+ * replicated from the origin.
  * @param sql the statement as latin1, one character per byte
  */
 export function disabledEvent(sql: string, quoting: Quoting): string {

@@ -14,7 +14,7 @@ export interface Scope {
   readonly databases: readonly string[];
   /** The version of the server that wrote the log, such as 80033. */
   readonly version: number;
-  /** Whether that server has `lower_case_table_names` enabled. */
+  /** Whether the server that wrote the binary log has `lower_case_table_names` enabled. */
   readonly lowerCaseNames: boolean;
 }
 
@@ -30,7 +30,11 @@ const AMBIGUOUS_ENCODINGS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const OLDEST_VERSION = 80_000;
 const UTF8MB4 = { character_set_client: 255, collation_connection: 255 };
 
-/** Rewrites version comments so that any server executes exactly those that the origin executed. */
+/**
+ * Rewrites the version numbers in a statement's versioned comments. If the original server executed
+ * a comment, every server will execute that comment. If the original server skipped it, every
+ * server will skip it.
+ */
 function settleComments(sql: string, quoting: Quoting, version: number): string {
   if (!sql.includes('/*!')) return sql;
   const settle = (digits: string): string =>
@@ -48,9 +52,10 @@ function settleComments(sql: string, quoting: Quoting, version: number): string 
 }
 
 /**
- * Corrects the character set of a server-generated CREATE TABLE. For a table created with SELECT,
- * with a generated key, or LIKE a temporary table, MySQL logs the output of SHOW CREATE TABLE in
- * UTF-8, but labels it with the client's character set.
+ * Corrects the character set of a server-generated CREATE TABLE. MySQL logs such a statement as
+ * SHOW CREATE TABLE output in UTF-8, but labels it with the client's character set. This affects
+ * CREATE TABLE ... SELECT, tables with a generated key, and CREATE TABLE ... LIKE of a temporary
+ * table.
  */
 function withTrueCharacterSet(query: QueryEvent): QueryEvent {
   const { sql, variables, isThreadSpecific } = query;
@@ -121,8 +126,8 @@ export class Statement extends TokenCursor {
   }
 
   /**
-   * Stops the migration with an error that quotes this statement. The quote ends before the first
-   * string literal, which may be a password or personal data.
+   * Stops the migration with an error that quotes the DDL statement. The quote ends before the
+   * first string literal, which may be a password or personal data.
    */
   refuse(reason: string): never {
     const sql = this.query.sql.replace(LOGGED_MODIFIERS, '');

@@ -25,8 +25,9 @@ async function offsetsOf(
 }
 
 /**
- * Whether the statement needs the full time zone rules, because it may convert times other than its
- * own timestamp to or from UTC.
+ * Whether replaying a DDL statement needs the full rules of its time zone, such as daylight saving
+ * time. A fixed UTC offset is correct only for the moment at which the statement ran. So the rules
+ * are needed if the statement might convert any other time to or from UTC.
  */
 function needsRules(ddl: Ddl, stored: readonly StoredColumn[]): boolean {
   const { statement, action, tail } = ddl;
@@ -49,9 +50,11 @@ const timestampType = (definition: string): string | undefined =>
 const isDate = ({ text }: { readonly text: string }): boolean => /^['"]?[1-9][\d-]{5}/.test(text);
 
 /**
- * The destination's equivalent of the statement's time zone. SYSTEM differs between servers, and a
- * named zone exists only where the time zone tables are loaded.
- * @throws Broken if there is none
+ * Returns the time zone in which to replay a DDL statement. On the destination server, that zone
+ * must be equivalent to the one that the statement used on `origin`. Reusing the zone's name may
+ * not work: SYSTEM differs between servers, and a named zone exists only where the time zone tables
+ * are loaded.
+ * @throws Broken if the destination has no equivalent time zone
  */
 export async function timeZoneFor(
   session: MigrationSession,

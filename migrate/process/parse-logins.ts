@@ -1,7 +1,10 @@
 import { Problem } from '../../common/errors/problem.ts';
 import type { Logins } from '../state.ts';
 
-/** @param place where the logins are stored, for the error message */
+/**
+ * Parses the stored credentials of a migration.
+ * @param place where the credentials are stored, for the error message
+ */
 export function parseLogins(json: string, place: string): Logins {
   try {
     return { ...(JSON.parse(json) as Logins) };

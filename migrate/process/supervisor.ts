@@ -6,7 +6,8 @@ import type { Assignment, Logins, MigrationStatus } from '../state.ts';
 
 const POLL_MS = 500;
 /**
- * The age at which a status report is stale. A large row can keep the follower busy for seconds.
+ * The age at which the status from the follower (the migration's replication process) is stale. The
+ * limit is generous, because a large row can keep the follower busy for seconds.
  */
 const STALE_MS = 10_000;
 
@@ -17,15 +18,18 @@ const STALE_MS = 10_000;
 export type Report = MigrationStatus | null | undefined;
 
 interface Platform {
-  /** Keeps a follower running until the returned function is called. */
+  /**
+   * Starts the follower (the migration's replication process), and keeps it running until the
+   * returned function is called.
+   */
   readonly start: (assignment: Assignment) => () => Promise<void>;
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
 }
 
 /**
- * Runs the follower, the process that copies and replicates a migration's data, while a migration
- * exists. Caches its status, so that callers never wait for it.
+ * Keeps the follower running while a migration exists. The follower is the process that copies and
+ * replicates the data. Its status is cached, so that callers never wait for the follower.
  */
 export class FollowerSupervisor {
   readonly #store: Store<Logins>;
@@ -60,8 +64,8 @@ export class FollowerSupervisor {
   }
 
   /**
-   * Returns the cached status. Rereads the store first, so that a command sees a migration that it
-   * just started or ended.
+   * Returns the migration's cached status. First rereads the stored migration record, so that the
+   * result reflects a migration that a CLI command has just started or ended.
    */
   async report(): Promise<Report> {
     const assignment = await this.#read(() => undefined);

@@ -16,8 +16,9 @@ export const SHOW_ALL_COLUMNS =
   'SET sql_notes = OFF /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
 
 /**
- * Whether any transaction is committing. From before it is logged until it is visible, a
- * transaction owns a GTID or is counted as anonymous.
+ * Whether any transaction is committing. A committing transaction appears in `gtid_owned` or, if it
+ * has no GTID, in `Ongoing_anonymous_transaction_count`. It appears there before it is written to
+ * the binary log, and stays until its changes are visible.
  */
 async function isCommitting(
   session: MigrationSession,
@@ -41,8 +42,10 @@ export async function beginBetweenCommits(
 ): Promise<MigrationPosition | undefined> {
   for (let attempt = 0; attempt < 40; attempt += 1) {
     const position = await currentPosition(reader);
-    // A file offset advances before a commit becomes visible, so check for running commits before
-    // starting the snapshot. A GTID set advances afterward, so check after starting it.
+    // The snapshot matches the position only if no commit is in progress. A binlog file offset
+    // advances before a commit becomes visible, so with offsets, check before starting the
+    // snapshot. A GTID set advances after the commit becomes visible, so with GTIDs, check after
+    // starting the snapshot.
     if (position.kind === 'file' && (await isCommitting(reader, position))) continue;
     await reader.query(BEGIN);
     if (position.kind === 'gtid' && (await isCommitting(reader, position))) continue;
@@ -56,7 +59,7 @@ export async function beginBetweenCommits(
  * separately.
  */
 const LOCK_TIMEOUT_MS = 500;
-/** ER_NO_SUCH_TABLE, ER_LOCK_WAIT_TIMEOUT. */
+/** The errors of a failed attempt to lock the tables: ER_NO_SUCH_TABLE and ER_LOCK_WAIT_TIMEOUT. */
 const MISSED = new Set([1146, 1205]);
 
 const COMMITTING_DDL = `SELECT 1 FROM information_schema.PROCESSLIST
@@ -64,7 +67,8 @@ const COMMITTING_DDL = `SELECT 1 FROM information_schema.PROCESSLIST
 
 /**
  * Starts a snapshot while briefly blocking writes with LOCK TABLES.
- * @param mode READ does not block readers, but is never granted while writers keep overlapping
+ * @param mode the lock type. READ lets other sessions keep reading, but MySQL never grants that
+ * lock on a table that always has a write in progress. WRITE also blocks readers
  */
 export async function beginUnderLock(
   reader: MigrationSession,
@@ -97,8 +101,8 @@ export async function beginUnderLock(
     }
   }
 
-  // Table locks do not prevent creating objects. To detect that, compare the definitions in
-  // snapshots taken before and after reading the position.
+  // Table locks do not stop other sessions from creating objects. To detect a new object, compare
+  // the definitions in two snapshots, taken before and after reading the binlog position.
   await reader.query(BEGIN);
   if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
   const position = await currentPosition(reader);

@@ -24,8 +24,9 @@ async function viewsOf(
 }
 
 /**
- * Normalizes a view's query by recreating it on one server. Each MySQL version rewrites a view's
- * query differently, and rewrites it again when the view is copied.
+ * Normalizes a view's query for comparison, by creating a throwaway view through the `scratch`
+ * session and reading its definition back. MySQL rewrites the query whenever a view is created, and
+ * each version does so differently. A view and its copy can therefore have different text.
  */
 async function rewritten(scratch: MigrationSession, query: string, times = 2): Promise<string> {
   const view = `${FOLLOW_DATABASE}.rewritten`;
@@ -43,8 +44,9 @@ async function rewritten(scratch: MigrationSession, query: string, times = 2): P
 }
 
 /**
- * Lists the objects whose definitions differ.
- * @param scratch a destination session that holds the apply lock and has no open transaction
+ * Lists the database objects whose definitions differ between the two servers.
+ * @param scratch a second session on the destination server, used to create a throwaway view. The
+ * session must hold APPLY_LOCK and have no open transaction
  */
 export async function compareDefinitions(
   origin: MigrationSession,

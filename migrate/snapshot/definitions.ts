@@ -18,26 +18,29 @@ const ofTable = (kind: string, view: string, columns: string, db = 'TABLE_SCHEMA
 });
 
 /**
- * Strips character set introducers and non-ASCII text from an expression, because its literals
- * change character set whenever MySQL reparses it.
+ * Strips character set introducers (such as `_utf8mb4`) and non-ASCII text from an expression
+ * before comparison. Those parts can differ between servers, because MySQL changes the character
+ * set of string literals when it reparses an expression.
  */
 const expression = (column: string): string =>
   `REGEXP_REPLACE(CONVERT(${column} USING utf8mb4), ${literal(String.raw`\b_[a-z\d]+(?=\\?')|[^ -~]`)}, '')`;
 
 /**
- * An event's first run in UTC, because its time zone can have a different name on the destination.
+ * The time of a scheduled event's first run, in UTC. This time is compared instead of the event's
+ * time zone, because the two servers can have different names for the same zone.
  */
 const FIRST_RUN = "CONVERT_TZ(IFNULL(STARTS, EXECUTE_AT), TIME_ZONE, '+00:00')";
 
 /**
- * The information_schema columns to hash. SHOW CREATE TABLE is unsuitable: it differs between
- * versions and ignores the snapshot.
+ * The information_schema columns to hash. SHOW CREATE TABLE is unsuitable: its output differs
+ * between MySQL versions, and is not read from the transaction's snapshot.
  */
 const PARTS = [
   ...OBJECTS.map((part) => ({
     ...part,
-    // Strip the trailing delimiter, which a body can keep if it was sent in a multi-statement
-    // query. Only the end is searched, because of `regexp_time_limit`.
+    // Strip the trailing semicolon, which MySQL can keep in the body of a stored program that was
+    // created by a multi-statement query. Search only the last 99 characters, to stay within
+    // `regexp_time_limit`.
     columns: part.columns.replace('TIME_ZONE', FIRST_RUN).replace(
       /\w+_DEFINITION|ACTION_STATEMENT/,
       (body) => `CONCAT(LEFT(${body}, CHAR_LENGTH(${body}) - 99),
@@ -48,9 +51,9 @@ const PARTS = [
   ofTable(
     'columns',
     'COLUMNS',
-    // Ignore display widths, which tables from before 8.0.19 keep. Also ignore the value of a
-    // constant TIMESTAMP default, which is shown in the time zone of the session that last altered
-    // the table.
+    // Leave out two details that can differ between equal tables. Integer display widths survive in
+    // tables created before MySQL 8.0.19. A constant TIMESTAMP default is shown in the time zone of
+    // the session that last altered the table.
     `ORDINAL_POSITION, COLUMN_NAME, IS_NULLABLE, COLLATION_NAME, EXTRA, SRS_ID,
       REGEXP_REPLACE(COLUMN_TYPE, '^([a-z]*int|year)[(][0-9]+[)](?!.*zerofill)', '$1'),
       CASE WHEN EXTRA LIKE 'DEFAULT_GENERATED%' THEN ${expression('COLUMN_DEFAULT')}

@@ -10,7 +10,8 @@ import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
 
 /**
  * The LOCK TABLES mode for each attempt to start a snapshot; undefined means no locks. Lock-free
- * attempts come first, because locks delay the application and can make it a deadlock victim.
+ * attempts come first, because locks delay the application's transactions and can make them
+ * deadlock victims.
  */
 const ATTEMPTS = [
   ...Array.from({ length: 10 }, () => undefined),
@@ -26,15 +27,18 @@ const ATTEMPTS = [
 const CHANGED = new Set([1049, 1146, 1412]);
 
 /**
- * Finds non-DDL queries stalled on a metadata lock. It is acceptable for the snapshot to block DDL,
- * but it is aborted if application queries queue behind that DDL.
+ * Finds non-DDL queries that are stalled on a metadata lock. The snapshot is allowed to block DDL,
+ * but is aborted if application queries queue behind the blocked DDL.
  */
 const STALLED = `SELECT LEFT(INFO, 2000) AS statement FROM information_schema.PROCESSLIST
   WHERE STATE = 'Waiting for table metadata lock' AND TIME >= 3
     AND LEFT(INFO, 1000) NOT REGEXP '(^|[*]/) *(CREATE|ALTER|DROP|RENAME|TRUNCATE|OPTIMIZE)'`;
 const RESPONSE_TIMEOUT_MS = 60_000;
 
-/** A consistent read of a server that is in use. It locks only the tables that it is reading. */
+/**
+ * A consistent snapshot of a server that is in use. Only the tables that are currently being read
+ * are locked.
+ */
 export class Snapshot {
   /** The session that holds the snapshot transaction. */
   readonly reader: MigrationSession;
@@ -83,7 +87,8 @@ export class Snapshot {
 
   /**
    * Starts the snapshot at a known binary log position.
-   * @returns that position. The snapshot contains exactly the changes to the databases before it
+   * @returns the position. The snapshot contains all earlier changes to the databases, and no later
+   * ones
    */
   async beginAtPosition(databases: readonly string[]): Promise<MigrationPosition> {
     for (const lock of ATTEMPTS) {
@@ -103,16 +108,17 @@ export class Snapshot {
   }
 
   /**
-   * Returns a key that matches across two snapshots of a server only for the same InnoDB table with
-   * the same name.
+   * Returns a key that identifies a table across snapshots of one server. Two keys are equal only
+   * if both the InnoDB table ID and the table name match.
    */
   identity(table: Table): string {
     return table.path + this.#ids.map((ids) => ids(table)).join();
   }
 
   /**
-   * Holds metadata locks on the tables, blocking DDL while `read` runs.
-   * @param read receives the tables that DDL has changed since the snapshot, and must not read them
+   * Holds metadata locks on the tables, which blocks DDL while `read` runs.
+   * @param read the callback that reads the tables. Its argument lists the tables that it must
+   * skip, because DDL has changed them since the snapshot began.
    */
   async holding<T>(tables: readonly Table[], read: (changed: Table[]) => Promise<T>): Promise<T> {
     try {

@@ -17,8 +17,8 @@ export interface Column {
 }
 
 /**
- * Lists the tables, smallest first, to minimize the number of unread tables that concurrent DDL
- * could change.
+ * Lists the tables, smallest first. Reading them in this order finishes most tables early, which
+ * leaves fewer unread tables for concurrent DDL to change.
  */
 export async function tablesOf(
   session: MigrationSession,
@@ -50,15 +50,16 @@ export const columnsOf = (session: MigrationSession, table: Table): Promise<read
 export type TableIds = (table: Table) => string | undefined;
 
 /**
- * Builds a table's lookup key, masking the special characters that InnoDB encodes in its names. Two
- * tables can then share a key, which at worst causes an unnecessary retry.
+ * Builds the key for looking up a table's InnoDB IDs. InnoDB encodes special characters in table
+ * names, so the key replaces each with `?`. If two tables get the same key, a change to one looks
+ * like a change to both, which at worst causes an unnecessary retry.
  */
 const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase();
 
 /**
- * Reads the current table IDs, even inside a transaction. The query takes metadata locks, so use
- * the session that has locked the tables: any other session would queue behind DDL that is waiting
- * for them.
+ * Reads the current InnoDB table IDs, even inside a transaction. Use the session that has locked
+ * the tables. The query takes metadata locks, so in any other session it would queue behind DDL
+ * that is waiting for those tables.
  */
 export async function tableIds(session: MigrationSession): Promise<TableIds> {
   const ids = new Map<string, string>();

@@ -2,9 +2,9 @@ import { quoted } from '../../common/sql/quote.ts';
 import type { Column } from './tables.ts';
 
 /**
- * An SQL expression that returns one type code per JSON value: the root, then all object members,
- * then all array elements. JSON text alone does not distinguish a DECIMAL from a DOUBLE, or a DATE
- * from a string.
+ * An SQL expression that returns a type code for each value in a JSON document: the root, then all
+ * object members, then all array elements. The codes are needed because JSON text does not
+ * distinguish a DECIMAL from a DOUBLE, or a DATE from a string.
  */
 const jsonTypes = (name: string): string => `(SELECT GROUP_CONCAT(CASE JSON_TYPE(node.v)
     WHEN 'INTEGER' THEN 'i' WHEN 'UNSIGNED INTEGER' THEN 'u' WHEN 'DOUBLE' THEN 'f'
@@ -25,7 +25,8 @@ export function exactValue({ name, type }: Column): readonly string[] {
     case 'float':
     case 'double':
       return [`${column} * 1e0`];
-    // Also read the number, because the ENUM error value and an empty label have the same text.
+    // Also read the numeric value. As text, the ENUM error value (index 0) cannot be told from a
+    // valid empty string.
     case 'enum':
     case 'set':
       return [`CAST(${column} AS UNSIGNED)`, column];

@@ -37,9 +37,12 @@ const BEGIN_LOAD_QUERY = 17;
 
 type Change = Rows | Extract<Classified, { readonly kind: 'savepoint' | 'ddl' }>;
 
-/** A transaction, or consecutive changes of a large one. DDL is always alone in its part. */
+/**
+ * A whole transaction, or a piece of a large transaction. A DDL statement is always the only change
+ * in its `Part`.
+ */
 export interface Part {
-  /** Undefined for an event between transactions. */
+  /** The transaction's GTID event, or undefined for a binlog event outside any transaction. */
   readonly transaction: GtidEvent | undefined;
   /** The changes that affect the migrated databases. */
   readonly changes: readonly Change[];
@@ -47,7 +50,10 @@ export interface Part {
   readonly isLast: boolean;
 }
 
-/** Groups events into transactions. Throws Broken for any event that cannot be applied exactly. */
+/**
+ * Groups binlog events into transactions. Throws Broken, which stops the migration, for any event
+ * that cannot be applied exactly.
+ */
 export class Assembler {
   #scope: Scope;
   readonly #filter: RowFilter;
@@ -128,7 +134,8 @@ export class Assembler {
         `The binary log has ${kind.toUpperCase()} after changes to ${this.#table} in one ` +
           'transaction. Use only InnoDB tables and binlog_format = ROW.',
       );
-    // No row changes precede the DDL, so earlier savepoints can be discarded.
+    // The check above ensures that no row changes precede the DDL. So `#changes` holds only
+    // savepoints, which can be discarded.
     if (kind === 'ddl') this.#changes.length = 0;
     if (kind === 'savepoint' || kind === 'ddl') this.#changes.push(statement);
   }

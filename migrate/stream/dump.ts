@@ -18,8 +18,9 @@ import type { MigrationPosition } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
 
 /**
- * MySQL compares server IDs only among binlog clients without a UUID, so this fixed ID cannot
- * disconnect a real replica.
+ * The server ID of this binlog client. A fixed value is safe even if a real replica has the same
+ * ID. MySQL disconnects duplicates by server ID only among clients that send no UUID, and this
+ * client sends one.
  */
 const SERVER_ID = 4002;
 const HEARTBEAT_NS = 250_000_000;
@@ -112,7 +113,7 @@ function eventIn(packet: Buffer, kind: string): Buffer {
   );
 }
 
-/** The bytes of the event that begins with `head`, one packet at a time. */
+/** Yields the bytes of the binary log event that begins with `head`, one packet at a time. */
 async function* chunksOf(
   head: Buffer,
   packets: AsyncIterator<Buffer, never>,

@@ -22,8 +22,9 @@ export function positionAfter(position: FilePosition, event: Buffer): FilePositi
       throw new Broken(`The binary log of the source was reset: ${file} is now another file.`);
     return { ...position, existedAt: createdAt };
   }
-  // An event header has only the lower 32 bits of its end offset, so add the difference modulo 2^32
-  // to support files over 4 GiB.
+  // A binlog event's header has only the lower 32 bits of the event's end offset. To support files
+  // over 4 GiB, compute the distance from the current offset modulo 2^32, and advance by that
+  // distance.
   return isHeartbeat(event)
     ? position
     : { ...position, offset: offset + ((endOf(event) - offset) >>> 0) };

@@ -13,10 +13,11 @@ import type { MigrationSession } from '../session.ts';
 import { loggedSince } from './logged.ts';
 
 /**
- * Checks that the origin still has every applied transaction. MySQL itself checks only the GTIDs
- * with its own UUID.
- * @returns the end of the origin's log
- * @throws Broken if a failover, crash or reset has lost applied transactions
+ * Checks that the server being replicated from (`origin`) still has every transaction that the
+ * destination has applied. MySQL makes a similar check when a replica connects, but only for GTIDs
+ * with the origin's own UUID.
+ * @returns the end position of the origin's binary log
+ * @throws Broken if the origin has lost such transactions in a failover, crash or reset
  */
 export async function checkHistory(
   origin: MigrationSession,
@@ -29,8 +30,8 @@ export async function checkHistory(
     `The ${origin.server.kind} lacks transactions that are already applied (${what}), ` +
     'as after a failover, a crash or a reset of its binary log.';
   if (!hasReached(end, applied)) {
-    // Retry on a read-only server: a replica that is about to be promoted may still be applying the
-    // missing transactions.
+    // If `origin` is read-only, it may be a replica that will apply the missing transactions before
+    // being promoted. In that case, throw the retryable error `Unavailable`.
     throw new (isReadOnly ? Unavailable : Broken)(lacks(missing(applied, end)));
   }
   if (applied.kind === 'gtid' && (await hasReusedGtid(origin, applied, signal)))

@@ -8,8 +8,9 @@ import { dump, isHeartbeat } from './dump.ts';
 import { positionAfter } from './file-position.ts';
 
 /**
- * Yields the events of {@link dump} up to `until`, or up to the current position. A non-blocking
- * dump is not used, because a killed one looks the same as a complete one.
+ * Yields the binlog events from {@link dump} up to `until`, or up to the current position. MySQL's
+ * non-blocking dump mode would stop by itself, but is not used: in that mode, a killed dump looks
+ * the same as a complete one.
  */
 export async function* loggedSince(
   server: Server,

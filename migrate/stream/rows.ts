@@ -14,7 +14,11 @@ export interface Rows {
   readonly events: Buffer;
 }
 
-/** Makes each row event a statement of its own, so that statements can be filtered and split. */
+/**
+ * Selects the binary log row events that belong to the migrated databases. One SQL statement can
+ * produce several row events. Each event is turned into a separate BINLOG statement, so that it can
+ * be applied or skipped independently.
+ */
 export class RowFilter {
   readonly #databases: ReadonlySet<string>;
   readonly #maps = new Map<number, Buffer>();
@@ -47,8 +51,9 @@ export class RowFilter {
 }
 
 /**
- * Disables foreign key checks for events whose cascades are already logged, so that they do not run
- * twice. Unlike InnoDB, the SQL layer of MySQL 9.6 and later logs cascaded changes.
+ * Disables foreign key checks for a row event whose cascaded changes are also in the binary log, so
+ * that the cascade does not run twice. MySQL 9.6 and later log cascaded changes when the SQL layer,
+ * rather than InnoDB, handles foreign keys.
  */
 const withoutSecondCascade = (flags: number): number =>
   flags & FLAG.sqlForeignKeys ? (flags & ~FLAG.sqlForeignKeys) | FLAG.noForeignKeyChecks : flags;

@@ -16,17 +16,20 @@ import { checkHistory } from './history.ts';
 const COMMIT_TIMEOUT_SECONDS = 3;
 
 export interface StreamedPart extends Part {
-  /** The Format_description event of the binary log file that contains this part. */
+  /** The Format_description event of the binary log file that these changes come from. */
   readonly format: Buffer;
-  /** The file position after this part. Set only if the origin has no GTIDs. */
+  /**
+   * The binary log file position after these changes. Set only if the server being read has no
+   * GTIDs.
+   */
   readonly end: FilePosition | undefined;
-  /** Whether this part is a heartbeat which shows that the origin has nothing more to send. */
+  /** Whether this is a heartbeat that shows that the server has nothing more to send. */
   readonly isIdle: boolean;
 }
 
 /**
- * Streams the transactions that the origin commits after a position. Never ends on its own, and
- * yields heartbeats while the origin is idle.
+ * Streams the transactions that the server `origin` commits after the position `from`. The stream
+ * never ends on its own, and yields heartbeats while the server is idle.
  */
 export async function* stream(
   { origin, databases }: Direction,
@@ -35,8 +38,9 @@ export async function* stream(
 ): AsyncGenerator<StreamedPart> {
   using reader = await MigrationSession.open(origin, signal);
   using witness = await MigrationSession.open(origin, signal);
-  // Until the first pending transaction arrives, do not treat heartbeats as "caught up": the server
-  // also sends them while it searches its log for that transaction.
+  // A heartbeat normally means that the stream has caught up. But the server also sends heartbeats
+  // while it searches its binary log for the first transaction to send. So ignore heartbeats until
+  // that transaction arrives.
   let isSearching =
     !hasReached(from, await checkHistory(reader, from, signal)) && from.kind === 'gtid';
   const lowerCaseNames = (await reader.value('SELECT @@lower_case_table_names')) !== '0';
@@ -49,9 +53,10 @@ export async function* stream(
     end &&= positionAfter(end, event);
     const part = assembler.add(event);
     if (part === undefined || format === undefined) continue;
-    // With GTIDs, wait until the transaction is committed, since a failover could still undo it.
-    // Without GTIDs, a migration cannot continue after a failover anyway, and the server commits
-    // everything in its log.
+    // With GTIDs, wait until the sending server has committed the transaction. Until then, a
+    // failover of that server could undo the transaction. Nothing else can undo a transaction in
+    // the binary log. Without GTIDs, a failover ends the migration anyway, so waiting would not
+    // help.
     if (from.kind === 'gtid' && part.transaction && !holds(committed, part.transaction))
       committed = await untilCommitted(witness, part.transaction);
     if (part.transaction) isSearching = false;
@@ -60,8 +65,9 @@ export async function* stream(
 }
 
 /**
- * Waits until the origin has committed a transaction. The stream also includes commits that await a
- * semisync acknowledgment, which a failover can undo.
+ * Waits until the origin server has committed a transaction. The binary log stream can deliver a
+ * transaction that is still waiting for its semisync acknowledgment, and a failover can undo such a
+ * transaction.
  * @returns the origin's executed GTID set
  */
 async function untilCommitted(origin: MigrationSession, transaction: GtidEvent): Promise<GtidSet> {
@@ -69,8 +75,8 @@ async function untilCommitted(origin: MigrationSession, transaction: GtidEvent):
   const gtid = gtidOf(transaction);
   await origin.query(`DO WAIT_FOR_EXECUTED_GTID_SET(${literal(gtid)}, ${COMMIT_TIMEOUT_SECONDS})`);
   const executed = parseGtidSet((await origin.value('SELECT @@global.gtid_executed')) ?? '');
-  // Check that the cluster's primary has not been demoted meanwhile. An external source is not
-  // checked, because it may be a read-only replica.
+  // When reading from the holdfast cluster, check that the member is still the primary after the
+  // wait. Skip this check for an external server, which is allowed to be a read-only replica.
   if (kind === 'cluster') await origin.confirm();
   if (holds(executed, transaction)) return executed;
   throw new Unavailable(`The commit of ${gtid} on the ${kind} is waiting for an acknowledgment`);

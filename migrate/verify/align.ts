@@ -15,10 +15,10 @@ async function cursorOf(session: MigrationSession): Promise<Sequenced<Cursor>> {
 }
 
 /**
- * Starts snapshots of the source and the cluster at the same replication position, by pausing
- * replication there.
- * @returns the objects whose definitions differ. They are compared during the pause, because
- * comparing views needs the tables as of that position
+ * Pauses the migration's replication, and starts snapshots of the source and the cluster at the
+ * same replication position. Also compares object definitions before replication resumes. A view is
+ * compared by recreating it, so its tables must not have changed since the snapshots.
+ * @returns the objects whose definitions differ
  */
 export async function align(
   origin: Snapshot,
@@ -27,17 +27,18 @@ export async function align(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   using session = await MigrationSession.open(destination.reader.server, signal);
-  // Let the follower catch up first. A long-lived snapshot delays the origin's InnoDB purge, and is
-  // more exposed to DDL.
+  // Let replication catch up first, to keep the snapshot short-lived. An open snapshot delays
+  // InnoDB purge on the origin server, and concurrent DDL can invalidate it.
   await untilApplied(session, await currentPosition(origin.reader), signal);
-  // Replication stays paused only while this session holds VERIFY_LOCK. The short wait_timeout
-  // releases that lock if this process freezes.
+  // Take VERIFY_LOCK: the migration's replication pauses for a verification only while that lock is
+  // held. If this process freezes, the short wait_timeout ends the session, which releases the lock
+  // and lets replication resume.
   await session.query('SET wait_timeout = 30');
   if ((await session.value(`SELECT GET_LOCK(${VERIFY_LOCK}, 10)`)) !== '1')
     throw new Unavailable('Another verification is starting');
 
-  // Block replication until the snapshot's position is stored in `stopAt`, so that it cannot run
-  // past that position.
+  // Block replication until the snapshot's position is stored in `stopAt`. Otherwise replication
+  // could run past that position.
   const stopAt = await withApplyLock(session, async () => {
     const cursor = await cursorOf(session);
     const position = await origin.beginAtPosition(databases);

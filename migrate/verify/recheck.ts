@@ -13,10 +13,11 @@ const lastDdlOn = async (destination: MigrationSession): Promise<string> =>
   (await CURSOR.read(destination))?.value.lastDdl ?? '';
 
 /**
- * Repeats the checks for problems that DDL may have introduced since the start, and that comparing
- * the sides would not reveal.
- * @returns the argument for {@link refuseDdlSince}
- * @throws Refused
+ * Repeats some of the schema compatibility checks from the start of the migration, because DDL
+ * might have changed the schema since then. Comparing the source's data with the cluster's would
+ * not reveal such incompatibilities.
+ * @returns the ID of the last applied DDL transaction, for {@link refuseDdlSince}
+ * @throws Refused if a check fails
  */
 export async function recheck(direction: Direction, signal: AbortSignal): Promise<string> {
   const { databases } = direction;
@@ -24,8 +25,9 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
   using destination = await MigrationSession.open(direction.destination, signal);
   const lastDdl = await lastDdlOn(destination);
   const isForward = origin.server.kind === 'source';
-  // These checks apply only from the source to the cluster. Replicating back copies no schema, and
-  // the source still has the databases that were not migrated.
+  // The checks in `forward` apply only when replicating from the source to the cluster. They look
+  // for problems caused by copying the schema, or by leaving some databases behind. Replicating
+  // back to the source after a cutover does neither.
   const forward = isForward ? [lossyDefaults, lossyLabels, references, idleEvents] : [];
   for (const inspect of [generatedValues, ...forward])
     refuse(await inspect({ source: origin, databases }));
@@ -35,10 +37,10 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
 }
 
 /**
- * Fails if DDL was replicated since the verification. Call this during a cutover, once writes are
- * stopped and the destination has caught up. It reads one row, whereas repeating {@link recheck}
- * would pause writes for longer the more tables there are.
- * @throws Refused
+ * Checks that no DDL was replicated since the verification. Call this during a cutover, once writes
+ * are stopped and the destination has caught up. This check reads only one row, to keep the write
+ * pause short; the duration of {@link recheck} grows with the number of tables.
+ * @throws Refused if DDL was replicated
  */
 export async function refuseDdlSince(
   destination: MigrationSession,
@@ -49,10 +51,10 @@ export async function refuseDdlSince(
 }
 
 /**
- * Fails if the source has prepared XA transactions. If one was prepared before the copy's snapshot,
- * its rows are in neither the copy nor the stream, and only a comparison that starts after its
- * commit detects that.
- * @throws Refused
+ * Checks that the source has no prepared XA transactions. If a transaction was prepared before the
+ * initial copy's snapshot, its rows are in neither the copy nor the binlog stream. Comparing the
+ * servers detects the missing rows only if the comparison starts after the transaction commits.
+ * @throws Refused if an XA transaction is prepared
  */
 export async function refusePrepared({ origin }: Direction, signal: AbortSignal): Promise<void> {
   if (origin.kind !== 'source') return;

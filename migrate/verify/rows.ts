@@ -5,8 +5,8 @@ import { type Column, columnsOf, type Table } from '../snapshot/tables.ts';
 import { exactValue } from '../snapshot/values.ts';
 
 /**
- * Values of these types are hashed separately, because a concatenation is limited to
- * `max_allowed_packet`.
+ * Values of these column types are hashed before they are concatenated with the rest of the row,
+ * because a concatenation is limited to `max_allowed_packet`.
  */
 const LONG_TYPES = /blob|text|json|geom|point|linestring|polygon|vector/;
 

@@ -19,7 +19,7 @@ interface Comparison {
 }
 
 interface Verification extends Comparison {
-  /** Identifies the last DDL statement that was checked. */
+  /** Identifies the last DDL statement that the schema compatibility checks covered. */
   readonly lastDdl: string;
 }
 
@@ -32,21 +32,20 @@ const ROUNDS = 10;
 export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
   await refusePrepared(direction, options.signal);
   const comparison = await compare(direction, options);
-  // Repeat the schema compatibility checks after the comparison, so that they cover DDL that ran
-  // during it.
+  // Repeat the schema compatibility checks, because DDL may have run during the comparison.
   return { ...comparison, lastDdl: await recheck(direction, options.signal) };
 }
 
 /**
- * Compares all definitions and rows. A table that DDL changes before it is read is compared in
- * another round, with new snapshots.
+ * Compares all definitions and rows. If DDL changes a table before its rows are read, that table is
+ * compared in another round, with new snapshots.
  */
 async function compare(direction: Direction, options: VerifyOptions): Promise<Comparison> {
   const { databases } = direction;
   const { signal, report } = options;
   /**
-   * The verified tables, keyed by name and InnoDB ID, because an unverified table can be renamed to
-   * a verified one's name.
+   * The verified tables, keyed by name and InnoDB table ID. The name alone is not enough, because
+   * RENAME TABLE can give an unverified table the name of a verified table.
    */
   const verified = new Set<string>();
   for (let round = 1; ; round += 1) {
@@ -78,7 +77,10 @@ async function compare(direction: Direction, options: VerifyOptions): Promise<Co
   }
 }
 
-/** @returns whether the rows are equal, for each table that both snapshots can still read */
+/**
+ * Compares the rows of each table that both snapshots can still read.
+ * @returns whether the rows are equal, for each of those tables
+ */
 function compareRows(
   origin: Snapshot,
   destination: Snapshot,

@@ -4,9 +4,11 @@ import { readApplierErrors } from '../mysql/applier.ts';
 import type { MemberControl } from '../mysql/control.ts';
 
 /**
- * Postpones a repair if the applier failed for a reason unrelated to the data, such as a full disk.
- * The next repair retries the transaction.
- * @param receive starts the receiver, so that the member acknowledges commits in the meantime
+ * Postpones a replica's repair, by throwing, if the replication applier failed for a reason
+ * unrelated to the data, such as a full disk. The next repair attempt retries the transaction on
+ * which the applier failed.
+ * @param receive starts the replication receiver, so that the replica acknowledges commits in the
+ * meantime
  * @throws Error with the cause and its remedy
  */
 export async function postponeForOutsideCause(
@@ -16,8 +18,8 @@ export async function postponeForOutsideCause(
 ): Promise<void> {
   const cause = outsideCause(await readApplierErrors(control));
   if (cause === undefined) return;
-  // Start the applier now to clear its error. The next repair would not start an applier that has
-  // nothing to apply, so the error would stay.
+  // Only starting the applier clears its error. The operator's next repair attempt starts the
+  // applier only if transactions remain to be applied. If none remain, start the applier here.
   if (hasAppliedAll(status)) await control.startApplier(status);
   await receive();
   throw new Error(`its replication applier stopped because ${cause}`);

@@ -6,14 +6,14 @@ import { controlOf, type Context } from './context.ts';
 
 const POLL_MS = 20;
 /**
- * The fast backlog transfer ends, and normal replication resumes, when the replica receives nothing
- * for this long, ms.
+ * If the replica receives nothing for this many milliseconds, the fast backlog transfer ends and
+ * normal replication resumes.
  */
 const NO_PROGRESS_MS = 3000;
 
 /**
- * Names the replica that fetches a backlog and the primary that sends it. The replica's receiver
- * must be started.
+ * Names the replica that fetches a backlog of transactions, and the primary that sends the backlog.
+ * The replica's receiver thread must already be running.
  */
 export interface Transfer {
   readonly member: string;
@@ -23,9 +23,11 @@ export interface Transfer {
 }
 
 /**
- * Transfers a large backlog at network speed. A replica normally syncs its relay log after every
- * event, which limits it to a few hundred transactions a second. It may skip those syncs only while
- * it acknowledges nothing: see docs/adr/sync-relay-log.md. On return it acknowledges again.
+ * Lets a replica fetch a large backlog of transactions at network speed. A replica normally syncs
+ * its relay log after every binlog event, and so receives only a few hundred transactions a second.
+ * This function turns those syncs off. It also turns off the replica's acknowledgments, so that no
+ * unsynced write is acknowledged (docs/adr/sync-relay-log.md). Acknowledgments are on again when
+ * the function returns.
  */
 export async function receiveBacklog(context: Context, transfer: Transfer): Promise<void> {
   const { member, primary } = transfer;
@@ -50,8 +52,8 @@ export async function receiveBacklog(context: Context, transfer: Transfer): Prom
 }
 
 /**
- * Counts the transactions that the replica has yet to receive. Reads the primary first, so that
- * commits between the two reads are not counted.
+ * Counts the transactions that the replica has yet to receive. The primary's status is read before
+ * the replica's, so that commits between the two reads do not inflate the count.
  */
 async function measure(
   context: Context,
@@ -64,7 +66,7 @@ async function measure(
 
 /**
  * Waits until the replica's backlog is at most SMALL_BACKLOG transactions.
- * @returns false when its receiver stopped, or made no progress
+ * @returns false if the replica's receiver thread stopped, or made no progress
  */
 async function untilClose(context: Context, transfer: Transfer): Promise<boolean> {
   const { clock } = context;

@@ -6,7 +6,7 @@ import { settleEnough } from './context.ts';
 
 const never = new Promise<string>(() => undefined);
 
-test('does not wait for a hung task once enough tasks have succeeded', async () => {
+test('settleEnough does not wait for a hung task once enough tasks have succeeded', async () => {
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.resolve('a'), never, Promise.resolve('b')], {
       enough: 2,
@@ -16,7 +16,7 @@ test('does not wait for a hung task once enough tasks have succeeded', async () 
   );
 });
 
-test('includes tasks that finish within the grace period', async () => {
+test('settleEnough includes the results of late tasks that finish within the grace period', async () => {
   const late = sleep(10, 'late');
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.resolve('a'), late], { enough: 1, graceMs: 500 }),
@@ -24,7 +24,7 @@ test('includes tasks that finish within the grace period', async () => {
   );
 });
 
-test('treats a rejected task as settled and omits it from the results', async () => {
+test('settleEnough treats a rejected task as settled and omits it from the results', async () => {
   assert.deepEqual(
     await settleEnough(CLOCK, [Promise.reject(new Error('gone')), Promise.resolve('b')], {
       enough: 2,

@@ -18,13 +18,14 @@ export interface Context {
   /** The interface for running statements on each member, keyed by member name. */
   readonly controls: ReadonlyMap<string, MemberControl>;
   /**
-   * Serializes the decisions to wipe a member. Two members that were checked concurrently could
-   * each count the other as the surviving copy of the data.
+   * Serializes the decisions to wipe a member, which require that another member keeps the data.
+   * Without this lock, two members could be wiped at once, each on the assumption that the other
+   * keeps the data.
    */
   readonly wiping: Mutex;
   /**
-   * For each member, the latest background task that a promotion started to make it a replica. The
-   * promotion does not wait for these tasks to finish.
+   * After a promotion, background tasks make the other members replicas of the new primary. This
+   * map holds each member's latest task. The promotion does not wait for the tasks to finish.
    */
   readonly followings: Map<string, Promise<void>>;
   /**
@@ -37,9 +38,9 @@ export interface Context {
 }
 
 /**
- * Derives a context for one task. Its statements are rejected once the signal is aborted or this
- * operator loses its locks. They stay rejected after the locks are reacquired, because another
- * operator may have acted in between.
+ * Derives a context for one task. The context blocks the task's SQL statements once the signal
+ * aborts or this operator loses its leader election locks. The task stays blocked even if the locks
+ * are regained, because another operator may have changed the cluster in between.
  */
 export function forTask(context: Context, signal: AbortSignal): Context {
   const { term } = context.locks;
@@ -80,14 +81,14 @@ export class RefusedError extends Error {
 }
 
 /**
- * How long to wait for the remaining members once a quorum has been polled or fenced, ms. After a
- * drain, that quorum includes the old primary, which may stop soon, so a slow replica is worth
- * waiting for.
+ * How long a failover waits for the third member once two members (a quorum) have been polled or
+ * fenced, ms. The wait is longer if the old primary stopped writes gracefully (a drain). The old
+ * primary is then one of the two and may shut down soon, so the quorum may need the third member.
  */
 export const graceFor = ({ drain, awaited }: Failover): number =>
   drain || awaited !== undefined ? 1000 : 150;
 
-/** When {@link settleEnough} stops waiting. */
+/** The conditions under which {@link settleEnough} stops waiting. */
 interface Enough {
   /** The number of tasks that must succeed. */
   readonly enough: number;
@@ -96,9 +97,9 @@ interface Enough {
 }
 
 /**
- * Waits until all tasks have ended, or until enough have succeeded and a grace period is over. So
- * one member that hangs does not hold up the others.
- * @returns the results so far, without failures
+ * Waits until all tasks have ended, or until `enough` tasks have succeeded and `graceMs` has passed
+ * since then. One hung member therefore cannot block the caller.
+ * @returns the results of the tasks that have succeeded so far
  */
 export async function settleEnough<T>(
   clock: Clock,

@@ -16,8 +16,9 @@ const CLIENTS_GONE_MS = 2000;
 const PER_SESSION_MS = 3;
 const CLIENTS_POLL_MS = 20;
 /**
- * Timeout for setting super_read_only, which blocks on hung commits and locked tables, in seconds.
- * When it expires, mysqld is restarted instead.
+ * Timeout for setting super_read_only, in seconds. The SET blocks while tables are locked or
+ * commits await an acknowledgment. After the timeout, the operator restarts mysqld, which starts
+ * read-only.
  */
 const READ_ONLY_S = 3;
 /** How much longer than lock_wait_timeout the operator waits for MySQL's response, ms. */
@@ -28,14 +29,17 @@ const ER_NO_SUCH_THREAD = 1094;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 /**
- * Closes a current or former primary. The order of the steps matters:
- * 1. Disconnect the clients, or step 2 would report their hung commits as successful.
+ * Makes a current or former primary offline and read-only. The order of the steps matters:
+ * 1. Disconnect the clients. Otherwise, step 2 would report success for commits that no replica has
+ * acknowledged.
  * 2. Disable semisynchronous replication, so that commits stop waiting for acknowledgments.
- * 3. Set super_read_only, and wait for the statement: the variable reads 1 even while it blocks.
+ * 3. Set super_read_only, and wait for the SET to return. Reading the variable proves nothing,
+ * because it shows 1 while the SET is still blocked.
  *
- * Privileged clients can reconnect, so a barrier blocks their writes throughout. If a step hangs,
- * mysqld is restarted, which is safe once the clients are disconnected.
- * @returns 'restarted' if mysqld had to be restarted, in which case it starts closed
+ * Privileged clients can reconnect during these steps, so the operator requests the global read
+ * lock to block their writes. If a step hangs, mysqld is restarted, which is safe once the clients
+ * are disconnected.
+ * @returns 'restarted' if mysqld had to be restarted, in which case it starts offline and read-only
  */
 export async function demote(context: Context, name: string): Promise<'closed' | 'restarted'> {
   const control = controlOf(context, name);
@@ -43,8 +47,8 @@ export async function demote(context: Context, name: string): Promise<'closed' |
 }
 
 /**
- * Disconnects a member's clients, makes it read-only, and stops its replication receiver. It keeps
- * its data and its relay log.
+ * Disconnects a member's clients, makes the member read-only, and stops its replication receiver.
+ * The member keeps its data and its relay log.
  */
 export async function detach(context: Context, name: string): Promise<void> {
   await context.followings.get(name);
@@ -79,9 +83,10 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
 }
 
 /**
- * A faster {@link demote} for a primary that has no hung commits and is not needed as a replica
- * immediately. It sets read-only first, which waits for commits in flight and so proves that none
- * is hung. Disabling semisynchronous replication takes mysqld a second, and is left to `rejoin.ts`.
+ * A faster {@link demote}, for a primary on which no commit is stuck waiting for an acknowledgment.
+ * Setting super_read_only waits for all commits in flight, so its success proves that none is
+ * stuck. Disabling semisynchronous replication takes mysqld a second, so that step is left to
+ * `rejoin.ts`. Use this function only if the member is not needed as a replica immediately.
  */
 export async function closeQuickly(
   context: Context,
@@ -107,8 +112,9 @@ export async function tryReadOnly(control: MemberControl): Promise<boolean> {
 }
 
 /**
- * Sets super_read_only, which returns only when no commit is in flight. The timeout is enforced by
- * MySQL, because a client-side timeout would close the session and release this operator's lock.
+ * Sets super_read_only. The SET returns only when no commit is in flight. MySQL enforces the
+ * timeout, because a client-side timeout would close the session, and so release the leader
+ * election lock that the session holds.
  */
 async function becomeReadOnly(control: MemberControl, waitS: number): Promise<void> {
   await control.run(`SET SESSION lock_wait_timeout = ${waitS}`);
@@ -121,8 +127,8 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
 
 /**
  * Blocks new client logins and kills all existing client sessions, including those of accounts that
- * bypass offline_mode. Does not wait for newer sessions: mysqld rejects ordinary ones, and a
- * privileged client that keeps reconnecting would make the wait endless.
+ * bypass offline_mode. Does not wait for sessions that connect later: mysqld rejects unprivileged
+ * clients, and a privileged client that keeps reconnecting would make the wait endless.
  */
 export async function closeClients(
   { clock, watch }: Context,
@@ -161,10 +167,12 @@ async function endSession(control: MemberControl, id: number): Promise<void> {
 }
 
 /**
- * Stops writes on the only member that has data, but lets clients read from it. Hung commits end
- * without a response, so that the member can be cloned. It first records durably that it is the
- * last copy. Otherwise, if it were killed during the clone, it would restart closed and look like a
- * primary that was replaced long ago.
+ * Stops writes on the only member that has data, but still allows reads. Commits that await a
+ * replica's acknowledgment would block a clone of the member, so they are ended without a response
+ * to the client.
+ * First, this function durably marks the member as the last copy of the data. A member that is
+ * killed during the clone restarts offline and read-only, and without the mark would be mistaken
+ * for a primary that was replaced long ago.
  */
 export async function stopWrites(context: Context, name: string): Promise<void> {
   const control = controlOf(context, name);

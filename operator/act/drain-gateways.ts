@@ -39,8 +39,9 @@ export async function afterGateways<T>(
       await clock.sleep(POLL_MS);
       isBusy = await isAnyBusy();
     }
-    // A gateway also releases its lock when its open transactions time out, so after FINISH_MS the
-    // message does not claim that they finished.
+    // A gateway stops reporting itself as busy when its open transactions finish, but also when it
+    // times out waiting for them. After FINISH_MS either could have happened, so the log message
+    // must not claim that they finished.
     const result =
       clock.now() < began + FINISH_MS
         ? 'open ones have finished'

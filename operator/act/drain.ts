@@ -12,9 +12,9 @@ const CATCH_UP_MS = 3000;
 const POLL_MS = 5;
 
 /**
- * Failover step 1, only if the old primary still works: closes it gracefully, and waits for its
- * replicas to catch up. No later step is skipped: the replicas are fenced as in any failover. If
- * they are too slow, the election chooses the old primary again.
+ * Failover step 1, which runs only if the old primary still works. Gracefully stops writes on that
+ * primary, and waits for the replicas to catch up. The later steps, including fencing, run as in
+ * any failover. If the replicas catch up too slowly, the old primary is elected again.
  * @returns the plan for the remaining steps
  */
 export async function drain(context: Context, plan: Failover): Promise<Failover> {
@@ -22,8 +22,9 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   if (!plan.drain || from === undefined) return plan;
   const { clock, journal } = context;
   let began = clock.now();
-  // If the other members are not a quorum, the old primary is fenced too. It may then have to
-  // become a replica immediately, which requires a full demotion.
+  // `closeQuickly` stops writes sooner than `demote`, but does not prepare the old primary to
+  // become a replica. Use `demote` if the other members alone are not a quorum, because the old
+  // primary is then fenced too, and may have to become a replica immediately.
   const close = (): ReturnType<typeof demote> => {
     began = clock.now();
     return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
@@ -44,8 +45,8 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
 }
 
 /**
- * Drops the old primary from the plan unless the quorum needs it. A member that is shutting down is
- * slow to fence, and useless as a replica.
+ * Excludes the old primary from the remaining failover steps, unless it is needed for a quorum. The
+ * old primary is shutting down, so it would be slow to fence and useless as a replica.
  */
 function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover {
   const verdict = mayFence(watch.known(), plan.from);
@@ -54,8 +55,9 @@ function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover
 }
 
 /**
- * Waits until the preferred member has applied `executed`. Without a preferred member, waits until
- * as many replicas have received it as must acknowledge a commit.
+ * Waits until the preferred candidate for promotion has applied the GTID set `executed`. If no
+ * candidate is preferred, waits until enough replicas to acknowledge a commit have received that
+ * set.
  */
 async function waitForReplicas(
   context: Context,

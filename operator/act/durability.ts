@@ -8,10 +8,11 @@ import { readPrimary } from './read-primary.ts';
 import type { Reseeding } from './reseed.ts';
 
 /**
- * Returns the GTID set that a rejoining replica must apply. A commit that the replica acknowledged
- * and then lost in a restart may still be in flight on the primary, and so missing from the
- * primary's GTID set. A no-op commit waits for all such commits to finish.
- * @param source the primary's status, read after the replica's
+ * Returns the GTID set that a rejoining replica must apply. The set must include any commit that
+ * the replica acknowledged and then lost in a restart. Such a commit may still be in flight on the
+ * primary, and so be missing from the primary's GTID set. This function therefore first runs a
+ * no-op commit on the primary, which finishes only after all earlier commits.
+ * @param source the primary's status, read after the replica's status
  */
 export async function catchUpTarget(
   context: Context,
@@ -19,15 +20,17 @@ export async function catchUpTarget(
   source: MemberStatus,
 ): Promise<GtidSet> {
   if (!mayHaveForgotten(before)) return source.executed;
-  // Always wait with a no-op commit, because the process list does not show every commit in flight.
+  // Run the no-op commit even if the primary looks idle, because the process list does not show
+  // every commit in flight.
   await controlOf(context, primary).inOwnSession(commitNothing);
   return (await readPrimary(context, primary)).executed;
 }
 
 /**
- * Applies the configured `mysql.durability` to a replica that has reached its {@link
- * catchUpTarget}. A replica that already skipped syncs during the catch-up is left unchanged,
- * because it may have restarted again.
+ * Turns a caught-up replica's relay log syncs on or off, as `mysql.durability` requires. Does
+ * nothing if the syncs were already set correctly before the catch-up. In that case, the replica
+ * may have restarted in the meantime and lost unsynced commits. Turning its syncs off again would
+ * be unsafe until it has fetched those commits: see {@link catchUpTarget}.
  */
 export async function enterMode(
   context: Context,

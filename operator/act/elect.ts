@@ -23,11 +23,15 @@ const POLL_MS = 5;
 const LATER_POLL_MS = 25;
 /** Time after which the longer poll interval is used, ms. */
 const LATER_MS = 200;
-/** How often a waiting election checks for blocked appliers and a returned old primary, ms. */
+/**
+ * How often a waiting election checks whether an applier is blocked or the old primary is reachable
+ * again, ms.
+ */
 const SLOW_MS = 1000;
 /**
- * During a MySQL upgrade, an election prefers the release series (such as 8.4) of the last primary
- * or the switchover target. This is how long it waits for such a member to apply its relay log, ms.
+ * How long an election waits for a preferred member to apply its relay log, ms. During a MySQL
+ * upgrade, a member is preferred if it runs the same release series (such as 8.4) as the last
+ * primary or the switchover target.
  */
 const HAND_OVER_MS = 3000;
 
@@ -58,8 +62,9 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     let waitingFor = election.kind === 'wait' ? election.members : [];
     if (election.kind === 'elected') {
       const winner = promotionOf(context, plan, { epoch, members }, election.member);
-      // Members that are still applying their relay logs cannot change source yet. Wait for them if
-      // they are needed to acknowledge the epoch row.
+      // A member must finish applying its relay log before it can replicate from the election's
+      // winner. The winner needs enough replicas to acknowledge its first commit, which records the
+      // new epoch. If too few are ready, wait for the members that are still applying.
       const hasEnough = winner.followers.length >= context.acknowledgments;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
       const next = planHandOver(winner, members, model);
@@ -87,10 +92,11 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
 }
 
 /**
- * Checks that the fenced members together have every acknowledged write, which is in doubt if a
- * replica restarted with an unsynced relay log.
- * @throws RefusedError when such a replica's guarantor (the primary whose commits it acknowledged)
- * was not fenced, or a member has restarted since the quorum check
+ * Checks that the fenced members together have every acknowledged write. A replica that restarted
+ * with an unsynced relay log may have lost writes. Such a replica counts toward the quorum only if
+ * the primary that sent those writes is fenced too.
+ * @throws RefusedError if that primary is needed but was not fenced, or a member has restarted
+ * since the quorum check
  */
 function requireWitnesses({ quorum }: Context, members: readonly ReachableMember[]): void {
   const doubt = whyNoWitnesses(members.filter(counts), quorum);
@@ -98,9 +104,10 @@ function requireWitnesses({ quorum }: Context, members: readonly ReachableMember
 }
 
 /**
- * Demotes old primaries so that a refused election can be retried. An errant member may seem to be
- * the only one with the latest transactions while they are still hung on the primary that wrote
- * them. A demotion commits them there, so that the old primary can win.
+ * Demotes old primaries, so that an election that found no winner can be retried. An old primary's
+ * GTID set omits commits that still wait for an acknowledgment. A member with errant transactions
+ * may then seem to be the only one with those commits, but must not be promoted. Demotion completes
+ * the commits and adds them to the old primary's GTID set, so that the old primary can win.
  * @returns the members with their new status
  * @throws RefusedError with the given reason and remedy, when no demotion can help
  */
@@ -118,8 +125,9 @@ async function revealHungCommits(
 }
 
 /**
- * Logs and returns the election's winner, if enough members can replicate from it.
- * @throws RefusedError otherwise, since its first commit would never be acknowledged
+ * Logs and returns the election's winner.
+ * @throws RefusedError if too few members can replicate from the winner, since the winner's first
+ * commit would never be acknowledged
  */
 function confirm(
   { clock, watch, journal }: Context,

@@ -31,8 +31,10 @@ export async function failover(context: Context, decided: Failover): Promise<str
 }
 
 /**
- * Plans a second failover during a MySQL upgrade. The first winner was promoted only to pass its
- * transactions to `relayTo`, which runs the preferred MySQL release series and can now win.
+ * Plans the second of two failovers during a MySQL upgrade. The member `relayTo` runs the preferred
+ * MySQL release series, but lacked some transactions. The first failover promoted another member
+ * only so that `relayTo` could replicate those transactions. The second failover can now promote
+ * `relayTo`.
  */
 async function afterRelay(context: Context, plan: Failover, relay: Promotion): Promise<Failover> {
   const followers = relay.followers.map(({ name }) => name);

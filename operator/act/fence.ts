@@ -25,9 +25,10 @@ export interface Fenced {
 }
 
 /**
- * Failover step 3: fences the members, and has them promise the new epoch. Once a quorum has done
- * so, the old primary cannot get a commit acknowledged, even if it is still running. A member that
- * responds too late is left unchanged, because it may be needed as a replica.
+ * Failover step 3: fences the members, and has them durably record (promise) the new epoch. Once a
+ * quorum has done so, the old primary cannot get a commit acknowledged, even if it is still
+ * running. A member that responds too late is left unchanged, because it may be needed as a
+ * replica.
  * @throws RefusedError when the fenced members do not form a quorum
  */
 export async function fence(
@@ -64,12 +65,13 @@ export async function fence(
 }
 
 /**
- * Fences one member, and has it promise the epoch. If it is an old primary that still accepts
- * clients, they are disconnected first. Otherwise, if it were reelected, its hung commits would be
- * acknowledged before its epoch row.
+ * Fences one member, and has it durably record (promise) the new epoch.
+ * If the member is an old primary that still accepts clients, the clients are disconnected first.
+ * The member could be elected again, which completes its waiting commits. Connected clients would
+ * then see those commits succeed before any replica has acknowledged the new epoch.
  * @returns the member with its status as read after fencing
- * @throws RefusedError when the member lost received transactions. It then no longer counts toward
- * the quorum
+ * @throws RefusedError when the member has lost transactions that it had received. The member then
+ * no longer counts toward the quorum
  */
 export async function fenceMember(
   context: Context,

@@ -4,10 +4,11 @@ import { promote } from './promote.ts';
 const FIRST_EPOCH = 1;
 
 /**
- * Bootstraps a new cluster. Every member promises epoch 1, which makes it count toward the quorum.
- * Then the platform marks the cluster as initialized, and the first member is promoted. An
- * interrupted bootstrap is retried. The promises distinguish it from data loss, because wiped
- * members would have no promise of their own.
+ * Bootstraps a new cluster. Each member durably records the first epoch (promotion number), and
+ * from then on counts toward the quorum. The cluster is then marked as initialized, and `primary`
+ * is promoted.
+ * An interrupted bootstrap is retried. The recorded epoch then tells the operator that the empty
+ * members are new: a member that had lost its data would have lost that record too.
  */
 export async function firstStart(context: Context, primary: string): Promise<void> {
   const { clock, journal, platform } = context;

@@ -11,23 +11,28 @@ const HALF_RECEIVED = `SELECT QUEUEING_TRANSACTION <> '' AS half
 const busy = (table: string, column: string): string => `EXISTS (SELECT 1
   FROM performance_schema.${table} WHERE CHANNEL_NAME = '' AND ${column} <> '')`;
 /**
- * Whether a replication thread still holds the incomplete transaction: 1 or 0. Checking the workers
- * is not enough, since they get a transaction only when its first row arrives. INNODB_TRX is
- * unsuitable too: MySQL refreshes it only when it has not been read for 100 ms.
+ * Returns 1 if a replication thread still holds the partially received transaction, and otherwise
+ * 0. The query checks the receiver and the coordinator as well as the workers, because a worker
+ * gets a transaction only when the first row arrives. Polling INNODB_TRX would return stale data,
+ * because MySQL refreshes that table only after 100 ms without a read.
  */
 const LEFT_OVER = `SELECT ${busy('replication_connection_status', 'QUEUEING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_worker', 'APPLYING_TRANSACTION')} AS left_over`;
 
-/** How long the promotion waits for the rollback, ms. A large rollback takes longer. */
+/**
+ * How long the promotion waits for the partially received transaction to roll back, ms. If a large
+ * rollback takes longer, the promotion continues anyway.
+ */
 const WAIT_MS = 500;
 const POLL_MS = 5;
 
 /**
- * Rolls back a transaction that the old primary sent only partly before it failed. The new
- * primary's applier would wait for the rest and keep the changed rows locked forever. An applier
- * rolls back as soon as it receives from another source, so the member briefly replicates from one
- * of its future replicas that has no additional transactions.
+ * Rolls back a transaction that the new primary received only in part from the failed primary.
+ * Otherwise the applier thread would wait for the rest, and keep the changed rows locked forever.
+ * MySQL rolls such a transaction back when data arrives from another source. So the new primary
+ * briefly replicates from another member. That member must have no transactions that the new
+ * primary lacks.
  */
 export async function dropHalfReceived(
   context: Context,
@@ -37,8 +42,9 @@ export async function dropHalfReceived(
   const control = controlOf(context, name);
   if (!hasAppliedAll(status)) return;
   if (Number((await control.run(HALF_RECEIVED))[0]?.['half']) !== 1) return;
-  // Do not use an old primary as the temporary source. It would also send its unacknowledged
-  // commits, which its status does not list and which could overwrite newer acknowledged writes.
+  // Do not use an old primary as the temporary replication source. It may have unacknowledged
+  // commits that its status does not list. Replicating those commits could overwrite newer,
+  // acknowledged writes.
   const other = followers.find(
     (one) => !needsDemotion(one.status) && contains(status.executed, everything(one)),
   );

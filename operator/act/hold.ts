@@ -9,8 +9,9 @@ import { controlOf, type Context } from './context.ts';
 import { readPrimary } from './read-primary.ts';
 
 /**
- * How long a mismatch between data and GTID set must last to be confirmed, ms. A commit is visible
- * slightly before its GTID is.
+ * How long a member's data must disagree with its GTID set before the operator acts on the
+ * mismatch, in milliseconds. A brief mismatch is normal, because a commit's rows become visible
+ * slightly before the commit's GTID.
  */
 const GAP_MS = 200;
 
@@ -20,9 +21,9 @@ interface Pair {
 }
 
 /**
- * Inspects a member now. If it may have data that is in no binary log, marks it so that a re-seed
- * does not wipe that data.
- * @returns its status, including the mark
+ * Checks whether a member may have data that is in no binary log. If so, marks the member so that a
+ * re-seed does not wipe that data.
+ * @returns the member's status, including the mark
  */
 export async function holdIfNeeded(context: Context, member: string): Promise<MemberStatus> {
   const control = controlOf(context, member);
@@ -101,9 +102,9 @@ export async function giveUpForGap(context: Context, member: string): Promise<vo
 }
 
 /**
- * Copies GTIDs that were manually added to the primary's `gtid_purged` to a replica, which could
- * otherwise never reconnect. The primary is marked as having unlogged data, to protect any data
- * that belongs to those GTIDs.
+ * Copies to a replica the GTIDs that someone manually added to the primary's `gtid_purged`. Without
+ * those GTIDs, the replica could never reconnect. The GTIDs may stand for data that is in no binary
+ * log, so the primary is also marked, to keep a re-seed from wiping that data.
  */
 export async function declareGtids(context: Context, { member, primary }: Pair): Promise<void> {
   const control = controlOf(context, member);
@@ -116,7 +117,10 @@ export async function declareGtids(context: Context, { member, primary }: Pair):
   await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(declared)}`]);
 }
 
-/** Clears a member's unlogged-data mark once that data has been copied to all members. */
+/**
+ * Clears the mark that keeps a member from being wiped while it has data that is in no binary log.
+ * Called once that data has been copied to all members.
+ */
 export async function releaseHold(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
   if (mark.state !== 'keep') return;

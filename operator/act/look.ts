@@ -9,7 +9,7 @@ const STATUS_TIMEOUT_MS = 500;
 
 /**
  * Failover step 2: checks that a quorum responds right now, using the same sessions that will fence
- * the members. Changes nothing on them.
+ * the members. This step is read-only.
  * @returns the members that responded
  * @throws RefusedError when too few members respond
  */

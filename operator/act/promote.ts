@@ -14,10 +14,11 @@ import { recordEpoch } from './record-epoch.ts';
 import { rotateLongBinlog } from './rotate-binlog.ts';
 
 /**
- * Failover step 5: makes a fenced member the primary. Its replicas connect concurrently, since its
- * epoch row needs their acknowledgment. That acknowledgment also covers all earlier transactions.
- * Only then does the new primary accept clients.
- * @throws Error when the row was not acknowledged in time. The next failover finishes the work.
+ * Failover step 5: makes the elected member the primary. The member commits a row that records the
+ * new epoch (promotion number), while the replicas connect. The member accepts clients only after a
+ * replica acknowledges that commit, which proves that the replica also has all earlier
+ * transactions.
+ * @throws Error if the commit is not acknowledged in time. The next failover finishes the work.
  */
 export async function promote(context: Context, promotion: Promotion): Promise<void> {
   const { name, status, epoch, followers, acknowledgments } = promotion;
@@ -25,8 +26,9 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   const began = clock.now();
   const control = controlOf(context, name);
   const isForced = acknowledgments < context.acknowledgments;
-  // In a forced failover, demote a partly promoted winner first. It still waits for
-  // acknowledgments, and there may be no replica left to send them.
+  // A forced failover must work without replicas. If an earlier attempt partly promoted the elected
+  // member, the member's commits still wait for a replica's acknowledgment. Demote the member first
+  // to end that wait.
   if (isForced && needsDemotion(status) && (await demote(context, name)) === 'restarted') {
     throw new Error(`${name} had to be restarted before its promotion`);
   }
@@ -38,11 +40,12 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   try {
     if (status.guarantor !== undefined) await resumeSyncs(control);
     await control.becomeSource(acknowledgments, status);
-    // Wait for the replicas before the first commit, because a replica that is fetching a large
-    // backlog does not acknowledge what it receives.
+    // The new primary's first commit needs a replica's acknowledgment. A replica sends no
+    // acknowledgments while it fetches a large backlog, so wait until enough replicas have caught
+    // up.
     if (!isForced)
       await settleEnough(context.clock, ready, { enough: acknowledgments, graceMs: 0 });
-    // Throws if this operator has lost its locks.
+    // This call throws if this operator has lost its leader election locks.
     context.locks.of(name);
     await recordEpoch(context, promotion);
     const recordedAt = clock.now();
@@ -52,10 +55,12 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
       `${name} recorded epoch ${epoch} as the new primary${acknowledged}`,
       { durationMs: recordedAt - began },
     );
-    // Client writes must require an acknowledgment again after a forced promotion.
+    // A forced promotion commits without a replica's acknowledgment. Restore that requirement
+    // before clients write.
     if (isForced) await control.fixSettings('primary', context.acknowledgments);
-    // The new primary's transactions are now authoritative, so clear its errant mark. Recording the
-    // epoch with its own UUID overwrites the mark.
+    // The new primary may still be marked as errant (having transactions that an earlier primary
+    // lacked). Its data is now authoritative, so clear the mark. `promise` does so by storing the
+    // server UUID in the mark's place.
     if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
     // Mark the cluster as initialized here too, because a cluster that was restored from a backup
     // never ran the bootstrap.
@@ -79,13 +84,17 @@ interface NewPrimary extends PromotionMember {
   readonly isOpen: Promise<boolean>;
 }
 
-/** Whether a member can acknowledge as soon as it connects. */
+/**
+ * Whether a replica can acknowledge commits as soon as it connects to the new primary. The replica
+ * must have acknowledgments enabled, and be at most SMALL_BACKLOG transactions behind.
+ */
 const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
   status.acknowledges && backlogOf(status, primary) <= SMALL_BACKLOG;
 
 /**
  * Starts a background task that makes a member replicate from the new primary.
- * @returns resolves when that member will acknowledge the next commit, and rejects if it has failed
+ * @returns a promise that resolves once the member is ready to acknowledge commits, and rejects if
+ * the task fails
  */
 function startFollowing(
   context: Context,
@@ -93,8 +102,8 @@ function startFollowing(
   primary: NewPrimary,
 ): Promise<void> {
   const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
-  // A nearly caught-up replica counts as ready at once. An old primary may be about to stop, so it
-  // counts only once it replicates.
+  // A nearly caught-up replica counts as ready to acknowledge commits at once. A former primary may
+  // be shutting down, so it counts as ready only after it has started replicating.
   if (isClose(follower.status, primary.status) && !needsDemotion(follower.status)) resolve();
   const following = follow(context, follower, { ...primary, caughtUp: resolve });
   context.followings.set(follower.name, following);
@@ -123,11 +132,13 @@ async function follow(
     const mustHide =
       !isHalfPromoted && !status.offline && getsUnacknowledged(status, primary.status);
     if (mustHide) await closeClients(context, control);
-    // Reread the status after a demotion, which adds the hung commits to the member's GTID set.
+    // If the member was just demoted, reread its status. The demotion completes the commits that
+    // were waiting for a replica's acknowledgment, which adds them to the member's GTID set.
     const now = isHalfPromoted ? await control.status() : status;
     if (compare(now, primary.status).kind === 'errant') await control.markErrant(now);
-    // Changing the source discards this member's relay log, so exclude it from the quorum until it
-    // has received everything again.
+    // If changing the replication source will discard this member's relay log, the member may lose
+    // transactions that it has acknowledged. So exclude the member from the failover quorum until
+    // it has received those transactions again.
     if (!isHalfPromoted && !keepsRelayLog(status, address)) await control.giveUp();
     await control.follow(address, now);
     journal.note('REPLICATION_STARTED', `${name} replicates from ${primary.name}`, {
@@ -148,8 +159,8 @@ async function follow(
 
 /**
  * Whether a replica will receive unacknowledged transactions that the new primary wrote when it was
- * primary before. Until the epoch row is acknowledged, a member without those transactions could
- * still win, so the replica stays closed to readers until then.
+ * last the primary. If this promotion fails, a member without those transactions could be elected,
+ * and they would be lost. So the replica must not serve reads until the promotion succeeds.
  */
 const getsUnacknowledged = ({ executed, received }: MemberStatus, primary: MemberStatus): boolean =>
   !primary.superReadOnly ||

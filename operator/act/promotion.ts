@@ -11,13 +11,14 @@ export interface Promotion extends PromotionMember {
   readonly epoch: number;
   readonly followers: readonly PromotionMember[];
   /**
-   * The number of acknowledgments that the epoch row needs. It is 0 if an administrator accepted
-   * data loss, since there may be no replica left.
+   * How many replicas must acknowledge the commit that records the new epoch. This is 0 if an
+   * administrator accepted data loss, since there may be no replica left.
    */
   readonly acknowledgments: number;
   /**
-   * If set, the promoted member accepts no writes, and only passes its transactions on to the
-   * member named here.
+   * Set during a MySQL upgrade if this promotion is only an intermediate step. The promoted member
+   * accepts no writes, and replicates its transactions to the member named here, which is to be
+   * promoted next.
    */
   readonly relayTo?: string | undefined;
 }

@@ -3,9 +3,10 @@ import { wasResetBetween } from '../mysql/gap.ts';
 import { controlOf, type Context } from './context.ts';
 
 /**
- * Reads the primary's status in order to compare a replica with it.
- * @throws Error when its GTID set was reset: every replica would look errant, and none could win
- *   the failover that follows
+ * Reads the primary's status, so that its GTID set can be compared with a replica's.
+ * @throws Error if the primary's GTID set was reset. Every replica would then appear to have errant
+ * transactions (ones that the primary never had), and so none could be promoted to replace this
+ * primary.
  */
 export async function readPrimary(context: Context, primary: string): Promise<MemberStatus> {
   const earlier = context.watch.known().find(({ name }) => name === primary)?.status;

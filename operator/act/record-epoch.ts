@@ -6,24 +6,30 @@ import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
 
-/** The promotion fails when no follower has received anything for this long, ms. */
+/**
+ * The promotion fails when no replica of the new primary has received anything for this many
+ * milliseconds.
+ */
 const NO_PROGRESS_MS = 5000;
 const POLL_MS = 250;
 /** Statement timeout, ms. It is only a backstop: NO_PROGRESS_MS normally ends the wait. */
 const STATEMENT_MS = 3_600_000;
 
 /**
- * Writes the epoch row, and waits until it is acknowledged, which covers all earlier transactions.
- * Followers receive those first, so the wait lasts as long as one of them makes progress. A second
- * attempt would only queue behind the row lock of the first.
+ * Writes the row that records the new epoch (promotion number), and waits until a replica
+ * acknowledges the row. Replication is ordered, so that replica then also has all earlier
+ * transactions. A backlog can take long to transfer, so the wait continues while any replica makes
+ * progress.
+ * The write is not retried, because a retry would only wait for the first attempt's row lock.
  * @throws Error when the row is not acknowledged, or a concurrent promotion committed first
  */
 export async function recordEpoch(context: Context, promotion: Promotion): Promise<void> {
   const { name, epoch, status } = promotion;
   await controlOf(context, name).inOwnSession(async (session) => {
     const write = async (): Promise<void> => {
-      // An earlier attempt may still be hung and holding the row lock. Getting a no-op commit
-      // acknowledged releases it.
+      // An earlier promotion attempt may still be waiting for a replica's acknowledgment, with the
+      // epoch row locked. So commit an empty transaction first. Acknowledging that transaction also
+      // acknowledges the earlier commit, which releases the lock.
       if (status.source && !status.superReadOnly) await commitNothing(session, STATEMENT_MS);
       await writeEpochRow(session, { member: name, epoch }, STATEMENT_MS);
     };
@@ -37,15 +43,19 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
 }
 
 /**
- * Whether a connected replica has received the promotion's commit while the primary still waits for
- * it. The acknowledgment was then lost, and MySQL never resends it.
+ * Whether a replica's acknowledgment of the commit that records the promotion was lost. The sign is
+ * that the replica is connected and has the commit, while the primary is still waiting. MySQL never
+ * resends a lost acknowledgment.
  */
 const hasMissedRow = (follower: MemberStatus, { executed, serverUuid }: MemberStatus): boolean =>
   follower.acknowledges &&
   follower.receiver.state === 'on' &&
   hasHungCommits(follower.received, executed, serverUuid);
 
-/** Requests a missed acknowledgment again, and fails once no follower makes progress. */
+/**
+ * Requests a lost acknowledgment again, and throws once no replica of the new primary makes
+ * progress.
+ */
 async function watchFollowers(
   context: Context,
   { name, followers, status: primary }: Promotion,

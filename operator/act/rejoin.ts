@@ -36,8 +36,8 @@ import { trySeed } from './seed.ts';
 /** Interval between polls of a member that is applying its relay log or catching up, ms. */
 const POLL_MS = 20;
 /**
- * Waiting for a member to apply or catch up fails after this long without progress, ms. The control
- * loop retries the repair later.
+ * How long to wait for a member that makes no progress in applying its relay log or catching up,
+ * ms. The repair then fails, and the control loop retries it later.
  */
 const NO_PROGRESS_MS = 15_000;
 /** The maximum number of characters of a replication error to include in a message. */
@@ -57,16 +57,18 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   const { journal } = context;
   const { member, primary, signal } = task;
   const control = controlOf(context, member);
-  // Wait for any task of the last promotion that is still making this member a replica. Two
-  // concurrent source changes could discard transactions that it has just received.
+  // A background task of the last promotion may still be changing this member's replication source.
+  // Wait for that task, because two concurrent source changes could discard transactions that the
+  // member has just received.
   await context.followings.get(member);
   await context.locks.of(member).take();
   const before = await control.status();
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  // Re-enable semisynchronous acknowledgments, which an interrupted backlog transfer (backlog.ts)
-  // leaves off. The primary may need them during any of the following steps.
+  // Re-enable this member's semisynchronous acknowledgments, which the primary may need during the
+  // repair. backlog.ts disables acknowledgments while a replica downloads missed transactions, and
+  // an interrupted download leaves them disabled.
   if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
@@ -102,10 +104,10 @@ const describe = (set: GtidSet): string =>
   `${counted(count(set), 'transaction')} (${abbreviateGtidSet(set)})`;
 
 /**
- * Compares a connected replica with its primary without stopping the receiver, because it may be
- * the only replica that acknowledges commits. For the same reason, an errant replica keeps
- * replicating until it is safe to re-seed.
- * @returns the primary's status, if the replica only has to catch up and be opened
+ * Compares the GTID sets of a connected replica and the primary without stopping replication,
+ * because this replica may be the only one that can acknowledge commits. For the same reason, a
+ * replica with errant transactions keeps replicating until it can safely be re-seeded.
+ * @returns the primary's status, if the replica only needs to catch up and start serving reads
  */
 async function compareConnected(
   context: Context,
@@ -132,8 +134,8 @@ async function compareConnected(
 }
 
 /**
- * Stops the receiver and waits for the member to apply its relay log, so that its status reflects
- * all of its data.
+ * Stops the receiver and waits for the member to apply its relay log, so that the executed GTID set
+ * includes every received transaction.
  */
 async function stopAndApply(
   context: Context,
@@ -144,8 +146,9 @@ async function stopAndApply(
   await control.stopReceiver();
   const stopped = await control.status();
   if (await isResetPrimary(context, task, stopped)) return stopped;
-  // Start the applier only if it has work. Starting it sets `wroteSinceStart`, which can force a
-  // restart of mysqld before a re-seed.
+  // Start the applier only if the relay log has unapplied transactions. Starting the applier counts
+  // as a write (`wroteSinceStart`), which can force an extra mysqld restart if the member is
+  // re-seeded later.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   if (await isOnlyLagging(context, task, stopped)) return stopped;
   if (await isOnlyAwaitingCopy(context, task, stopped)) return stopped;
@@ -159,8 +162,9 @@ async function stopAndApply(
       };
     });
   } catch (error) {
-    // A single large transaction can exceed the timeout. Restart the receiver, because there may be
-    // no other replica to acknowledge commits in the meantime.
+    // The wait can time out while the member applies one large transaction. Restart the receiver
+    // before rethrowing, because this member may be the only replica that can acknowledge the
+    // primary's commits.
     const isReplica =
       before.receiver.state === 'on' && follows(before, controlOf(context, task.primary).address);
     if (isReplica) await control.startReceiver();
@@ -170,7 +174,7 @@ async function stopAndApply(
 
 /**
  * Whether a replica of this primary has no errant transactions, and only needs time to apply its
- * relay log. It can acknowledge commits in the meantime.
+ * relay log. Such a replica can acknowledge commits while it catches up.
  */
 async function isOnlyLagging(
   context: Context,
@@ -192,9 +196,10 @@ const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean 
   receiver.host === host && receiver.port === port;
 
 /**
- * Checks that a wiped member may replicate from this primary. The wipe erased its record of
- * failovers, so the other members must confirm that no newer primary exists.
- * @throws Error until they do
+ * Checks that it is safe for a member whose data was wiped to replicate from `primary`. The member
+ * has lost its record of failovers, and so cannot tell whether `primary` was replaced. The other
+ * members must confirm that no newer primary exists.
+ * @throws Error if the other members have not confirmed that yet
  */
 async function checkNoLaterEpoch(
   { watch }: Context,
@@ -220,8 +225,8 @@ async function followPrimary(
   const { member, primary } = task;
   const began = clock.now();
   if (own.isGivenUp) {
-    // Re-seed again even if the GTID set looks complete: CLONE removes the tables first, and the
-    // GTID set last.
+    // Repeat an interrupted re-seed even if the GTID set looks complete. Tables may be missing,
+    // because CLONE removes the tables first and the GTID set last.
     journal.note(
       'RESEED_INTERRUPTED',
       `The re-seed of ${member} was interrupted, so its data may be incomplete`,
@@ -238,8 +243,9 @@ async function followPrimary(
 }
 
 /**
- * Re-seeds the member. If that is not safe yet, the member replicates while closed to clients,
- * because the primary may have no other replica to acknowledge its commits.
+ * Re-seeds the member. If a re-seed is not safe yet, makes the member replicate in the meantime,
+ * because the primary may have no other replica to acknowledge commits. The member serves no
+ * clients while it waits.
  */
 const reseedOrFollow = (context: Context, task: Reseeding, own: MemberStatus): Promise<void> =>
   reseedOr(context, task, () =>
@@ -263,10 +269,11 @@ async function reseedOr(
 }
 
 /**
- * Re-seeds a member that cannot apply its relay log, since a retry would fail at the same
- * transaction. Until a re-seed is safe, the member keeps receiving, which is enough to acknowledge
- * commits. The receiver is stopped before the safety check, or the member could acknowledge a
- * commit between that check and the deletion of its data.
+ * Re-seeds a member that cannot apply its relay log, since restarting the applier would fail at the
+ * same transaction. A re-seed deletes the member's data, so it first checks that no acknowledged
+ * write would be lost. The receiver is stopped during that check, so that the member cannot
+ * acknowledge another write. If the re-seed must wait, the receiver runs again, because the primary
+ * may need the acknowledgments.
  */
 async function replaceBroken(
   context: Context,
@@ -289,9 +296,10 @@ async function replaceBroken(
 }
 
 /**
- * Points a member with a broken applier at the primary. That discards its relay log, so it is done
- * only if other members have those transactions. The member then receives all of the primary's
- * transactions, which the re-seed of another broken member may be waiting for.
+ * Makes a member with a broken applier receive transactions from the primary. The member then holds
+ * another copy of those transactions, which can make it safe to re-seed a second broken member.
+ * Changing the replication source discards the relay log, so this function does nothing unless
+ * other members have the transactions in that log.
  */
 const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining): Promise<void> =>
   context.wiping.run(async () => {
@@ -304,8 +312,8 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
   });
 
 /**
- * Waits until the member has caught up with `source`, then adds it to the quorum and opens it for
- * reads.
+ * Waits until the member has caught up with `source`. The member then counts toward the quorum, and
+ * starts serving reads.
  */
 async function catchUp(context: Context, task: Reseeding, source: MemberStatus): Promise<void> {
   const control = controlOf(context, task.member);
@@ -313,8 +321,10 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
   const target = await catchUpTarget(context, task, source);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
-    // After a rejected login, wait until the receiver connects. Otherwise the repair would report
-    // success and be repeated endlessly without backoff.
+    // If the primary was rejecting this member's replication login before the repair, also wait
+    // until the receiver connects. Otherwise the repair could succeed while the login still fails.
+    // The operator backs off only after a failed repair, so it would repeat this repair without
+    // pause.
     const isAdmitted = !task.before.receiver.isRefused || now.receiver.state === 'on';
     if (isAdmitted && contains(now.executed, target)) return { done: now };
     if (now.receiver.error !== '' && now.receiver.state === 'off') {
@@ -334,8 +344,9 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
     };
   });
   if (!contains(status.executed, target)) return replaceBroken(context, task, status);
-  // The member has caught up without errant transactions. Record the epoch under its own UUID,
-  // which makes it count toward the quorum and clears any errant mark.
+  // The member has caught up without errant transactions, so let it count toward the failover
+  // quorum. To do so, store the epoch (the promotion counter) and the member's own server UUID on
+  // the member. Storing them also clears the member's "errant" mark.
   if (status.promise?.own !== true || status.isMarkedErrant) {
     await control.promise(
       Math.max(status.row?.epoch ?? 1, status.promise?.epoch ?? 1),

@@ -136,7 +136,10 @@ export class Repairs {
     return action satisfies never;
   }
 
-  /** Records a success. A short pause follows, so that the next decision sees the changes. */
+  /**
+   * Records a successful repair. The member's next repair is delayed briefly, so that the control
+   * loop first observes the result of this repair.
+   */
   #succeeded(member: string): void {
     const now = this.#context.clock.now();
     const past = this.#past.get(member) ?? NO_PAST;

@@ -22,7 +22,10 @@ const START_MS = 15_000;
 const POLL_MS = 20;
 const NO_DONOR = 'no member of its MySQL series is healthy enough to be cloned';
 
-/** A rejoin task, with the details that are needed to re-seed the member. */
+/**
+ * The task of returning a member to the cluster, with the extra details needed to re-seed the
+ * member (replace its data with a clone).
+ */
 export interface Reseeding extends Rejoining {
   /** Transactions that only this member has. */
   readonly errant: GtidSet;
@@ -32,7 +35,8 @@ export interface Reseeding extends Rejoining {
 
 /**
  * Replaces a member's data with a clone of another member.
- * @throws MustWaitError while that could lose the last copy of a write, or the clone would fail
+ * @throws MustWaitError if wiping the member could lose the last copy of a write, or if the clone
+ * would fail
  */
 export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { clock, journal } = context;
@@ -68,15 +72,16 @@ async function donorsFor(
 }
 
 /**
- * Checks the donors in order until one can be cloned. Skipped for an empty member, which has
- * nothing to lose in a failed clone.
+ * Checks the donors (the members to clone from) in order, until one can be cloned. Skips the check
+ * if the recipient is empty, because a failed clone then loses nothing.
  * @returns the donors that failed the check
- * @throws MustWaitError when all donors fail it
+ * @throws MustWaitError if all donors fail the check
  */
 async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
   if (task.before.row === undefined && task.before.executed.size === 0) return [];
-  // Check first that wiping the member is safe, to fail early: the donor checks can be slow, and
-  // the primary may be waiting for this member's acknowledgments.
+  // Check that the member can be wiped before running the slow checks of the donors (the members to
+  // clone from). If the member cannot be wiped, failing early matters, because commits on the
+  // primary may be waiting for this member's acknowledgments.
   await checkWipe(context, task);
   const unfit: string[] = [];
   let reason: string | undefined = NO_DONOR;
@@ -103,8 +108,9 @@ async function cloneFrom(context: Context, task: Reseeding, donor: string): Prom
 }
 
 /**
- * Waits until the member responds with its cloned data. This keeps the repair running, so that no
- * second clone starts and slows this member down while writes are waiting for it.
+ * Waits until the member has restarted with its cloned data. Waiting keeps this repair active, so
+ * the operator does not start cloning another member yet. That second clone would slow this
+ * member's startup, while commits are waiting for this member's acknowledgments.
  */
 async function started(
   { watch, clock }: Context,
@@ -120,7 +126,8 @@ async function started(
 
 /**
  * Checks that the member can be wiped safely, and excludes it from the quorum.
- * @returns the donors, best first; empty when this member must be restarted first
+ * @returns the members to clone from, best first; empty if the member must be restarted before it
+ * is wiped
  */
 async function giveUpData(
   context: Context,
@@ -131,14 +138,16 @@ async function giveUpData(
   const { member, signal, errant, before } = task;
   await checkWipe(context, task);
   signal.throwIfAborted();
-  // Errant transactions must survive the wipe. Binary logs are saved outside the data directory
-  // only when mysqld starts, so a member that has written since must restart first.
+  // Errant transactions must be saved before the wipe. Binary logs are saved outside the data
+  // directory only when mysqld starts. A member that has written since its last start must
+  // therefore restart first.
   const logged = subtract(errant, before.purged);
   const isSaved =
     logged.size === 0 ||
     (!before.wroteSinceStart && !wasWritable(context, member) && contains(before.executed, logged));
-  // After a GTID reset, an old primary's last commits reuse GTIDs that the new primary also has.
-  // They do not look errant, but must be saved by a restart too.
+  // After a reset of its GTID set, an old primary gives new commits GTIDs that the new primary
+  // already has. Comparing GTID sets therefore does not reveal those commits. Restart the member in
+  // this case too, so that the binary log with those commits is saved before the wipe.
   const hasReusedGtids =
     before.isGivenUp && before.wroteSinceStart && before.row?.serverUuid === before.serverUuid;
   if (!isSaved || hasReusedGtids) {
@@ -164,8 +173,9 @@ async function giveUpData(
 }
 
 /**
- * Whether a member that is marked for a re-seed has no errant transactions to save. Waiting for its
- * applier is pointless: after a GTID reset, it never appears to finish its relay log.
+ * Whether a member is marked to be replaced by a clone, and has no errant transactions to save
+ * first. If so, the caller does not wait for the member to apply its relay log. That wait could be
+ * endless, because after a reset of the GTID set, the relay log never appears fully applied.
  */
 export const isOnlyAwaitingCopy = async (
   context: Context,
@@ -177,9 +187,11 @@ export const isOnlyAwaitingCopy = async (
   compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /**
- * Whether a member's GTIDs were reset while it was the primary, and the new primary has everything
- * in its relay log. Its applier must not be started: that sets `wroteSinceStart`, so mysqld would
- * be restarted before every re-seed attempt.
+ * Whether a member is a former primary whose GTID set was reset, and whose relay log has nothing
+ * that the new primary lacks.
+ * The caller must not start such a member's applier thread. The member would then appear to have
+ * new writes (`wroteSinceStart`), so every attempt to re-seed it would first restart mysqld to save
+ * the binary log.
  */
 export const isResetPrimary = async (
   context: Context,
@@ -197,7 +209,7 @@ const inspectionOf = ({ watch }: Context, member: string): Inspection | undefine
 const wasWritable = (context: Context, member: string): boolean =>
   inspectionOf(context, member)?.wasWritable === true;
 
-/** A member needs a re-seed, but that is not safe yet. Its data is unchanged. */
+/** Thrown when a member needs a re-seed that is not safe yet. The member's data is unchanged. */
 export class MustWaitError extends Error {
   constructor(reason: string) {
     super(`it needs a re-seed, which is not safe yet: ${reason}`);
@@ -222,8 +234,9 @@ export async function checkWipe(
 }
 
 /**
- * Copies the highest epoch (failover number) that the member has promised to the other members,
- * because a wipe erases it. Otherwise two promotions might use the same epoch.
+ * Copies the highest epoch (failover number) that this member has recorded to the other members.
+ * Wiping this member erases its record, so without the copy, a later failover might reuse the
+ * epoch.
  */
 async function copyPromise(context: Context, member: string): Promise<void> {
   const known = responding(context.watch.known());

@@ -32,8 +32,8 @@ export async function discardData(context: Context, member: string): Promise<voi
 }
 
 /**
- * Checks that no session on the member has `sql_log_bin = 0`, since its later writes would be
- * missing from the member's clones.
+ * Checks that no session on the member has `sql_log_bin = 0`. Later writes by such a session would
+ * never reach the members cloned from this one.
  * @throws RequestError that names such sessions
  */
 export async function checkNoUnloggedSession(context: Context, member: string): Promise<void> {
@@ -48,9 +48,9 @@ export async function checkNoUnloggedSession(context: Context, member: string): 
 }
 
 /**
- * Prepares to copy the primary's data to all members: converts its tables to InnoDB, and labels its
- * data with a new generation ID. The control loop then re-seeds each replica whose ID differs. Safe
- * to retry.
+ * Prepares to copy the primary's data to all members. Converts the primary's tables to InnoDB,
+ * because CLONE copies no other rows, and labels the data with a new ID (`generation`). The
+ * operator then clones the data to each replica that has a different ID. Safe to retry.
  */
 export async function keepData(context: Context, primary: string): Promise<void> {
   const control = controlOf(context, primary);
@@ -86,9 +86,9 @@ export async function keepData(context: Context, primary: string): Promise<void>
 }
 
 /**
- * Keeps a primary that has lost its GTID history, when no failover is possible. It becomes the last
- * copy, and the control loop re-seeds the other members. All GTIDs that any member knows are added
- * to its `gtid_purged`, so that none is reused.
+ * Keeps using a primary that has lost its GTID history, when no failover is possible. The primary's
+ * data becomes the only valid copy, and the operator later clones it to the other members. Every
+ * GTID that any member knows is added to the primary's `gtid_purged`, so that no GTID is reused.
  */
 export async function adoptData(context: Context, primary: string): Promise<void> {
   const control = controlOf(context, primary);
@@ -106,8 +106,9 @@ export async function adoptData(context: Context, primary: string): Promise<void
     await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(missing)}`]);
   };
   const { serverUuid } = await control.status();
-  // Add one GTID to `gtid_purged` first: while the executed set is empty, a member's status omits
-  // the GTIDs that it received as a replica, and the next step needs those.
+  // First add one GTID to `gtid_purged`, so that `gtid_executed` is not empty. While
+  // `gtid_executed` is empty, `control.status()` omits the GTIDs that the member received as a
+  // replica, and the next step needs those GTIDs.
   await declare(parseGtidSet(`${serverUuid}:1`));
   await declare(
     union(

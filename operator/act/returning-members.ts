@@ -5,9 +5,11 @@ import { demote } from './demote.ts';
 import { fenceMember } from './fence.ts';
 
 /**
- * Adds members that come back during a waiting election. Each is fenced, promises the epoch, and
- * then takes part. This can shorten the wait, because an old primary already has the transactions
- * that its replicas are still applying. Fencing more members than a quorum is always safe.
+ * Adds members that become reachable again to an election in progress, while the election waits for
+ * replicas to apply their relay logs. A returning old primary can shorten that wait, because it has
+ * already applied those transactions.
+ * Each returning member is first fenced, and durably records the new epoch. Fencing more members
+ * than a quorum is always safe.
  */
 export class ReturningMembers {
   readonly #context: Context;
@@ -17,7 +19,10 @@ export class ReturningMembers {
   /** Members that did not respond when the election began, and were not demoted since. */
   readonly #away: Set<string>;
 
-  /** @param epoch the epoch that the already fenced members have promised */
+  /**
+   * Notes which members are unreachable as the election begins.
+   * @param epoch the new epoch, which the already fenced members have durably recorded
+   */
   constructor(context: Context, epoch: number) {
     this.#context = context;
     this.#epoch = epoch;
@@ -26,8 +31,8 @@ export class ReturningMembers {
   }
 
   /**
-   * Starts demoting any old primary that responds again without a restart, as after a freeze, so
-   * that it can join the election.
+   * Starts demoting any old primary that responds again without having restarted, for example after
+   * a freeze. Once demoted, that member can join the election.
    */
   closeThawed(): void {
     const context = this.#context;

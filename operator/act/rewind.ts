@@ -15,14 +15,16 @@ import { controlOf, type Context } from './context.ts';
 import { closeClients, tryReadOnly } from './demote.ts';
 
 /**
- * How long to wait for mysqld to be killed. A pod polls for a kill request once a second, but pods
- * of earlier releases never do.
+ * How long the operator waits for mysqld to exit after requesting a SIGKILL. A MySQL pod checks for
+ * such a request once a second. Pods of earlier holdfast releases never check, so for them the wait
+ * times out.
  */
 const KILL_TIMEOUT_MS = 3000;
 
 /**
- * Requests a SIGKILL of an old primary that has unacknowledged commits, so that they can be cut
- * from its binary log before it restarts (a rewind). A normal demotion would commit them.
+ * Requests a SIGKILL of an old primary that has unacknowledged commits. Those commits can then be
+ * cut from the binary log before mysqld restarts (a rewind). A normal demotion would complete the
+ * commits instead.
  * @returns whether mysqld has exited
  */
 export async function killIfHung(context: Context, member: string): Promise<boolean> {
@@ -36,14 +38,15 @@ export async function killIfHung(context: Context, member: string): Promise<bool
   await lock.take();
   await closeClients(context, control);
   const isHung = async (): Promise<boolean> => (await control.status()).awaitsAcknowledgment;
-  // A commit may not have reached its acknowledgment wait yet. Setting read-only waits for such
-  // commits, so check again if that times out.
+  // The first `isHung` call can miss a commit that is about to wait for a replica's acknowledgment.
+  // Such a commit makes `tryReadOnly` time out, so call `isHung` again in that case.
   if (!(await isHung()) && ((await tryReadOnly(control)) || !(await isHung()))) return false;
   context.journal.note(
     'REWIND_RESTART',
     `${member} is restarted to roll back commits that no replica has acknowledged`,
   );
-  // Ignore errors: either mysqld was killed before it responded, or a demotion follows.
+  // Ignore errors. If the kill worked, mysqld may have died before responding. If it did not work,
+  // the member is demoted normally instead.
   await control.run(KILL_STATEMENT).catch(() => undefined);
   await lock.gone(KILL_TIMEOUT_MS);
   if (!lock.held) return true;
@@ -61,15 +64,19 @@ export class Rewinds {
     this.#context = context;
   }
 
-  /** Polls the primary for rewind requests in the background, if a member is down. */
+  /**
+   * Responds to rewind requests in the background while any member is down. Before a crashed member
+   * restarts, it asks the operator where to truncate its binary log. The member leaves that request
+   * on the primary, so this method polls the primary.
+   */
   poll(members: readonly MemberObservation[]): void {
     if (this.#isPolling || responding(members).length === members.length) return;
     const primary = servingPrimary(members);
     if (primary === undefined) return;
     this.#isPolling = true;
     void this.#respond(primary.name)
-      // Ignore errors, since the next poll retries. A crashed member that gets no response starts
-      // without a rewind.
+      // Ignore errors, since the next poll retries. If the operator never tells a crashed member
+      // where to truncate its binary log, the member starts with the whole log.
       .catch(() => undefined)
       .finally(() => (this.#isPolling = false));
   }

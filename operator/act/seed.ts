@@ -4,9 +4,9 @@ import { readPrimary } from './read-primary.ts';
 import { MustWaitError, reseed, type Reseeding } from './reseed.ts';
 
 /**
- * Re-seeds a member for which a clone is faster than catching up by replication.
- * @returns false if a re-seed is not safe now. The member's receiver is then stopped, and its data
- * is unchanged
+ * Tries to re-seed a member that is so far behind that cloning is faster than replicating.
+ * @returns false if a re-seed is not safe now. In that case, the member keeps its data, but its
+ * replication receiver thread is left stopped
  */
 export async function trySeed(context: Context, task: Reseeding): Promise<boolean> {
   const control = controlOf(context, task.member);

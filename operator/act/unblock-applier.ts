@@ -4,7 +4,10 @@ import type { MemberControl } from '../mysql/control.ts';
 import { controlOf, type Context } from './context.ts';
 import { closeClients } from './demote.ts';
 
-/** The CLIENTS_DISCONNECTED warning is not logged again if it is among this many latest events. */
+/**
+ * How many of the latest operator events are searched for an identical CLIENTS_DISCONNECTED
+ * warning, to avoid logging a duplicate.
+ */
 const RECENT = 4;
 const STATEMENT_MS = 5000;
 
@@ -12,8 +15,9 @@ const WORKERS = `SELECT THREAD_ID FROM performance_schema.replication_applier_st
   WHERE THREAD_ID IS NOT NULL`;
 
 /**
- * Queries what holds up the applier. `blocked`: it waits for a metadata lock, or for a row lock
- * that none of its workers holds. `delay`: the remaining seconds of SOURCE_DELAY.
+ * The query that finds what holds up the replication applier. The column `blocked` is true if the
+ * applier waits for a metadata lock, or for a row lock held outside its own worker threads. The
+ * column `delay` is the remaining SOURCE_DELAY in seconds.
  */
 const IS_BLOCKED = `SELECT (
   EXISTS (SELECT 1 FROM performance_schema.processlist
@@ -24,8 +28,9 @@ const IS_BLOCKED = `SELECT (
     WHERE CHANNEL_NAME = '') AS delay`;
 
 /**
- * Disconnects the clients of a replica if its applier waits for a lock. An election needs that
- * applier, and a long read or a forgotten lock would keep the whole cluster without a primary.
+ * Disconnects a replica's clients if the replica's applier is waiting for a lock. A failover waits
+ * for that applier, so a client's long read or forgotten lock would leave the cluster without a
+ * primary.
  */
 export async function unblockApplier(
   context: Context,
@@ -50,9 +55,10 @@ export async function unblockApplier(
 }
 
 /**
- * Sets SOURCE_DELAY to 0. That requires a stopped applier, and MySQL deletes the relay log if the
- * receiver is stopped too, so the receiver runs during the change. The member is fenced, so its
- * receiver cannot connect to any source.
+ * Sets SOURCE_DELAY to 0, which requires stopping the applier thread. The receiver thread is
+ * started for the duration of the change, because MySQL deletes the relay log if both threads are
+ * stopped. The receiver cannot reach the old primary, because a fenced member cannot connect to any
+ * source.
  */
 async function removeDelay(control: MemberControl): Promise<void> {
   await control.startReceiver();

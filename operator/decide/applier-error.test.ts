@@ -14,7 +14,7 @@ test('recognizes a full disk or too many open files in the error of any applier 
   assert.equal(causeOf(1016, "Can't open file: 't' (errno: 24)"), 'it has too many open files');
 });
 
-test('does not blame an applier error on the OS just because the row that it quotes looks like an OS error', () => {
+test("does not mistake row data in an applier's error message for an OS error code", () => {
   assert.equal(causeOf(1062, "Duplicate entry 'errno 28' for key 'PRIMARY'"), undefined);
   assert.equal(causeOf(1030, 'Got error 194 from storage engine'), undefined);
 });

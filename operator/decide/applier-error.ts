@@ -33,8 +33,9 @@ const CAUSES: readonly Cause[] = [
 const FILE_ERRORS = [1, 3, 29, 1004, 1005, 1006, 1016, 1025, 1026, 1030, 1180, 3680];
 
 /**
- * Why an applier stopped, with the remedy, if the cause is outside the member's data. A re-seed
- * would not remove such a cause.
+ * Explains why a replica's applier stopped, and gives the remedy, if the cause is not the replica's
+ * data. Replacing the data with a re-seed would not fix such a failure.
+ * @returns undefined for any other cause
  */
 export function outsideCause(
   errors: readonly { readonly errno: number; readonly message: string }[],

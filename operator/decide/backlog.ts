@@ -2,8 +2,8 @@ import { count, subtract } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /**
- * A replica that lacks at most this many transactions counts as nearly caught up: it receives them
- * quickly, even if it syncs each one.
+ * A replica that lacks at most this many transactions counts as nearly caught up. So few
+ * transactions arrive quickly, even if the replica syncs its relay log after each one.
  */
 export const SMALL_BACKLOG = 50;
 

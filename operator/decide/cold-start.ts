@@ -3,15 +3,17 @@ import { lastPrimary } from './roles.ts';
 import { isOlder } from './series.ts';
 
 /**
- * After all members have restarted during a MySQL upgrade, how long the election waits for the last
- * primary. After that, restoring writes matters more than being able to roll back the upgrade.
+ * How long the operator waits for the last primary before electing another member, if all members
+ * have restarted during a MySQL upgrade. Electing an upgraded member makes the upgrade
+ * irreversible, but after this timeout, restoring writes matters more.
  */
 export const COLD_START_MS = 60_000;
 
 /**
- * Returns the last primary if it runs an older MySQL than another member, so that an election after
- * a restart of all members waits for it. Otherwise an upgraded member could win just by starting
- * first, which would make the upgrade irreversible.
+ * After all members have restarted, returns the member to wait for before electing a primary. That
+ * member is the last primary, and it is returned only if another member runs a newer MySQL. Without
+ * the wait, the newer member could become primary just by starting first, and the upgrade could no
+ * longer be rolled back.
  */
 export function awaitedPrimary({
   members,

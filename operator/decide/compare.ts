@@ -4,12 +4,15 @@ import { everything, type MemberStatus } from './observation.ts';
 /** A member's data compared with the primary's. */
 export type Comparison =
   /**
-   * The primary has all of the member's transactions, so the member can replicate from it. This
-   * includes commits that are still hung on the primary, since there may be no other member to
-   * acknowledge them.
+   * The primary has all of the member's transactions, so the member can replicate from the primary.
+   * This includes commits that still await acknowledgment on the primary. Treating those as errant
+   * could block them forever, because this member may be the only one that can acknowledge them.
    */
   | { readonly kind: 'contained' }
-  /** The member has transactions that the primary never had. They are saved before its re-seed. */
+  /**
+   * The member has transactions that the primary never had. These transactions are saved before the
+   * member is re-seeded.
+   */
   | { readonly kind: 'errant'; readonly errant: GtidSet }
   /** The member lacks transactions that the primary has purged, so it needs a re-seed. */
   | { readonly kind: 'behind-binlogs'; readonly missing: GtidSet };
@@ -32,8 +35,8 @@ export function compare(member: MemberStatus, primary: MemberStatus): Comparison
 }
 
 /**
- * Whether the member has received commits that are still pending on the primary, possibly waiting
- * for this member's acknowledgment.
+ * Whether the member has received transactions that the primary has not finished committing. The
+ * primary may be waiting for this member to acknowledge them.
  */
 export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: string): boolean =>
   ofServer(subtract(member, primary), primaryUuid)
@@ -43,8 +46,8 @@ export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: s
 const lastNumber = (set: GtidSet, key: string): number => set.get(key)?.at(-1)?.last ?? 0;
 
 /**
- * Whether every GTID in `extra`, which the primary has not executed, is a commit that still awaits
- * acknowledgment there.
+ * Whether every GTID in `extra` is a commit that still awaits acknowledgment on the primary.
+ * @param extra the member's GTIDs that are not in the primary's executed set
  */
 function areHung(extra: GtidSet, primary: GtidSet, primaryUuid: string): boolean {
   const own = ofServer(extra, primaryUuid);

@@ -35,8 +35,9 @@ const ROWS: readonly Sketch['row'][] = [
   [2, 1],
 ];
 /**
- * The promised epochs to test. A negative number means a promise inherited through CLONE, with
- * which a member does not count toward the quorum.
+ * The values to test for a member's promise: the epoch (failover number) that the member recorded
+ * ahead of a promotion. A negative number stands for a promise that CLONE copied from another
+ * member. A member with a copied promise does not count toward the quorum.
  */
 const PROMISES: readonly Sketch['promise'][] = [1, 2, -2, null];
 const CONTACTS: readonly Contact[] = [
@@ -185,7 +186,7 @@ function afterFailover(
 }
 
 test(
-  'every combination of three member states gets a safe decision, and a completed failover never triggers another',
+  "the operator decides safely for every combination of the three members' states, and a completed failover never triggers another failover",
   {
     timeout: 120_000,
   },
@@ -219,7 +220,7 @@ test(
 );
 
 test(
-  'a working primary is not replaced, unless another member has recorded a later epoch',
+  'the operator does not replace a working primary, unless another member has a record of a later failover',
   {
     timeout: 60_000,
   },
@@ -240,26 +241,31 @@ test(
   },
 );
 
-test('a member that was repaired is not repaired again', { timeout: 60_000 }, () => {
-  for (const second of statesOf(1)) {
-    for (const third of statesOf(2)) {
-      const observation = cluster([primary(0), second, third]);
-      const decision = decide(observation);
-      if (decision.kind !== 'repair') continue;
-      const repaired = decision.repairs.map((repair) => repair.member);
-      const top = highestRow(observation.members);
-      const row = [top?.epoch ?? 0, Number(top?.member.slice(-1))] as const;
-      const next = decide(
-        cluster(
-          observation.members.map((old, index) =>
-            repaired.includes(old.name) ? inPlace(index, row) : old,
+test(
+  "once a member has been repaired, the operator's next decision does not repair that member again",
+  { timeout: 60_000 },
+  () => {
+    for (const second of statesOf(1)) {
+      for (const third of statesOf(2)) {
+        const observation = cluster([primary(0), second, third]);
+        const decision = decide(observation);
+        if (decision.kind !== 'repair') continue;
+        const repaired = decision.repairs.map((repair) => repair.member);
+        const top = highestRow(observation.members);
+        const row = [top?.epoch ?? 0, Number(top?.member.slice(-1))] as const;
+        const next = decide(
+          cluster(
+            observation.members.map((old, index) =>
+              repaired.includes(old.name) ? inPlace(index, row) : old,
+            ),
           ),
-        ),
-      );
-      assert.ok(
-        next.kind !== 'repair' || next.repairs.every((repair) => !repaired.includes(repair.member)),
-        `after ${decision.reason} comes ${next.reason}`,
-      );
+        );
+        assert.ok(
+          next.kind !== 'repair' ||
+            next.repairs.every((repair) => !repaired.includes(repair.member)),
+          `after ${decision.reason} comes ${next.reason}`,
+        );
+      }
     }
-  }
-});
+  },
+);

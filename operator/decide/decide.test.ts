@@ -544,7 +544,7 @@ for (const [group, cases] of Object.entries(GROUPS)) {
   }
 }
 
-test('a failover that is refused for lack of a quorum tells the administrator which members to start', () => {
+test('when too few members are up for a failover, the operator tells the administrator which members to start', () => {
   const decision = decide(cluster([silent(2000), lost(1), refusing(2)]));
   assert.equal(
     decision.kind === 'refuse' && decision.remedy,
@@ -559,7 +559,7 @@ function failoverOf(members: Members, rest: Rest = {}): Failover {
   return decision;
 }
 
-test('a switchover prefers the requested member', () => {
+test('a switchover prefers to promote the member that the request names', () => {
   assert.equal(failoverOf(healthy, { switchover: { to: 'mysql-2' } }).prefer, 'mysql-2');
 });
 
@@ -570,14 +570,14 @@ test('during a rollout, the primary switches over to a member that is already up
   );
 });
 
-test('a failover prefers a member that is not about to be stopped', () => {
+test('a failover prefers to promote a member that is not about to be stopped', () => {
   assert.equal(
     failoverOf([gone(0), lost(1), lost(2)], { leaving: ['mysql-0', 'mysql-1'] }).prefer,
     'mysql-2',
   );
 });
 
-test('advises kill -9 for an unresponsive old primary, but not for an unresponsive replica', () => {
+test('the operator advises the administrator to kill -9 an unresponsive old primary, but not an unresponsive replica', () => {
   const contact = { kind: 'silent', forMs: 20_000 } as const;
   const remedyWith = (source: boolean) =>
     Reflect.get(decide(cluster([primary(0), member(1), member(2, { contact, source })])), 'remedy');

@@ -19,20 +19,24 @@ import { repairsFor } from './repair.ts';
 import { hears, isClosed, isHalfDone, isOpen, lastPrimary } from './roles.ts';
 import { planSwitchover } from './switchover.ts';
 
-/** A primary is silent after this long without responding to the operator or its replicas, ms. */
+/**
+ * A primary counts as silent when neither the operator nor the replicas have heard from it for this
+ * long, ms.
+ */
 export const SILENCE_MS = 1000;
 /** Commits that hang for this long trigger a failover, ms. */
 export const STALL_MS = 1500;
 /**
- * Replaces STALL_MS while replicas still hear from the primary, because the cause may be one huge
- * transaction, ms.
+ * How long commits must hang to trigger a failover while the replicas still receive data or
+ * heartbeats from the primary, ms. This exceeds STALL_MS, because the primary may just be busy with
+ * one huge transaction.
  */
 export const HEARD_STALL_MS = 3000;
 
 /**
- * Chooses the operator's next action. Pure: the same observation always gives the same decision.
- * Accurate observations only avoid needless failovers. Fencing ensures that no write is lost even
- * if an observation is wrong.
+ * Chooses the operator's next action. This is a pure function of the observation. A wrong
+ * observation can cause a needless failover, but cannot lose a write, because every failover fences
+ * the old primary.
  */
 export function decide(observation: ClusterObservation): Decision {
   const { members } = observation;
@@ -71,9 +75,9 @@ const isEmpty = ({ status }: ReachableMember): boolean =>
   status.executed.size === 0 && status.received.size === 0;
 
 /**
- * Decides when no responding member has data. Three wiped disks look like a new cluster, and so do
- * two wiped disks and a slow third member. So a bootstrap requires that all members respond and
- * that the cluster has never had data.
+ * Chooses the next action for the case that every responding member is empty. The cluster is not
+ * necessarily new: all disks may have been wiped, or a member that has not responded may have data.
+ * So the operator bootstraps only if all members respond and the cluster has never had data.
  */
 function withoutData({ members, initialized }: ClusterObservation): Decision {
   const there = responding(members);
@@ -105,8 +109,8 @@ function withoutData({ members, initialized }: ClusterObservation): Decision {
 }
 
 /**
- * Refuses to continue with data of an older epoch, which would silently lose the writes that were
- * acknowledged since.
+ * Refuses to promote a member when all remaining data predates the last known promotion. Continuing
+ * with that data would silently lose the writes that were acknowledged later.
  */
 function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number): Decision {
   const behind = responding(members).filter(({ status }) => !hasAppliedAll(status));
@@ -212,8 +216,9 @@ const describeStall = ({ name, stalledMs }: MemberObservation): string =>
   `commits on ${name} have been stalled for ${Math.round(stalledMs)} ms`;
 
 /**
- * Advises the administrator to kill an old primary that does not respond. It may be stuck in an
- * unacknowledged CREATE USER or GRANT, whose lock blocks every login, including the operator's.
+ * Advises the administrator to kill an old primary that does not respond. That primary may be stuck
+ * in an unacknowledged CREATE USER or GRANT, whose lock blocks every login, including the
+ * operator's.
  */
 function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?: string } {
   const hung = members.find(({ contact, status }) => contact.kind === 'silent' && status?.source);
@@ -265,7 +270,7 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
 
 /**
  * Fails over when the primary refuses connections. The replicas need not confirm the failure,
- * because nothing is listening on its port.
+ * because a refused connection shows that nothing listens on the primary's port.
  */
 function whenCrashed(observation: ClusterObservation, from: string): Decision {
   const isHeard = replicasThatHear(observation, from).length > 0;

@@ -40,13 +40,14 @@ export interface Repair {
   readonly member: string;
   /**
    * What to do with the member:
-   * - `rejoin`: compare it with the primary, then start replication or re-seed it.
-   * - `detach`: close it and stop its receiver, since it runs an older MySQL than the primary.
+   * - `rejoin`: compare the member with the primary, then start replication or a re-seed.
+   * - `detach`: close the member to clients and stop its receiver thread, since the member runs an
+   * older MySQL than the primary.
    * - `fix settings`: restore the settings that acknowledgments rely on.
    * - `release commits`: commit a no-op, whose acknowledgment also covers all earlier commits.
    * - `stop writes`: make the only member with data read-only until another is re-seeded.
-   * - `hold`, `release hold`: set or clear its mark for unlogged data.
-   * - `give up`: record that its GTID set no longer describes its data.
+   * - `hold`, `release hold`: set or clear the mark for data that may be in no binary log.
+   * - `give up`: record that the member's GTID set no longer describes its data.
    * - `declare GTIDs`: add the GTIDs that were added to the primary's `gtid_purged` manually.
    */
   readonly action:
@@ -76,22 +77,23 @@ export interface Failover extends Base {
   /** The old primary still works, and must be closed gracefully first. */
   readonly drain: boolean;
   /**
-   * The responding members that the failover fences. If the old primary is drained, `act/look.ts`
-   * adds it to them.
+   * The members to fence, all of which respond to the operator. If `drain` is set, `act/look.ts`
+   * adds the old primary to this list.
    */
   readonly fence: readonly string[];
   /** The member that wins the election in a tie. */
   readonly prefer: string | undefined;
   /**
-   * The last primary, if the election must not start without it, as after a full restart during a
-   * MySQL upgrade. See `cold-start.ts`.
+   * The name of the last primary, if the election must wait for that member. This field is set, for
+   * example, after all members restart during a MySQL upgrade. See `cold-start.ts`.
    */
   readonly awaited?: string;
   /** The member to promote after an administrator has accepted data loss. */
   readonly accept?: string;
   /**
-   * True for a follow-up failover during a MySQL upgrade. The first winner ran the wrong release
-   * series, and was promoted only to pass its transactions on. See `series.ts`.
+   * True for the second of two consecutive failovers during a MySQL upgrade. The first failover
+   * promoted a member of an unwanted release series (8.4 or 9.7), only so that the other members
+   * could replicate that member's transactions. See `series.ts`.
    */
   readonly isRelayed?: boolean;
 }

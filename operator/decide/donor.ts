@@ -20,15 +20,16 @@ export interface DonorInput {
   readonly recipient: string;
   readonly primary: string;
   /**
-   * The primary's status. It must be read after that of the other members, or recent commits would
-   * look errant on them.
+   * The primary's status. It must be read after the other members' statuses. Otherwise a replica
+   * could show a recent commit that this status lacks, which would look like an errant transaction.
    */
   readonly primaryStatus: MemberStatus;
 }
 
 /**
- * The members that may be cloned, best first: a replica before the primary, so that the primary has
- * no extra load. The list is empty only during an upgrade, since CLONE does not cross MySQL series.
+ * Returns the members from which the recipient can clone its data, best first. Replicas come before
+ * the primary, to spare the primary the load. CLONE needs both servers to run the same MySQL
+ * release series, so the list can be empty, but only during an upgrade.
  */
 export function pickDonors(input: DonorInput): readonly string[] {
   const { members, recipient, primary, primaryStatus } = input;
@@ -45,7 +46,10 @@ export function pickDonors(input: DonorInput): readonly string[] {
     .map(({ name }) => name);
 }
 
-/** Whether a clone of the replica can replicate from the primary, and will then equal it. */
+/**
+ * Whether a clone of the replica could replicate from the primary, and end up with the same data as
+ * the primary.
+ */
 function canStandIn(replica: ReachableMember, primary: MemberStatus): boolean {
   const { status } = replica;
   const lag = count(subtract(primary.executed, status.executed));

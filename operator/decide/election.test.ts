@@ -5,7 +5,10 @@ import { fenced } from './fixtures.ts';
 import type { ReachableMember } from './observation.ts';
 
 const BROKEN = { running: false, error: 'Duplicate entry' };
-/** An old primary with an errant transaction, which has replicated the new primary's epoch row. */
+/**
+ * Builds mysql-0 as a former primary with an errant transaction (one that the new primary, mysql-1,
+ * never had). mysql-0 has already replicated the row that records mysql-1's promotion.
+ */
 const errant = (rest: Parameters<typeof fenced>[1] = {}): ReachableMember =>
   fenced(0, { executed: '0:1-11,1:1-4', row: [2, 1], ...rest });
 /** An errant old primary whose applier failed on transactions from the new primary. */
@@ -193,7 +196,7 @@ test('a refused election tells the administrator what to do, and a waiting elect
   assert.deepEqual(waiting.kind === 'wait' && waiting.members, ['mysql-1']);
 });
 
-test('an election waits for a member that is applying one long transaction, instead of being refused', () => {
+test('an election is not refused while a member applies one long transaction, but waits for that member', () => {
   const slow = fenced(1, { received: '0:11', applier: { applyingMs: 95_000 } });
   assert.deepEqual(chooseWinner([slow, fenced(2)], { stuck: ['mysql-1'] }), {
     kind: 'wait',

@@ -30,8 +30,9 @@ export interface ElectionOptions {
   /** In a tie, a candidate with the same MySQL series as this member wins. */
   readonly model?: VersionedMember | undefined;
   /**
-   * Members that have finished no transaction for a long time. One that is in the middle of a
-   * transaction is still waited for when the only alternative is a refusal.
+   * Members that have not finished applying any transaction for a long time. The election does not
+   * wait for these members to apply their relay logs, unless no primary can be chosen otherwise. In
+   * that case, it waits for the members that are still working on a transaction.
    */
   readonly stuck?: readonly string[];
   /** The member to elect after an administrator has accepted data loss. */
@@ -44,17 +45,20 @@ const epochOf = ({ status }: ReachableMember): number => status.row?.epoch ?? 0;
 const namesOf = (members: Members): readonly string[] => members.map(({ name }) => name);
 
 /**
- * Whether a member may win the election. One that is marked as errant may not, unless the last
- * promotion that it knows is its own: it has then applied nothing from a later primary.
+ * Whether a member is allowed to become the primary. A member marked as having errant transactions
+ * is excluded, unless the last promotion recorded in its data (the epoch row) is its own. Such a
+ * former primary has not mixed its transactions with those of a later primary.
  */
 const isEligible = ({ status }: ReachableMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
- * Treats a member as errant if the other members' GTID sets show that it is. It may have replicated
- * from an errant source before any operator checked it. The evidence is a transaction that the
- * primary of its epoch (`writer`) lacks. If that primary is absent, the evidence is that the member
- * has the transactions of one already marked as errant.
+ * Returns `member`, marked as errant if a comparison with the other members reveals errant
+ * transactions that no operator has detected yet.
+ * - If the primary of the member's epoch (`writer`) is among the fenced members, a transaction is
+ * errant if `writer` neither has it nor created it.
+ * - Otherwise, `member` is errant if it has the transactions of another member that is already
+ * marked as errant.
  */
 function withErrantFound(member: ReachableMember, fenced: Members): ReachableMember {
   const { status } = member;
@@ -75,8 +79,9 @@ function withErrantFound(member: ReachableMember, fenced: Members): ReachableMem
 /**
  * Chooses the next primary among fenced members.
  * 1. A member that has applied every transaction of all members wins immediately.
- * 2. Otherwise all members first apply their relay logs, which may hold the latest epoch row.
- * 3. The highest epoch row then wins, and within that epoch the member with all transactions.
+ * 2. Otherwise all members first apply their relay logs, which may record a later promotion (an
+ * epoch row).
+ * 3. Among the members with the highest epoch, the one with all transactions wins.
  *
  * GTID sets alone are not enough when an old primary has errant transactions: requiring a superset
  * would never succeed, and choosing the largest set might elect that old primary.
@@ -156,11 +161,15 @@ function byEpoch(voters: Members, fenced: Members, options: ElectionOptions): El
 }
 
 /**
- * Chooses candidates when no member with the highest epoch row has all transactions of the others.
- * Replication is ordered, so a member with that row has every write that was acknowledged before
- * it. A transaction that one such member lacks, and that the row's writer did not create, was
- * therefore never acknowledged. It is errant, and no reason to refuse the election. The members
- * with the fewest errant transactions win.
+ * Chooses candidates for primary when the members in the latest epoch have diverged, so that no
+ * GTID set contains all the others. A candidate must have every transaction that could have been
+ * acknowledged:
+ * - those that all these members share. Replication is ordered, so they include all acknowledged
+ * writes of earlier epochs;
+ * - those created by the latest epoch's primary (`writer`).
+ *
+ * All other transactions are errant, and were never acknowledged. Returns the candidates with the
+ * fewest errant transactions.
  */
 function withWholeHistory(contenders: Members): Members {
   const writers = new Set(contenders.map(({ status }) => status.row?.serverUuid));
@@ -176,9 +185,12 @@ function withWholeHistory(contenders: Members): Members {
 }
 
 /**
- * Breaks a tie. In order of priority, the winner has the binary logs that all other members need,
- * runs the wanted MySQL series, is the preferred member, has no unlogged data, and is already
- * partly promoted.
+ * Breaks a tie between candidates for primary. In order of priority, prefers a member that:
+ * 1. has not purged binary logs that another member still needs;
+ * 2. runs the same MySQL release series, such as 8.4, as the member `model`;
+ * 3. is named by `prefer`;
+ * 4. has no data that was written without binary logging;
+ * 5. is already partly promoted (`super_read_only` is off).
  */
 function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOptions): Election {
   const servesAll = ({ status }: ReachableMember): boolean =>

@@ -25,6 +25,6 @@ test('the latest primary is the one named in the epoch row with the highest numb
   assert.equal(highestRow(rows.map((row, index) => member(index, { row })))?.member, 'mysql-2');
 });
 
-test('after data loss, skips epoch numbers that only the wiped members may have known', () => {
+test('after data loss, the next epoch jumps ahead, so that it cannot repeat an epoch that only the wiped members had recorded', () => {
   assert.equal(epochAfterLoss([primary(0, { row: [3, 0], promise: 3 }), empty]), 1004);
 });

@@ -13,8 +13,9 @@ import { isHeld } from './unlogged.ts';
 const SHOWN = 5;
 
 /**
- * Extends a decision about a working primary with problems that only an administrator can resolve.
- * The cluster is not healthy while a member has data that replication does not protect.
+ * While the primary works, adds to the operator's decision the problems that only an administrator
+ * can resolve. For example, if a member has data that is not replicated, the cluster is no longer
+ * reported as healthy.
  */
 export function withFindings(
   decision: Decision,
@@ -49,8 +50,9 @@ const list = (names: readonly string[]): string =>
   (names.length > SHOWN ? ` and ${names.length - SHOWN} more` : '');
 
 /**
- * Tells the administrator what to do about a member's data that is in no binary log. `data keep` is
- * not offered for an errant member, because it would have to become the primary.
+ * Tells the administrator what to do when a member has data that is in no binary log. `holdfast
+ * data keep` would make the member the primary. So that command is not suggested if the member also
+ * has errant transactions (ones that the current primary never had).
  */
 export const remedyFor = (
   member: string,
@@ -125,8 +127,8 @@ function describeChannels(member: ReachableMember): readonly string[] {
 }
 
 /**
- * Reports a primary that replicates from outside the cluster. An administrator must stop that,
- * because the operator repairs the default replication channel only on replicas.
+ * Reports a primary that replicates from a server outside the cluster. An administrator must stop
+ * that replication, because the operator repairs the default replication channel only on replicas.
  */
 function describeSource(
   { name, status: { receiver } }: ReachableMember,

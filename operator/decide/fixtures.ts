@@ -13,8 +13,8 @@ import type {
 export const uuidOf = (index: number): string => `00000000-0000-0000-0000-00000000000${index}`;
 
 /**
- * Reads GTIDs with a member's number instead of its uuid: `0:1-5,1:3` is 1 to 5 of
- * mysql-0 and 3 of mysql-1.
+ * Parses a GTID set that uses member numbers instead of UUIDs. `0:1-5,1:3` means transactions 1 to
+ * 5 of mysql-0 and transaction 3 of mysql-1.
  */
 export function gtids(short: string): MemberStatus['executed'] {
   const parts = short.split(',').filter((part) => part !== '');
@@ -35,11 +35,12 @@ export interface Sketch extends Partial<Omit<MemberStatus, Described>> {
    */
   readonly row?: readonly [epoch: number, index: number] | null;
   /**
-   * The epoch that the member has promised in a failover. Negative if it only inherited the
-   * promise, as through CLONE; null for none.
+   * The epoch (failover number) that the member recorded when it was last fenced. A negative value
+   * means that the member only copied the record from another member, as CLONE does. Null if there
+   * is no record.
    */
   readonly promise?: number | null;
-  /** The member was the last one with data when it made its promise. */
+  /** Whether the member was the only one with data when it recorded the epoch in `promise`. */
   readonly isLastCopy?: boolean;
   readonly receiver?: Partial<MemberStatus['receiver']>;
   readonly applier?: Partial<MemberStatus['applier']>;
@@ -184,5 +185,5 @@ export const cluster = (
   ...rest,
 });
 
-/** A receiver that has lost its source. */
+/** The status of a replication receiver thread that has lost its connection to the primary. */
 export const LOST: Partial<MemberStatus['receiver']> = { state: 'connecting', heardMs: 1400 };

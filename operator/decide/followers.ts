@@ -12,10 +12,11 @@ import { needsDemotion } from './roles.ts';
 import { isOlder } from './series.ts';
 
 /**
- * Whether the member can change its source without losing unapplied transactions. MySQL deletes the
- * relay log if the source changes while the applier is stopped, and an applier that was just
- * started may stop again at the next transaction. Fencing changes the source only when that is
- * safe.
+ * Whether the member can change its replication source without losing unapplied transactions. MySQL
+ * deletes the relay log if the source changes while the applier is stopped. So either the whole
+ * relay log must be applied, or the applier must keep running. A newly started applier may stop
+ * again at its next transaction. A running applier is therefore trusted only if the source is
+ * FENCED_HOST, which fencing sets only when changing the source is safe.
  */
 export const mayChangeSource = (status: MemberStatus): boolean =>
   hasAppliedAll(status) || (status.applier.running && status.receiver.host === FENCED_HOST);
@@ -37,15 +38,15 @@ interface Choice {
 }
 
 /**
- * Chooses the members that replicate from the new primary immediately. Prefers members that have no
- * errant transactions and need no purged binary logs.
+ * Chooses the members that replicate from the new primary immediately. Enough members are needed to
+ * acknowledge the primary's first commit. In order of preference:
+ * 1. Members that have no errant transactions and need no purged binary logs.
+ * 2. Members with errant transactions, which stay closed to clients. They still store acknowledged
+ * transactions in their relay logs, and cannot be repaired until there is a primary.
+ * 3. Members that cannot apply their relay log and must discard it. Enough other members must have
+ * the discarded transactions.
  *
- * If those are too few to acknowledge the epoch row, errant members are added, closed to clients.
- * Their relay logs still store what they acknowledge, and they cannot be repaired until there is a
- * primary. The last resort is members that must discard a relay log that they cannot apply, if
- * enough other members have its transactions.
- *
- * Members of an older MySQL series are left out, unless the epoch row needs them.
+ * Members of an older MySQL series are used only if there are too few others.
  */
 export function followersOf(
   members: readonly ReachableMember[],

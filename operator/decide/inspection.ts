@@ -12,7 +12,7 @@ export interface KeylessTable {
 export interface Bypass {
   readonly variable: string;
   readonly account: string;
-  /** `YYYY-MM-DD hh:mm:ss.ffffff`, UTC, by the member's clock. */
+  /** When the variable was set, as `YYYY-MM-DD hh:mm:ss.ffffff` in UTC, by the member's clock. */
   readonly at: string;
 }
 
@@ -35,9 +35,16 @@ export interface Inspection {
   readonly persisted: readonly string[];
   readonly foreignTables: readonly ForeignTable[];
   readonly keylessTables: readonly KeylessTable[];
-  /** Schema patterns in grants. They match nothing, since `partial_revokes` is on. */
+  /**
+   * The database names in grants that contain wildcards. Such grants have no effect, because MySQL
+   * treats wildcards as literal characters while `partial_revokes` is on.
+   */
   readonly wildcardGrants: readonly string[];
-  /** Accounts of replicas outside the cluster whose acknowledgments MySQL also counts. */
+  /**
+   * The accounts of semisynchronous replicas that are not cluster members. Such a replica is a
+   * risk: MySQL accepts its acknowledgment, so a commit can succeed without reaching a second
+   * member.
+   */
   readonly outsideReplicas: readonly string[];
   /** Replication channels that are not holdfast's, as SQL strings. */
   readonly channels: readonly string[];

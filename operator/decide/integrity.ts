@@ -10,9 +10,9 @@ import { isOpen } from './roles.ts';
 import { declaredOnly, markFor, mustBeCopied } from './unlogged.ts';
 
 /**
- * Plans the repair of a GTID set that no longer describes its member's data. This takes precedence
- * over other decisions, since they rely on the GTID sets.
- * @returns undefined when all sets can be trusted
+ * Plans a repair if a member's GTID set no longer matches its data. This repair comes before other
+ * decisions, because those rely on the GTID sets.
+ * @returns undefined when all GTID sets can be trusted
  */
 export function planGtidRepair(
   observation: ClusterObservation,
@@ -48,8 +48,8 @@ export const repairing = (repairs: readonly Repair[]): Decision => ({
 });
 
 /**
- * Replaces a primary that has lost its GTID history. It would reuse GTIDs, and its replicas would
- * skip those transactions.
+ * Replaces a primary that has lost its GTID history. Such a primary would reuse old GTIDs for new
+ * transactions, which the replicas would skip as already applied.
  */
 function replacePrimary(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { name: from } = primary;
@@ -65,8 +65,9 @@ function replacePrimary(observation: ClusterObservation, primary: ReachableMembe
 }
 
 /**
- * Adds the repairs for members whose data is not fully described by their binary logs or GTID set.
- * Marking such a member comes before its other repairs, which could erase the evidence.
+ * Extends `repairs` for members whose data does not match their binary logs or GTID set. For such a
+ * member, the first step is to store a marker of the mismatch on the member. The member's other
+ * repairs wait, because they could erase the signs of the mismatch.
  */
 export function withIntegrityRepairs(
   repairs: readonly Repair[],

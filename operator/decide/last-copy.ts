@@ -14,9 +14,10 @@ import { isOpen } from './roles.ts';
 import { mustBeCopied } from './unlogged.ts';
 
 /**
- * Plans the recovery when only the primary has data. No replica can acknowledge its commits, and
- * CLONE cannot finish while a commit hangs. So the primary stops accepting writes, one member is
- * re-seeded, and then an ordinary failover is possible again.
+ * Plans the recovery when only the primary has data. The primary's commits then hang, because no
+ * replica can acknowledge them, and a CLONE cannot finish while a commit hangs. So the primary
+ * stops accepting writes, and one member is re-seeded. After that, an ordinary failover is possible
+ * again.
  * @returns undefined when enough other members have data
  */
 export function planCopy(
@@ -39,9 +40,10 @@ const canFailOver = (members: readonly MemberObservation[]): boolean =>
   responding(members).filter(counts).length >= quorum(members.length);
 
 /**
- * Whether an open primary cannot get its commits acknowledged until a member is re-seeded. All
- * other members must respond, since an unreachable one may have data, and none may have promised a
- * later epoch.
+ * Whether the primary is writable, but both other members need a re-seed before they can
+ * acknowledge commits. False if another member is unreachable, since that member may have usable
+ * data. Also false if a failover has begun, that is, if another member has recorded a higher epoch
+ * (promotion number) than the primary's.
  */
 function hasNoAcknowledger(
   primary: ReachableMember,
@@ -63,9 +65,9 @@ const needsCopy = (member: ReachableMember, primary: ReachableMember): boolean =
   (everything(member).size === 0 && mustBeCopied(member.status, primary.status));
 
 /**
- * Plans the next recovery step when only the primary has data. First the primary stops writes. Then
- * one member is re-seeded, preferably an empty one, and starts replicating. The other member's
- * re-seed can wait until writes have resumed.
+ * Plans the next recovery step when only the primary has data. First, the primary stops accepting
+ * writes. Then a second member, preferably an empty one, is re-seeded (cloned) and starts
+ * replicating. The third member can be re-seeded after writes have resumed.
  */
 function nextStep(
   primary: ReachableMember,

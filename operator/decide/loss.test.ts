@@ -54,7 +54,7 @@ test("the ID of a forced failover's plan changes when an unreachable member come
   assert.notEqual(before?.id, after?.id);
 });
 
-test('a forced failover plan that loses 25,000 GTID tags has a short ID and text, and one more lost GTID changes the ID', () => {
+test('the ID and description of a forced failover plan stay short with 25,000 lost GTID tags, yet one more lost GTID changes the ID', () => {
   const [plan, other] = ['', ':9'].map((more) =>
     planLoss([
       gone(0, { executed: `0:1-10,${largeGtidSet('1')}${more}` }),

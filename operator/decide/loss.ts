@@ -36,9 +36,10 @@ export interface LossPlan {
 }
 
 /**
- * Chooses the best remaining member when an ordinary failover is refused. Responding members with
- * data are ranked by their epoch row, then by whether they count toward the quorum, then by their
- * number of transactions.
+ * Chooses the best member for a forced failover, after an ordinary failover was refused. The
+ * candidates are the responding members that have data. They are ranked by the latest epoch that
+ * they have applied, then by whether they count toward the quorum, then by their number of
+ * transactions.
  * @returns undefined when no responding member has data
  */
 export function planLoss(members: readonly MemberObservation[]): LossPlan | undefined {

@@ -19,14 +19,15 @@ export interface EpochRow {
 export interface EpochPromise {
   readonly epoch: number;
   /**
-   * Whether the promise was made with this data directory. A wiped or cloned member has no promise
-   * of its own, and does not count toward the quorum, until it has caught up with the primary.
+   * Whether the member recorded this promise itself, in its current data directory. After a member
+   * is wiped or cloned, this is false until the member has caught up with the primary. Until then,
+   * the member does not count toward the quorum.
    */
   readonly own: boolean;
   /**
-   * The member was the only one with data when it recorded this epoch. Until it records another, no
-   * other member can have been promoted, because the others were empty and get all their data from
-   * it.
+   * Whether all other members were empty when this member recorded `epoch`. Those members can get
+   * data only from this member. So as long as this member has recorded no later epoch, the operator
+   * knows that no other member has been promoted.
    */
   readonly isLastCopy: boolean;
 }
@@ -39,11 +40,14 @@ export interface Receiver {
   /** SOURCE_AUTO_POSITION: the receiver requests missing transactions by GTID. */
   readonly autoPosition: boolean;
   readonly error: string;
-  /** The source rejects the login. MySQL retries forever with the same password and TLS mode. */
+  /**
+   * The replication source rejects the receiver's login. MySQL does not recover by itself, because
+   * it retries forever with the same password and TLS mode.
+   */
   readonly isRefused?: true;
   /**
-   * Time since the last heartbeat or transaction, by the member's own clock, ms. Undefined if there
-   * has been none.
+   * Milliseconds since the replica last received a heartbeat or transaction from its source, by the
+   * replica's own clock. Undefined if the replica has received neither.
    */
   readonly heardMs: number | undefined;
   /** Time spent so far on a transaction that is not yet fully received and synced, ms. */
@@ -68,7 +72,8 @@ export interface MemberStatus {
   /** All transactions that the member has received as a replica, applied or not. */
   readonly received: GtidSet;
   /**
-   * Transactions no longer in its binary logs. A member that lacks one cannot replicate from it.
+   * The transactions that were purged from this member's binary logs. A replica that lacks any of
+   * them cannot replicate from this member.
    */
   readonly purged: GtidSet;
   readonly readOnly: boolean;
@@ -78,8 +83,8 @@ export interface MemberStatus {
   /** The member is a semisynchronous source: its commits wait for acknowledgments. */
   readonly source: boolean;
   /**
-   * The member may have written since mysqld started. While this is false, all its binary logs are
-   * also saved outside the data directory.
+   * Whether the member might have written anything since mysqld started. If false, the copy of the
+   * member's binary logs that is kept outside the data directory is still complete.
    */
   readonly wroteSinceStart: boolean;
   /** The number of sessions whose commit is waiting for an acknowledgment or for the disk. */
@@ -88,13 +93,16 @@ export interface MemberStatus {
   readonly awaitsAcknowledgment: boolean;
   /** The member is sending transactions to a replica. */
   readonly sending: boolean;
-  /** On a primary: bytes written to the binary log, and InnoDB syncs, since mysqld started. */
+  /**
+   * On a primary: the number of bytes written to the binary log and the number of InnoDB syncs,
+   * both since mysqld started.
+   */
   readonly disk: { readonly binlogBytes: number; readonly syncs: number };
   /** No commit has finished since mysqld began to wait for free space. */
   readonly isDiskFull?: boolean;
   /**
-   * The member acknowledges commits as a replica. False during a backlog transfer, when its relay
-   * log may not be synced: see `act/backlog.ts`.
+   * Whether the member acknowledges commits as a replica. False while the member fetches a large
+   * backlog of transactions without syncing its relay log: see `act/backlog.ts`.
    */
   readonly acknowledges: boolean;
   /** The `mysql.durability` with which mysqld was started. */
@@ -102,8 +110,9 @@ export interface MemberStatus {
   /** The member acknowledges commits before syncing its relay log. A restart resets this. */
   readonly skipsSyncs: boolean;
   /**
-   * With `mysql.durability: received`, the primary whose commits this member acknowledged without
-   * syncing them. That primary's disk has them if this member loses them. Survives a restart.
+   * With `mysql.durability: received`, the name of the primary whose commits this member
+   * acknowledged without syncing them to disk. If this member loses those commits, that primary
+   * still has them. The name survives a restart.
    */
   readonly guarantor: string | undefined;
   readonly receiver: Receiver;
@@ -115,14 +124,14 @@ export interface MemberStatus {
   /** The member is marked for a re-seed. Its data may be incomplete, and is not a valid copy. */
   readonly isGivenUp: boolean;
   /**
-   * The member has errant transactions, and is not repaired yet. It still counts toward the quorum.
-   * As a primary, it could send those old transactions to replicas that have newer ones: see
-   * `election.ts`.
+   * The member has errant transactions and is not repaired yet, but still counts toward the quorum.
+   * Promoting the member is restricted, because its errant transactions could overwrite newer rows
+   * on the replicas: see `election.ts`.
    */
   readonly isMarkedErrant: boolean;
   /** Records whether the member may have data that is in no binary log. */
   readonly mark: UnloggedMark;
-  /** Why `executed` does not match the member's data; undefined when it does. */
+  /** Why the `executed` GTID set does not match the member's data; undefined if the two match. */
   readonly gap: string | undefined;
   /** One message, with a remedy, for each setting that makes acknowledgments unreliable. */
   readonly unsafe: readonly string[];
@@ -131,7 +140,7 @@ export interface MemberStatus {
 /** Whether and how a member's mysqld responds to the operator. */
 export type Contact =
   | { readonly kind: 'answers' }
-  /** The connection was lost, and nothing listens on its port. */
+  /** The connection was lost, and nothing listens on the member's port. */
   | { readonly kind: 'refused' }
   /** mysqld reports that it is shutting down. */
   | { readonly kind: 'stopping' }
@@ -142,10 +151,13 @@ export type Contact =
 
 /** What a primary's sessions are doing. */
 export interface Load {
-  /** Sessions that log in or run a statement, and are not sleeping or waiting in a commit. */
+  /**
+   * The number of sessions that are logging in or running a statement. Excludes sessions that are
+   * sleeping or waiting in a commit.
+   */
   readonly running: number;
   readonly awaitsAcknowledgment: boolean;
-  /** How long its oldest unfinished file operation has lasted. */
+  /** How long the primary's oldest unfinished file operation has lasted. */
   readonly diskWaitMs: number;
 }
 
@@ -160,8 +172,9 @@ export interface MemberObservation {
   /** The result of the member's last inspection (the slower, less frequent checks), however old. */
   readonly inspection?: Inspection | undefined;
   /**
-   * The latest load sample, for the last primary only. The extra time that a slow member is allowed
-   * (`graceMs`) is subtracted from its durations.
+   * The latest sample of session activity. Only the current or last known primary is sampled. A
+   * member that has recently responded slowly gets extra time (`graceMs`) before it times out. That
+   * time is already subtracted from `ageMs` and `diskWaitMs`.
    */
   readonly load?: (Load & { readonly ageMs: number }) | undefined;
   /**
@@ -184,11 +197,14 @@ export interface ClusterObservation {
   /** Members that a rollout has yet to replace. */
   readonly outdated: readonly string[];
   /**
-   * Time since a quorum first responded with all its members offline and read-only, as after a full
-   * restart. Undefined once a member accepts clients.
+   * How long a quorum has been reachable with every reachable member offline and read-only, as
+   * after a restart of the whole cluster. Undefined once a member accepts clients.
    */
   readonly coldStartMs?: number | undefined;
-  /** How many silent or stalled primaries this operator has replaced in the last minutes. */
+  /**
+   * How many primaries this operator has replaced in the last few minutes because they stopped
+   * responding or committing.
+   */
   readonly recentTimeouts?: number;
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   readonly lastEpoch: number;

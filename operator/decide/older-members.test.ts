@@ -17,7 +17,7 @@ test('detaches a replica that runs an older MySQL release series than the primar
   assert.deepEqual(repairs(cluster([primary(0), member(1, OLD), member(2)])), ['detach mysql-1']);
 });
 
-test('does not repair a replica that was detached for its older MySQL, and reports the unfinished upgrade', () => {
+test("the operator keeps replication stopped on a member whose MySQL version is older than the primary's, and reports the unfinished upgrade", () => {
   assert.deepEqual(decide(cluster([primary(0), closed(1, OLD), member(2)])), {
     kind: 'nothing',
     situation: 'degraded',
@@ -27,13 +27,13 @@ test('does not repair a replica that was detached for its older MySQL, and repor
   });
 });
 
-test('lets a member with an older MySQL than the primary replicate while no other replica can acknowledge commits', () => {
+test('the operator lets a member replicate from a primary with a newer MySQL version while the other replica is down', () => {
   const down = member(2, { contact: { kind: 'refused' } });
   assert.deepEqual(repairs(cluster([primary(0), closed(1, OLD), down])), ['rejoin mysql-1']);
   assert.deepEqual(repairs(cluster([primary(0), member(1, OLD), down])), []);
 });
 
-test('lets a member with an older MySQL than the primary replicate when the other replica is about to be stopped', () => {
+test('a member that runs an older MySQL than the primary rejoins as a replica when the other replica is about to stop', () => {
   const members = [primary(0), closed(1, OLD), member(2)];
   assert.deepEqual(repairs(cluster(members, { leaving: ['mysql-2'] })), ['rejoin mysql-1']);
 });
@@ -47,7 +47,7 @@ test('the cluster is healthy when a replica runs a newer MySQL than the primary'
   );
 });
 
-test('a primary that is being deleted switches over to a replica of the same MySQL release series', () => {
+test("when the primary's pod is being deleted, the operator switches over to a replica of the same MySQL release series", () => {
   const members = [primary(0, OLD), member(1), member(2, OLD)];
   assert.partialDeepStrictEqual(decide(cluster(members, { leaving: ['mysql-0'] })), {
     kind: 'failover',

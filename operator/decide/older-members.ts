@@ -11,16 +11,18 @@ import { isClosed } from './roles.ts';
 import { isOlder, isSameSeries, seriesName } from './series.ts';
 
 /*
- * A member of an older MySQL series than the primary is detached: it is closed, and receives
- * nothing until it is upgraded. It replicates only while no other member can acknowledge commits.
+ * A member with an older MySQL series than the primary is detached: it serves no clients and does
+ * not replicate until it is upgraded. As an exception, it does replicate while no other member can
+ * acknowledge commits.
  */
 
 const isDetached = (member: ReachableMember): boolean =>
   isClosed(member) && member.status.receiver.state === 'off';
 
 /**
- * Whether commits can be acknowledged without a member of an older MySQL series, both now and after
- * the terminating pods have stopped.
+ * Whether enough replicas that are not on an older MySQL series than the primary can acknowledge
+ * commits. Replicas in terminating pods do not count, and the result is false if the primary's own
+ * pod is terminating.
  */
 function hasOwnReplicas(
   { members, leaving }: ClusterObservation,

@@ -1,7 +1,10 @@
 import type { Decision } from './decision.ts';
 import type { ClusterObservation, Load, MemberObservation } from './observation.ts';
 
-/** The overload threshold. Fewer running sessions cannot starve a commit of CPU for seconds. */
+/**
+ * The number of running sessions at which a primary counts as overloaded. Fewer sessions cannot
+ * starve a commit of CPU for seconds.
+ */
 const MANY_SESSIONS = 32;
 /**
  * If a file operation has been pending this long, a stall is blamed on the disk and not on
@@ -14,8 +17,9 @@ const DISK_WAIT_MS = 1000;
  */
 const BUSY_MS = 20_000;
 /**
- * If a silent or stalled primary was replaced recently, an overloaded one gets at least this long
- * to recover, so that load does not cause repeated failovers.
+ * The minimum time that an overloaded primary gets to recover, if the operator recently replaced
+ * another primary for not responding or not committing. This delay keeps heavy load from causing
+ * one failover after another.
  */
 const DAMPING_MS = 5000;
 const MAX_DOUBLINGS = 4;
@@ -28,17 +32,19 @@ export const isBusy = ({ running, diskWaitMs }: Load): boolean =>
 interface Timeout {
   /** How long the primary has been silent or stalled. */
   readonly forMs: number;
-  /** The normal timeout for that condition. */
+  /** The normal failover timeout for an unresponsive or stalled primary, whichever applies. */
   readonly timeoutMs: number;
-  /** The primary responds to the operator, but no replica hears from it. */
+  /** The primary responds to the operator, but no replica receives data from the primary. */
   readonly isCutOff?: boolean;
 }
 
 /**
- * Defers the failover of a primary that is only overloaded: its clients would take the same load to
- * the next member, and add their logins. A load sample older than the normal timeout is ignored, so
- * that it does not delay the first failover of a frozen primary.
- * @returns undefined if load does not explain the timeout
+ * Defers the failover of a primary that is merely overloaded. A failover would not help: the
+ * clients would move the same load to the new primary, and would all have to log in again.
+ * Overload is judged from the latest sample of the primary's sessions. A frozen primary yields no
+ * new samples, so a sample older than the failover timeout is ignored. After a recent failover,
+ * older samples are accepted too (see DAMPING_MS).
+ * @returns undefined if overload does not explain why the primary timed out
  */
 export function waitIfBusy(
   { recentTimeouts = 0 }: ClusterObservation,

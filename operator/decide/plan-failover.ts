@@ -10,7 +10,10 @@ interface Reason {
   readonly from?: string;
   /** The old primary still responds, and clients may be connected to it. */
   readonly isOpen?: boolean;
-  /** Close the old primary gracefully first, even if fencing does not require that. */
+  /**
+   * Whether to drain the old primary's clients first, even if fencing would be safe without
+   * draining.
+   */
   readonly drain?: boolean;
   readonly prefer?: string | undefined;
 }
@@ -52,7 +55,9 @@ export function planFailover(
 }
 
 /**
- * The first of these members that is not about to be stopped; undefined if no member is leaving.
+ * Chooses the preferred failover candidate while some members are about to be stopped: the first
+ * member in `names` that will keep running. If no member is about to be stopped, there is no
+ * preference and the result is undefined.
  */
 const firstToStay = (
   { leaving }: ClusterObservation,

@@ -97,7 +97,8 @@ const FENCES: readonly (readonly [
   ],
 ];
 for (const [title, members, expected, openPrimary] of FENCES) {
-  test(`fences: ${title}`, () => assert.match(verdictOn(members, openPrimary), expected));
+  test(`choosing the members to fence: ${title}`, () =>
+    assert.match(verdictOn(members, openPrimary), expected));
 }
 
 const holder = primary(0);

@@ -12,9 +12,9 @@ import {
 import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
- * Whether a member counts toward a quorum, meaning that its acknowledgments are reliable. It must
- * have caught up since it was last empty (`promise.own`), and have settings that make acknowledged
- * commits durable.
+ * Whether a member counts toward a quorum, because it can be trusted to still have every commit
+ * that it acknowledged. A member that started empty must have caught up first, which `promise.own`
+ * records. The member's settings must also make acknowledged commits durable.
  */
 export const counts = ({ status }: ReachableMember): boolean =>
   status.promise?.own === true && status.unsafe.length === 0 && status.gap === undefined;
@@ -28,11 +28,12 @@ export type FenceVerdict =
   | { readonly kind: 'too-few'; readonly reason: string; readonly remedy: string };
 
 /**
- * Checks, before any member is fenced, that a quorum responds. Fencing fewer members would not
- * guarantee that the old primary gets no acknowledgments, and could only block a working primary.
- *
- * An old primary that still works is fenced only if too few other members count toward the quorum,
- * could win the election, or could replicate from the winner. It must then be drained first.
+ * Checks that a quorum responds before a failover fences any member. Fencing fewer members would
+ * not reliably cut the old primary off from acknowledgments, but could still block a working
+ * primary.
+ * If the old primary still works and the other members cannot take over alone, the old primary's
+ * writes are stopped and it is fenced too. The others can take over alone if a quorum of them is
+ * eligible for promotion, and enough of them can replicate from the new primary.
  * @param members all members of the cluster
  * @param openPrimary name of a primary that responds and accepts clients
  */
@@ -59,8 +60,10 @@ export function mayFence(
 }
 
 /**
- * Whether enough members could replicate from the likely winner, given its purged binary logs. The
- * likely winner is the member with all transactions, or else one with the highest epoch row.
+ * Whether at least `needed` members could replicate from the likely new primary. A member cannot
+ * replicate if it lacks transactions that the new primary has purged from the binary log. The
+ * likely new primary is a member that has all transactions or, if there is none, a member with the
+ * highest epoch.
  */
 function canFollow(members: readonly ReachableMember[], needed: number): boolean {
   const complete = members.filter((one) =>
@@ -75,14 +78,15 @@ function canFollow(members: readonly ReachableMember[], needed: number): boolean
 }
 
 /**
- * Checks whether a wiped member may replicate from this primary, and so acknowledge its commits.
- * The promise that it lost may have been for a later epoch whose primary is unreachable. In that
- * case this primary must get no acknowledgment. Any A + 1 other members include one from that later
- * quorum (A is the number of acknowledgments per commit), so that many must respond and know no
- * later epoch.
- *
- * A primary that is the last copy needs no confirmation: see {@link EpochPromise.isLastCopy}.
- * @returns why the member may not replicate yet; undefined if it may
+ * Checks whether a member that lost its data is allowed to replicate from `primary`, and so to
+ * acknowledge commits.
+ * Before the loss, the member might have helped to promote a newer primary that is now unreachable.
+ * The member would not remember that, and could acknowledge the commits of a replaced primary. To
+ * prevent that, A + 1 other members must respond and report no later epoch, where A is the number
+ * of acknowledgments per commit. At least one of those members would have taken part in any later
+ * promotion.
+ * The check is skipped if only the primary has data: see {@link EpochPromise.isLastCopy}.
+ * @returns why the member must not replicate yet; undefined if replication is allowed
  */
 export function whyNotReceive(
   members: readonly MemberObservation[],

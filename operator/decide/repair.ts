@@ -12,18 +12,20 @@ import {
 import { isInItsMode } from './witness.ts';
 
 /**
- * A replica that has appeared to have errant transactions for this long gets a repair, which checks
- * its GTID set against the primary's, ms.
+ * How long a replica must appear to have errant transactions (transactions that the primary lacks)
+ * before the operator starts a repair, in ms. The repair verifies the suspicion by comparing the
+ * two members' GTID sets.
  */
 export const ERRANT_MS = 1000;
 /**
- * An acknowledgment is considered lost when a commit hangs for this long although a connected
- * replica has it, ms.
+ * If a commit still hangs after this many milliseconds although a connected replica has received
+ * it, the replica's acknowledgment is considered lost.
  */
 export const LOST_ACKNOWLEDGMENT_MS = 300;
 /**
- * A connected replica that is missing more transactions than this receives them without relay log
- * syncs. A smaller difference may only mean that the two members were polled at different times.
+ * If a connected replica lags by more than this many transactions, the operator turns off
+ * `sync_relay_log` so that the replica catches up faster. A smaller lag is ignored, because it can
+ * result from polling the replica and the primary at different times.
  */
 const LARGE_BACKLOG = 2000;
 
@@ -48,8 +50,9 @@ export function repairsFor(
       repairs.push(...repairOfPrimary(member, needed));
       continue;
     }
-    // Do not stop a seemingly errant replica while the primary's commits hang: they reach the
-    // replica before they are in the primary's executed set, and so only look errant.
+    // Do not stop a seemingly errant replica while the primary's commits hang. A hung commit
+    // reaches the replica before it appears in the primary's gtid_executed, so it looks like an
+    // errant transaction.
     const mayStop =
       member.errantMs === 0 ||
       (primary.stalledMs < LOST_ACKNOWLEDGMENT_MS &&
@@ -79,9 +82,10 @@ function repairOfPrimary({ name, status }: ReachableMember, needed: number): rea
 }
 
 /**
- * Whether commits hang although a connected replica has them. If a connection drops before the
- * replica has acknowledged a transaction, MySQL never requests the acknowledgment again. The next
- * transaction's acknowledgment covers it, but an idle cluster may have no next transaction.
+ * Whether commits hang although a connected replica has received them. If a connection drops before
+ * the replica acknowledges a transaction, MySQL never requests that acknowledgment again.
+ * Acknowledging a later transaction would release the hung commit, but an idle cluster may have no
+ * later transaction.
  */
 function isAcknowledgmentLost(
   members: readonly MemberObservation[],
@@ -125,9 +129,9 @@ interface Others {
 }
 
 /**
- * Counts the other replicas that can acknowledge commits. Comparing a replica with the primary
- * stops its receiver until its relay log is applied, so comparing all replicas at once would block
- * every write.
+ * Counts the replicas that could still acknowledge commits while `member` is checked for errant
+ * transactions (transactions that the primary lacks). The check stops a replica's receiver thread
+ * until the relay log is applied, so checking all replicas at once would block every write.
  */
 function acknowledgersWithout(
   member: ReachableMember,

@@ -32,30 +32,30 @@ test("truncates the old primary's binary log after the last transaction that the
   assert.deepEqual(plan({}, { executed: '0:1-10:12' }), { kind: 'keep' });
 });
 
-test('does not truncate for a partly written last transaction, which crash recovery drops by itself', () => {
+test('does not truncate the binary log for a partly written last transaction, which crash recovery drops by itself', () => {
   assert.deepEqual(plan({ size: 12_500 }, { executed: '0:1-11' }), { kind: 'keep' });
 });
 
-test("requests more of the old primary's binary log if the part sent so far has no transaction of the new primary", () => {
+test("a rewind reads further back in the old primary's binary log if the new primary has none of the transactions read so far", () => {
   const transactions = [11, 12].map(head);
   assert.equal(plan({ transactions }).kind, 'more');
   assert.equal(plan({ transactions, isWhole: true }).kind, 'cut');
 });
 
-test('requests more bytes to inspect a compressed transaction, and refuses the rewind above a size limit', () => {
+test('a rewind reads more of a compressed transaction to inspect it, but is refused if that would exceed a size limit', () => {
   const withHead = (headBytes: number) =>
     plan({ transactions: [head(10), head(11), { ...head(12), headBytes, isTooShort: true }] });
   assert.deepEqual([withHead(900).kind, withHead(9_000_000).kind], ['read', 'refuse']);
 });
 
-test('refuses a rewind unless a quorum confirms a writable primary of the latest epoch', () => {
+test('refuses to rewind the old primary unless a quorum confirms that the latest primary is writable', () => {
   assert.equal(plan({}, { readOnly: true }).kind, 'refuse');
   assert.equal(plan({}, {}, { promise: 3 }).kind, 'refuse');
   assert.equal(plan({}, {}, { promise: null }).kind, 'refuse');
   assert.equal(plan({}, {}, { contact: { kind: 'refused' } }).kind, 'refuse');
 });
 
-test('refuses a rewind if the binary log ends with an unreadable, replicated or non-atomic transaction', () => {
+test('refuses to rewind an old primary if a transaction to be dropped is unreadable, came from another server, or cannot be fully rolled back', () => {
   for (const transactions of [
     [head(10), head(12)],
     [head(10), head(11)],

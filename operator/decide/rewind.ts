@@ -16,7 +16,7 @@ export interface BinlogTail {
   readonly size: number;
   /** The last transactions of the file, in log order. */
   readonly transactions: readonly TransactionHead[];
-  /** The file has no earlier transactions. */
+  /** Whether `transactions` lists every transaction in the file. */
   readonly isWhole: boolean;
 }
 
@@ -37,20 +37,22 @@ export type RewindOrder =
   | { readonly kind: 'refuse'; readonly reason: string };
 
 /**
- * The maximum size of a GTID event. A crash can leave one partly written, so fewer unreadable bytes
- * than this are tolerated at the end of the log.
+ * The maximum size of a GTID event. A crash can leave that event partly written, so an unreadable
+ * tail of the binary log is tolerated if it is shorter than this size.
  */
 const TORN_BYTES = 160;
 /**
- * The most bytes to request from a member, enough for 60 large transactions. Their hex encoding
- * must fit into `max_allowed_packet`.
+ * The maximum number of binary log bytes to request from a member, enough for 60 large
+ * transactions. The hex encoding of these bytes must fit into `max_allowed_packet`.
  */
 const MOST_BYTES = 8_000_000;
 
 /**
- * Returns the current primary if it certainly has every write that `member`, an old primary, ever
- * acknowledged. That holds if it accepts writes, so its promotion was acknowledged, and a quorum
- * knows of no later failover.
+ * Returns the current primary if it certainly has every write that the old primary `member` ever
+ * acknowledged. That is certain when both conditions hold:
+ * - The current primary accepts writes, which it does only after a replica has acknowledged its
+ * promotion.
+ * - A quorum of members responds, and none of them knows of a later failover.
  */
 export function successorOf(
   members: readonly MemberObservation[],
@@ -63,10 +65,10 @@ export function successorOf(
 }
 
 /**
- * Decides where a crashed old primary truncates its binary log to drop the commits that the new
- * primary lacks.
- * @param members their status must have been read after `tail`, while the crashed member was
- * already down
+ * Decides where a crashed old primary must truncate its binary log, to drop the commits that the
+ * new primary lacks.
+ * @param members the members' statuses. Poll them after reading `tail` (the end of that binary
+ * log), and before the old primary starts again
  */
 export function planRewind(members: readonly MemberObservation[], tail: BinlogTail): RewindOrder {
   const primary = successorOf(members, tail.member);
@@ -103,7 +105,7 @@ const uuidIn = (gtid: string): string => gtid.slice(0, 36);
 
 /**
  * Whether the given transactions cover the binary log up to its end, without a gap that could hide
- * another one.
+ * another transaction.
  */
 const isContiguous = (transactions: readonly TransactionHead[], size: number): boolean =>
   transactions.every(({ offset, length }, index) => {
@@ -114,9 +116,10 @@ const isContiguous = (transactions: readonly TransactionHead[], size: number): b
   });
 
 /**
- * Removes from a set the GTIDs that a member wrote under its UUIDs from before a rewind. If such a
- * transaction is in none of its binary logs, the rewind cut it off and saved it, so a re-seed does
- * not lose it.
+ * Returns `set` without the GTIDs that the member wrote under its earlier server UUIDs. A member
+ * gets a new UUID at each rewind, which cuts unacknowledged transactions from the binary log and
+ * saves them elsewhere. The caller looks for transactions that a re-seed would destroy, and can
+ * ignore these saved ones.
  */
 export const withoutRewound = (set: GtidSet, serverUuid: string): GtidSet =>
   new Map(

@@ -19,8 +19,8 @@ export const isFenced = ({ status }: ReachableMember): boolean =>
   status.receiver.host === FENCED_HOST;
 
 /**
- * Whether the member still has any setting of a primary. Its GTID set is not reliable until it has
- * been demoted.
+ * Whether the member still has a primary's settings: it is writable, or is a semisynchronous
+ * source. Such a member must be demoted before its GTID set can be trusted.
  */
 export const needsDemotion = (status: MemberStatus): boolean =>
   !status.superReadOnly || status.source || !status.readOnly;
@@ -29,7 +29,8 @@ export const needsDemotion = (status: MemberStatus): boolean =>
 const HEARD_MS = 1000;
 
 /**
- * Whether the replica is connected to that primary and has heard from it lately, by its own clock.
+ * Whether the replica is connected to `primary`, and has received something from it within
+ * `HEARD_MS`. The time is measured on the replica's clock.
  */
 export const hears = (
   { name, status: { receiver } }: ReachableMember,
@@ -42,8 +43,9 @@ export const hears = (
   receiver.port === primary.address.port;
 
 /**
- * The most recently promoted member, in whatever state it is.
- * @returns undefined when no promotion is recorded, or when that member has lost its data since
+ * The most recently promoted member, even if it is now unreachable or read-only.
+ * @returns undefined if no promotion is recorded, or if that member lost its data after the
+ * promotion
  */
 export function lastPrimary(members: readonly MemberObservation[]): MemberObservation | undefined {
   const row = highestRow(members);
@@ -59,10 +61,14 @@ export function servingPrimary(members: readonly MemberObservation[]): Reachable
 }
 
 /**
- * Whether a failover was interrupted: an epoch is promised, but no member shows its epoch row. An
- * unreachable member may have that row, unacknowledged. It would return with the highest epoch and
- * win, discarding every write that the old primary acknowledged in the meantime. So a new epoch is
- * needed, even if the old primary works and no member is fenced.
+ * Whether a failover was interrupted. A failover first records a new epoch (failover generation
+ * number) on the members, and the new primary then commits a row with that epoch. This function
+ * detects the first step without the second.
+ *
+ * An unreachable member may have written that row without getting an acknowledgment. On its return,
+ * that member would have the highest epoch and win an election, which would discard the old
+ * primary's later writes. So the operator must start another epoch, even if the old primary works
+ * and no member is fenced.
  */
 export const isHalfDone = (members: readonly MemberObservation[]): boolean =>
   highestPromise(members) > (highestRow(members)?.epoch ?? 0);

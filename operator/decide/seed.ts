@@ -6,8 +6,9 @@ import { whyRejoin } from './repair.ts';
 const LONG_HISTORY = 2000;
 
 /**
- * Whether a member that lost its data should be re-seeded, although it could replay all binary
- * logs. The logs are larger than the data, and under load a replica catches up only slowly.
+ * Whether cloning would restore a member that lost its data faster than replaying all binary logs.
+ * Replay can be slower because the logs are larger than the data, and a replica catches up slowly
+ * under load.
  */
 export function isCloneFaster(
   members: readonly MemberObservation[],
@@ -19,7 +20,8 @@ export function isCloneFaster(
   // A non-empty `purged` set means that the member was already cloned, so it is not cloned again.
   if (source === undefined || promise?.own === true || isGivenUp || purged.size > 0) return false;
   const missing = count(subtract(source.status.executed, executed));
-  // Clone only if another replica is healthy, because it must acknowledge commits during the clone.
+  // Clone only if another replica is healthy, because that replica must acknowledge commits during
+  // the clone.
   return (
     missing > Math.max(LONG_HISTORY, count(executed)) &&
     others.some((one) => one !== source && whyRejoin(one, source) === undefined)

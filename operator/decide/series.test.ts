@@ -9,7 +9,7 @@ import { whyNotWipe } from './wipe.ts';
 
 const OLD = { version: '8.4.2' };
 
-test("in a tied election, the member with the last primary's MySQL release series wins", () => {
+test('if two failover candidates have the same transactions, the one on the same MySQL release series as the old primary is elected', () => {
   const members = [fenced(1, OLD), fenced(2)];
   const winner = (last: Sketch, order = members): unknown => {
     const model = seriesModel([gone(0, last), ...members], undefined);
@@ -27,12 +27,12 @@ for (const [name, last, observed, expected] of [
   ['a minute gone', gone(0, OLD), { coldStartMs: 60_000 }, { kind: 'failover' }],
   ['the primary back', closed(0, OLD), {}, { kind: 'failover', awaited: 'mysql-0' }],
 ] as const)
-  test(`after a restart of all members with ${name}, the decision is "${expected.kind}"`, () => {
+  test(`after all members restart, the operator decides "${expected.kind}" (case: ${name})`, () => {
     const observation = cluster([last, closed(1), closed(2)], { coldStartMs: 0, ...observed });
     assert.partialDeepStrictEqual(decide(observation), expected);
   });
 
-test('in a switchover, the election prefers the MySQL release series of the requested member', () => {
+test('a switchover to a named member prefers candidates on the same MySQL release series as that member', () => {
   const members = [primary(0, OLD), member(1), member(2)];
   assert.equal(seriesModel(members, 'mysql-2')?.name, 'mysql-2');
 });
@@ -54,13 +54,13 @@ for (const [name, sketch, expected] of [
   ['does not count', { promise: -2 }, { kind: 'none' }],
   ['needs purged binary logs', { executed: '0:1-2' }, { kind: 'none' }],
 ] as const)
-  test(`an election winner of the wrong MySQL series plans the hand-over "${expected.kind}" if the member of the last primary's series ${name}`, () => {
+  test(`planHandOver() returns "${expected.kind}" if an upgraded member is elected and the member that is not yet upgraded ${name}`, () => {
     const winner = fenced(2, { executed: '0:1-11', purged: '0:1-5' });
     const members = [fenced(1, { ...OLD, ...sketch }), winner];
     assert.deepEqual(planHandOver(winner, members, gone(0, OLD)), expected);
   });
 
-test('an election winner with an older MySQL hands over to an upgraded member if the last primary was upgraded', () => {
+test('if the elected member runs an older MySQL series than the failed primary, the primary role is passed on to an upgraded member', () => {
   const winner = fenced(0, { ...OLD, executed: '0:1-11' });
   assert.deepEqual(planHandOver(winner, [winner, fenced(2)], gone(1)), {
     kind: 'relay',
@@ -68,7 +68,7 @@ test('an election winner with an older MySQL hands over to an upgraded member if
   });
 });
 
-test("an election winner stays primary if it runs the last primary's MySQL series, or that series is unknown", () => {
+test("the elected member keeps the primary role if it runs the same MySQL series as the failed primary, or if the failed primary's version is unknown", () => {
   const winner = fenced(2, { executed: '0:1-11' });
   const none = { kind: 'none' };
   assert.deepEqual(planHandOver(winner, [fenced(1), winner], gone(0, { version: '9.7.1' })), none);
@@ -78,7 +78,7 @@ test("an election winner stays primary if it runs the last primary's MySQL serie
   );
 });
 
-test('a member with an older MySQL replicates from a new primary only if no other member can', () => {
+test('a member with an older MySQL version than the new primary is attached as a replica only if no upgraded replica is available', () => {
   const old = fenced(0, OLD);
   const next = fenced(1);
   const other = fenced(2);
@@ -88,7 +88,7 @@ test('a member with an older MySQL replicates from a new primary only if no othe
   assert.deepEqual(followers(old, next), ['mysql-0']);
 });
 
-test('a switchover to a newer MySQL series needs a second upgraded member, and one to an older series is refused', () => {
+test('a switchover to a member with a newer MySQL series requires an upgraded replica, and a switchover to an older series is refused', () => {
   const source = primary(0, OLD);
   const next = member(2);
   assert.equal(whyNotSwitchTo(next, source, [source, member(1), next]), undefined);
@@ -102,7 +102,7 @@ test('a switchover to a newer MySQL series needs a second upgraded member, and o
   );
 });
 
-test('a member is not wiped if no other member runs its MySQL series, since it would have no clone donor', () => {
+test("a member's data is not wiped for cloning if no other member runs the same MySQL release series, which CLONE requires of a donor", () => {
   const reason = (victim: Sketch): string | undefined =>
     whyNotWipe({
       members: [primary(0, OLD), member(1, OLD), closed(2, victim)],

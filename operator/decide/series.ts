@@ -19,7 +19,10 @@ import { lastPrimary } from './roles.ts';
 /** A member, with its last status if it ever had one. */
 export type VersionedMember = Pick<MemberObservation, 'name' | 'status'>;
 
-/** Compares MySQL series. A member that has never responded is neither older nor newer. */
+/**
+ * Whether the first member runs an older MySQL release series than the second. False if either
+ * member has never responded.
+ */
 export const isOlder = ({ status: a }: VersionedMember, { status: b }: VersionedMember): boolean =>
   a !== undefined && b !== undefined && compareSeries(a.version, b.version) < 0;
 
@@ -31,9 +34,9 @@ export const seriesName = ({ status }: VersionedMember): string =>
   `MySQL ${seriesOf(status?.version ?? '')}`;
 
 /**
- * The member whose MySQL series the next primary should have: the target of a switchover, or else
- * the last primary. Where possible, a failover then neither makes an upgrade irreversible nor
- * downgrades the primary.
+ * Returns the member whose MySQL release series the next primary should run: the member requested
+ * in a switchover, or else the last primary. Keeping the series avoids a failover that downgrades
+ * the primary, or that makes a partial upgrade irreversible.
  * @param known all members, with their last status
  */
 export const seriesModel = (
@@ -42,24 +45,26 @@ export const seriesModel = (
 ): VersionedMember | undefined => known.find(({ name }) => name === prefer) ?? lastPrimary(known);
 
 /**
- * How an election's winner that runs the wrong MySQL series passes the primary role to a member of
- * the preferred one (see {@link seriesModel}).
+ * How the election's winner hands the primary role over to another member, if the winner does not
+ * run the preferred MySQL release series (see {@link seriesModel}).
  */
 export type HandOver =
   | { readonly kind: 'none' }
-  /** `member` has received every transaction, and wins once it has applied them. */
+  /** `member` has received every transaction, and wins the election once it has applied them. */
   | { readonly kind: 'wait'; readonly member: string }
   /**
-   * The winner is promoted without accepting clients, only to send `member` the transactions that
-   * it lacks.
+   * `member` should become the primary, but lacks some transactions of the elected replica. The
+   * elected replica is promoted temporarily, without accepting clients, so that `member` can
+   * replicate those transactions.
    */
   | { readonly kind: 'relay'; readonly member: string };
 
 /**
- * Decides whether and how the election's winner passes the primary role to a member of the
- * preferred MySQL series.
+ * During a MySQL upgrade, a failover may elect a member of the wrong release series (such as 9.7
+ * instead of 8.4). Decides whether and how that winner passes the primary role to a member of the
+ * preferred series.
  * @param fenced the members that took part in the election
- * @param model the member whose series is preferred
+ * @param model a member that runs the preferred series
  */
 export function planHandOver(
   winner: Pick<ReachableMember, 'name' | 'status'>,
@@ -87,8 +92,9 @@ export function planHandOver(
 }
 
 /**
- * Checks the MySQL series of a switchover's target. It must not be older than the primary, and may
- * be newer only if another upgraded member can replicate from it.
+ * Checks the MySQL release series of the member that a switchover would promote. The series must
+ * not be older than the primary's. A newer series is allowed only if a second upgraded member can
+ * serve as the replica.
  * @returns why the switchover is refused; undefined if it is allowed
  */
 export function whyNotSwitchTo(

@@ -27,12 +27,12 @@ test('a switchover waits while a rejoining replica is still receiving its backlo
   assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
 });
 
-test('the switchover of a primary that is being deleted waits while one replica is down', () => {
+test("when the primary's pod is being deleted and one replica is down, the switchover waits", () => {
   const members = [primary(0), member(1), gone(2, { row: null })];
   assert.equal(decide(cluster(members, { leaving: ['mysql-0'] })).kind, 'wait');
 });
 
-test('a replica that acknowledges nothing, or has a large backlog, is repaired', () => {
+test('the operator repairs a replica that does not acknowledge commits, and a replica that lags far behind', () => {
   const ahead = { executed: '0:1-9000' };
   const members = [primary(0, ahead), member(1, { ...ahead, acknowledges: false }), member(2)];
   assert.equal(

@@ -53,8 +53,9 @@ interface SwitchoverRequest {
 }
 
 /**
- * Switches over to a replica that is not terminating and has nearly caught up, since writes wait
- * while it applies the rest. During a rollout, prefers a replica that is already updated.
+ * Plans a switchover to a replica that is not terminating. The replica must have nearly caught up,
+ * because writes wait while it applies its remaining transactions. During a rollout, prefers a
+ * replica that is already updated.
  */
 function handOver(
   observation: ClusterObservation,
@@ -100,9 +101,9 @@ function handOver(
 }
 
 /**
- * The replicas that may become the primary: those with the primary's MySQL release series, or with
- * a newer one if a second member is upgraded too. If there are none and the primary is about to be
- * stopped, any series is accepted.
+ * Returns the replicas that may become the primary. A replica must run the primary's MySQL release
+ * series, or a newer series that a second member also runs. If no replica qualifies and the primary
+ * is about to be stopped, any series is accepted.
  */
 function candidates(
   { members, leaving }: ClusterObservation,
@@ -117,9 +118,12 @@ function candidates(
 }
 
 /**
- * Names the remaining replicas to wait for, if none could acknowledge the next primary's commits
- * immediately. An old primary that keeps running can acknowledge them itself, so in that case only
- * a replica that is catching up is waited for.
+ * Returns the replicas that a switchover must wait for, because the next primary needs a replica to
+ * acknowledge its commits.
+ * - If a replica other than `next` can already acknowledge commits, returns none.
+ * - If the old primary is about to stop, returns all other replicas that will keep running.
+ * - Otherwise the old primary can acknowledge commits too, so returns only replicas that are
+ * already catching up.
  */
 function lateFollowers(
   { members, leaving }: ClusterObservation,
@@ -129,7 +133,9 @@ function lateFollowers(
   const remaining = members.filter(
     ({ name }) => name !== primary.name && name !== next && !leaving.includes(name),
   );
-  // Allow less lag during a repair, because a switchover would interrupt its backlog transfer.
+  // A replica under repair must be closer to caught up than other replicas before the switchover
+  // starts. The repair may be fetching a backlog of transactions, and the switchover would
+  // interrupt that transfer.
   const mayLack = ({ work }: ReachableMember): number =>
     work === undefined ? MAY_LACK : SMALL_BACKLOG;
   const isClose = (member: ReachableMember): boolean =>

@@ -6,11 +6,11 @@ import { markFor } from './unlogged.ts';
 
 const mark = { ...NO_MARK, state: 'discard', origin: uuidOf(0) } as const;
 
-test('a pending `data discard` is canceled, and the data protected again, if a failover promotes the member', () => {
+test('promoting a member cancels its pending `holdfast data discard`, so that a re-seed cannot wipe its data that is in no binary log', () => {
   assert.equal(markFor(primary(0, { mark }).status, undefined)?.state, 'held');
 });
 
-test('a pending `data discard` stays in effect on a replica or a read-only primary', () => {
+test('the permission to wipe a member, given by `holdfast data discard`, stays in effect while the member is a replica or a read-only primary', () => {
   assert.equal(markFor(member(1, { mark }).status, undefined), undefined);
   assert.equal(markFor(primary(0, { mark, readOnly: true }).status, undefined), undefined);
 });

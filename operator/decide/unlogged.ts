@@ -4,8 +4,9 @@ import type { Inspection } from './inspection.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /*
- * Unlogged data is data that is in no binary log, or that CLONE does not copy. GTID sets cannot
- * show it, so a member that may have some carries a mark. See docs/reference/replication-limits.md.
+ * Unlogged data is data that is in no binary log, or that CLONE does not copy. GTID sets do not
+ * reveal such data, so the operator stores a mark on each member that may have some. See
+ * docs/reference/replication-limits.md.
  */
 
 /**
@@ -16,8 +17,8 @@ export const isHeld = ({ mark }: MemberStatus): boolean =>
   mark.state === 'held' || mark.state === 'keep';
 
 /**
- * Whether a re-seed could destroy unlogged data. Data that was cloned from the primary needs no
- * protection, because the primary still has it.
+ * Whether re-seeding the member could destroy the only copy of data that is in no binary log. False
+ * if the member got that data by cloning the current primary, which still has the data.
  */
 export const isProtected = (member: MemberStatus, primary: MemberStatus): boolean =>
   isHeld(member) && member.mark.origin !== primary.serverUuid;
@@ -30,8 +31,9 @@ export function mustBeCopied(member: MemberStatus, primary: MemberStatus): boole
 }
 
 /**
- * Whether replication alone keeps a replica equal to the primary: neither is marked as having data
- * outside the binary logs, and the replica's GTID set matches its data.
+ * Whether replication is enough to give the replica the same data as the primary. Neither member
+ * may be flagged as having data outside the binary logs, and the replica's GTID set must accurately
+ * describe the replica's data.
  */
 export const isEquivalent = (
   { mark, gap, isGivenUp }: MemberStatus,
@@ -44,16 +46,17 @@ export const isEquivalent = (
   !isGivenUp;
 
 /**
- * Returns the mark to store on a member if its inspection shows that it may have data that is in no
- * binary log; undefined if its current mark is sufficient.
+ * Decides whether to flag a member as possibly having data that is in no binary log.
+ * @returns the flag (mark) to store on the member, or undefined if the stored mark needs no change
  */
 export function markFor(
   { mark, serverUuid, readOnly, row }: MemberStatus,
   inspection: Inspection | undefined,
 ): UnloggedMark | undefined {
   const held = { ...mark, state: 'held', origin: serverUuid } as const;
-  // Cancel a pending `data discard` on a member that has become the primary. Its clones would
-  // inherit the mark, and be re-seeded endlessly.
+  // Cancel a pending `holdfast data discard` if the member has become the primary. The request is
+  // stored in the member's data, so every clone of this primary would inherit the request, and be
+  // re-seeded again endlessly.
   if (mark.state === 'discard' && !readOnly && row?.serverUuid === serverUuid) {
     return { ...held, cause: 'a failover promoted it before its data was discarded' };
   }
@@ -68,9 +71,10 @@ export function markFor(
 }
 
 /**
- * GTIDs that were added to the primary's `gtid_purged` manually, and that the replica lacks. A
- * replica that has applied the primary's promotion has all earlier transactions, and later ones
- * have the primary's UUID, so any other missing GTID was added manually.
+ * Returns the GTIDs that were manually added to the primary's `gtid_purged`, and that the replica
+ * lacks. Considers only a replica that has replicated everything up to the primary's promotion.
+ * Every real transaction that such a replica lacks was written by this primary, and has the
+ * primary's UUID. So a missing GTID with another UUID must have been added manually.
  */
 export function declaredOnly(replica: MemberStatus, primary: MemberStatus): GtidSet {
   const isCurrent =

@@ -28,18 +28,19 @@ export interface WipeInput {
 /**
  * Checks that wiping a member (the victim) cannot lose the last copy of an acknowledged write. The
  * primary has every write that the victim acknowledged, but could fail at any time. So:
- * 1. The primary must be promoted in the current epoch.
- * 2. No commit that the victim may have acknowledged may still be hung on the primary.
- * 3. As many other replicas as must acknowledge a commit must have all the primary's transactions.
+ * 1. The primary must have been promoted in the current epoch.
+ * 2. The primary must have no pending commit that the victim may have acknowledged.
+ * 3. Enough other replicas to acknowledge a commit must have all the primary's transactions.
  *
- * Rule 2 covers commits that no other member shows yet. It is conclusive only once the victim's
- * receiver has stopped, and is checked again then.
+ * Rule 2 covers commits that are not yet visible on any other member. The victim can acknowledge
+ * more commits until its receiver thread stops, so rule 2 is checked again after that.
  *
- * If the victim counts toward the quorum, the replicas of rule 3 must count too, since they replace
- * it in elections. Otherwise they need only keep their data. That lets two members with broken
- * appliers, which never count, be re-seeded one after the other.
+ * If the victim counts toward the failover quorum, the replicas of rule 3 must count too, because
+ * they take its place in elections. Otherwise those replicas only have to keep their data. A member
+ * with a broken applier never counts, so two such members can be re-seeded one after the other.
  *
- * An empty member has no write to lose. Every member needs a donor of its own MySQL series.
+ * An empty victim is exempt from rules 2 and 3, because it has no write to lose. Every victim needs
+ * a CLONE donor of the same MySQL series.
  * @returns why the data may not be replaced yet; undefined if it may
  */
 export const whyNotWipe = (input: WipeInput): string | undefined =>
@@ -89,9 +90,10 @@ function whyNoDonor({ members, victim }: WipeInput): string | undefined {
 }
 
 /**
- * Whether a member may discard its relay log and receive it again from the primary, as it must to
- * change its source while its applier is stopped. All its transactions must be on the primary, and
- * on as many other replicas as must acknowledge a commit.
+ * Whether a member may discard its relay log and fetch those transactions again from the primary.
+ * Changing the replication source while the applier is stopped discards the relay log. That is safe
+ * only if the primary, and enough other replicas to acknowledge a commit, have all the member's
+ * transactions.
  */
 export function mayDiscardRelayLog({ members, victim, primary, primarySet }: WipeInput): boolean {
   const reachable = responding(members);
@@ -114,8 +116,9 @@ const synced = (member: ReachableMember): GtidSet =>
   member.status.acknowledges ? everything(member) : member.status.executed;
 
 /**
- * Whether every replica is empty or marked for a re-seed. Requiring another replica with a copy
- * would then block all re-seeds forever.
+ * Whether every replica is empty or marked for a re-seed. Normally, a replica is re-seeded only
+ * while another replica has the data. If no replica has usable data, that rule is waived, because
+ * it would block all re-seeds forever.
  */
 const areAllGivenUp = (members: readonly MemberObservation[], primary: string): boolean =>
   responding(members).filter(
@@ -128,7 +131,8 @@ const keepsItsData = ({ status }: ReachableMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;
 
 /**
- * Whether the member accepts writes, or has only suspended them because no other member has data.
+ * Whether the member is a primary: it either accepts writes, or has suspended writes only because
+ * no other member has data.
  */
 const isPromoted = (member: ReachableMember): boolean => isOpen(member) || isLastCopy(member);
 

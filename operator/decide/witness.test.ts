@@ -21,7 +21,7 @@ for (const [what, members, expected] of [
   });
 }
 
-test('a working primary is drained and fenced too if a restarted replica may have lost commits that it acknowledged', () => {
+test('if a restarted replica may have lost acknowledged commits, a failover closes the still-working primary gracefully before detaching the replicas', () => {
   assert.deepEqual(mayFence([primary(0), closed(1, RESTARTED), member(2, RUNNING)], 'mysql-0'), {
     kind: 'may',
     fence: ['mysql-1', 'mysql-2'],
@@ -29,7 +29,7 @@ test('a working primary is drained and fenced too if a restarted replica may hav
   });
 });
 
-test('a failover refused over unsynced writes names mysql.durability, the old primary to start, and --accept-loss', () => {
+test('when a failover is refused because unsynced writes may be lost, the message names mysql.durability, the old primary and --accept-loss', () => {
   assert.match(
     JSON.stringify(mayFence([gone(0), closed(1, RESTARTED), closed(2, RESTARTED)], undefined)),
     /mysql-1 and mysql-2 restarted.*mysql.durability: received.*Start mysql-0 .*failover --accept-loss/,

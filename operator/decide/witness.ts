@@ -8,7 +8,10 @@ import type { ReachableMember, MemberStatus } from './observation.ts';
 
 type Members = readonly ReachableMember[];
 
-/** Whether the member acknowledged unsynced commits, restarted, and has not caught up since. */
+/**
+ * Whether the member may have lost commits in a restart. That is the case if it acknowledged
+ * commits without syncing them to disk, and has not caught up since the restart.
+ */
 export const mayHaveForgotten = ({ guarantor, skipsSyncs }: MemberStatus): boolean =>
   guarantor !== undefined && !skipsSyncs;
 
@@ -17,9 +20,9 @@ export const isInItsMode = (status: MemberStatus): boolean =>
   status.durability === 'received' ? status.skipsSyncs : !mayHaveForgotten(status);
 
 /**
- * Returns the members that can vouch for every write they acknowledged: either they cannot have
- * lost any in a restart, or the primary that sent those writes (their guarantor) is also in the
- * list.
+ * Returns the members for which a failover can recover every write that the member acknowledged. A
+ * member qualifies if it cannot have lost writes in a restart. A member that may have lost writes
+ * qualifies only if the primary that sent them (its guarantor) is in `counting`.
  * @param counting members that count toward the quorum
  */
 export const witnessesAmong = (counting: Members): Members =>
@@ -29,8 +32,8 @@ export const witnessesAmong = (counting: Members): Members =>
   );
 
 /**
- * Explains why a failover among these members could lose a write that one of them acknowledged and
- * then lost in a restart.
+ * Explains why a failover among these members is unsafe, if one of them may have lost an
+ * acknowledged write in a restart.
  * @param counting members that count toward the quorum
  * @param needed the size of a quorum
  */

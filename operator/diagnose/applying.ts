@@ -18,7 +18,7 @@ export interface Applying {
   readonly text: string;
 }
 
-/** The transaction that holds up a member's applier, if there is one. Pure. */
+/** Returns the long-running transaction that a member is applying, if any. Has no side effects. */
 export function applyingIn(sample: Sample): Applying | null {
   const [worker] = sample.workers;
   if (worker === undefined || worker.seconds < 1) return null;

@@ -62,8 +62,8 @@ const isGlobalReadLock = ({ scope, type }: MetadataLock): boolean =>
   scope === 'GLOBAL' && type === 'SHARED';
 
 /**
- * Finds the sessions whose locks make others wait or would block the next write, and that are not
- * waiting for a lock themselves.
+ * Finds the sessions at the head of a lock wait chain. Such a session waits for no lock itself, but
+ * holds a lock that makes others wait or would block the next write.
  */
 function lockHolders(sample: MemberSample): readonly Suspect[] {
   const waits = waitsIn(sample);
@@ -91,7 +91,7 @@ function lockHolders(sample: MemberSample): readonly Suspect[] {
 interface Holding {
   readonly holder: number;
   readonly waits: readonly Wait[];
-  /** The holder's metadata locks that block writes. */
+  /** The metadata locks of the session `holder` that block writes. */
   readonly excluding: readonly MetadataLock[];
 }
 
@@ -201,8 +201,9 @@ function stuckCommits(sample: MemberSample): readonly Suspect[] {
         describe(largest.session, sample);
   return [
     {
-      // The key includes the executed GTID set, so this is reported as a blocker only while no
-      // commit finishes.
+      // A cause of blocked writes is reported only if its `key` stays the same across samples.
+      // Including the executed GTID set in the key means that commits are reported as stuck only if
+      // none finishes between the samples.
       kind: 'commit',
       key: `commit ${executed}`,
       session: largest?.session ?? null,

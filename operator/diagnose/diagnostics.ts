@@ -19,8 +19,9 @@ const SUSPECT_POLL_MS = 500;
 const ER_TABLEACCESS_DENIED = 1142;
 
 /**
- * Whether a blocker is logged as an event. The control loop already reports stalled commits, and
- * table locks without waiters are normal while a dump is loaded.
+ * Whether a cause of blocked writes belongs in the event log. Stalled commits are excluded, because
+ * the control loop already reports them. Table locks that nobody waits for are excluded, because
+ * they are normal while a dump is loaded.
  */
 const isEvent = ({ kind, waiting }: Blocker): boolean =>
   kind !== 'commit' && (kind !== 'table-lock' || waiting > 0);
@@ -33,8 +34,9 @@ interface Sampled {
 }
 
 /**
- * Finds blocked writes, replication lag and slow appliers. It only reports: no decision of the
- * control loop depends on it, and it goes on during a failover and while the operator is paused.
+ * Finds blocked writes, replication lag and slow appliers. The findings are only reported, and no
+ * decision of the control loop depends on them. Sampling continues during a failover and while the
+ * operator is paused.
  */
 export class Diagnostics {
   readonly #context: Context;
@@ -146,8 +148,9 @@ export class Diagnostics {
     const own = this.#sampled.get(name);
     const [worker] = own?.sample.workers ?? [];
     if (own === undefined || worker === undefined || contains(executed, received)) return byHistory;
-    // The recorded GTID history begins only when this operator starts, so also measure the lag from
-    // the commit timestamp of the transaction being applied.
+    // `byHistory` is based on when this operator first saw each GTID, so it misses lag from before
+    // the operator started. Therefore also measure the lag from the commit timestamp of the
+    // transaction being applied.
     const source = this.#sampled.get(primary?.name ?? '') ?? own;
     const sourceNowMs = source.sample.now * 1000 + own.at - source.at;
     return Math.max(byHistory, sourceNowMs - worker.committedAt * 1000);

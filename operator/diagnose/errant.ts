@@ -2,8 +2,9 @@ import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/g
 import type { ReachableMember, MemberObservation } from '../decide/observation.ts';
 
 /**
- * The transactions that a member has and the primary never had. A commit that still waits on the
- * primary is not among them, although replicas may have applied it already. Pure.
+ * Returns a member's errant transactions: those that the primary never had. A replica can apply a
+ * commit while the primary is still waiting for the acknowledgment. Such a commit is not yet in the
+ * primary's GTID set, but does not count as errant. Has no side effects.
  */
 export function errantOn(
   { status, errantMs }: MemberObservation,

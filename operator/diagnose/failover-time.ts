@@ -9,9 +9,10 @@ import type { Diagnosis } from './diagnosis.ts';
 const STEPS_SECONDS = 0.3;
 
 /**
- * Estimates how long writes would pause if the primary crashed now. Only the smaller replica lag
- * counts: the promoted replica must apply its backlog, while the other only has to receive.
- * @returns null without a primary, or if the other members could not replace it
+ * Estimates how long writes would pause if the primary crashed now. Only the replica with less lag
+ * matters: it would be promoted, and must first apply its backlog. The other replica only has to
+ * receive transactions.
+ * @returns null if there is no primary, or if the other members could not replace the primary
  */
 export function expectedFailoverSeconds(
   members: readonly MemberObservation[],

@@ -8,8 +8,9 @@ import { printable } from './text.ts';
 const DEADLINE_MS = 5000;
 
 /**
- * Handles `holdfast kill`, which ends one client session on any member. It is safe at any time,
- * since a killed session is never told that its commit succeeded.
+ * Handles `holdfast kill`, which ends one client session on any member. Killing a session cannot
+ * lose an acknowledged write: if the session is in a commit, its client is never told that the
+ * commit succeeded.
  */
 export const killOrder =
   (context: Context, access: Access): Order =>

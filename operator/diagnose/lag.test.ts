@@ -10,7 +10,7 @@ const position = (last: number, at: number): LagPosition => ({
   at,
 });
 
-test('the lag is the age of the oldest missing transaction, even after hours', () => {
+test('replication lag is the age of the oldest transaction that a replica has not applied, even if the replica is hours behind', () => {
   const history = new PrimaryHistory();
   for (let second = 1; second <= 10_000; second += 1) {
     history.record('mysql-0', position(second, second * 1000));
@@ -20,14 +20,14 @@ test('the lag is the age of the oldest missing transaction, even after hours', (
   assert.equal(history.lagMs({ executed: new Map(), at: 10_000_000 }), 9_999_000);
 });
 
-test("pruning the primary's GTID history keeps the entries that the slowest member has not applied", () => {
+test('pruning the GTID samples that measure replication lag keeps the samples that the slowest member has not reached', () => {
   const history = new PrimaryHistory();
   for (const second of [1, 2, 3]) history.record('mysql-0', position(second, second * 1000));
   history.prune([position(3, 0).executed, position(1, 0).executed]);
   assert.equal(history.lagMs(position(1, 5000)), 3000);
 });
 
-test('transactions that only a former primary had do not count as lag', () => {
+test('transactions that exist only on a former primary do not count as replication lag', () => {
   const history = new PrimaryHistory();
   history.record('mysql-0', position(9, 1000));
   history.record('mysql-1', position(8, 2000));

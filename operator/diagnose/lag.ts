@@ -14,9 +14,10 @@ export interface LagPosition {
 
 /**
  * Measures replication lag from the history of the primary's GTID set. Unlike
- * `Seconds_Behind_Source` this includes what a replica has not received yet, and it needs no
- * synchronized clocks. Replicas apply transactions in commit order, so the history holds only their
- * number, and its size does not depend on that of the set. Pure.
+ * `Seconds_Behind_Source`, this lag includes transactions that a replica has not received yet, and
+ * needs no synchronized clocks. Replicas apply transactions in commit order, so each history entry
+ * needs only a transaction count. The history therefore stays small even if the GTID set is large.
+ * This class does no I/O.
  */
 export class PrimaryHistory {
   #primary = '';
@@ -46,7 +47,8 @@ export class PrimaryHistory {
   }
 
   /**
-   * A lower bound on the age of the oldest transaction that a member lacked at this position, ms.
+   * Returns a lower bound on a member's replication lag, ms: the age, at time `at`, of the oldest
+   * transaction that is missing from `executed`.
    */
   lagMs({ executed, at }: LagPosition): number {
     const applied = this.#appliedIn(executed);
@@ -54,7 +56,7 @@ export class PrimaryHistory {
     return Math.max(0, at - (oldest?.at ?? at));
   }
 
-  /** How many of the primary's transactions a set has. */
+  /** Counts the primary's transactions that are in a GTID set. */
   #appliedIn(set: GtidSet): number {
     return count(this.#executed) - count(subtract(this.#executed, set));
   }

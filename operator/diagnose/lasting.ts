@@ -2,11 +2,14 @@ import { rowLockKey, type Suspect } from './blockers.ts';
 import type { Transaction } from './sample.ts';
 
 /**
- * A lock or commit is reported as blocking once it has lasted this long, ms. Normal ones are
- * shorter.
+ * How long a lock or commit must last to be reported as blocking, in ms. Normal locks and commits
+ * are shorter.
  */
 const LASTING_MS = 900;
-/** These kinds are reported immediately, because a normal workload never causes them. */
+/**
+ * These kinds of write blockers are reported immediately, because a normal workload never causes
+ * them.
+ */
 const AT_ONCE: readonly Suspect['kind'][] = [
   'global-read-lock',
   'connections',
@@ -14,8 +17,9 @@ const AT_ONCE: readonly Suspect['kind'][] = [
   'read-only',
 ];
 /**
- * How long a transaction that holds a row lock is still tracked after its last waiter has gone, ms.
- * A lock wait may time out within a second, well before the next one begins.
+ * How long to keep tracking the holder of a row lock once no session waits for the lock, in ms.
+ * This bridges the gaps between waiters: a lock wait may time out within a second, well before the
+ * next wait begins.
  */
 const ROW_LOCK_MEMORY_MS = 30_000;
 
@@ -25,7 +29,10 @@ interface Tracked {
   readonly lastAt: number;
 }
 
-/** Distinguishes blockers from transient waits by tracking one member's samples over time. Pure. */
+/**
+ * Distinguishes lasting write blockers, such as a long-held lock, from transient waits, by
+ * comparing one member's samples over time. Performs no I/O.
+ */
 export class LastingSuspects {
   #tracked = new Map<string, Tracked>();
   #now = 0;
@@ -56,7 +63,10 @@ export class LastingSuspects {
     return this.#tracked.size > 0;
   }
 
-  /** The suspects that qualify as blockers, with how long each has been observed. */
+  /**
+   * The conditions to report as blocking writes, such as a held lock, each with its observed
+   * duration. A condition is reported after LASTING_MS, or immediately if AT_ONCE lists its kind.
+   */
   get blockers(): readonly (Suspect & { readonly seconds: number })[] {
     return [...this.#tracked.values()].flatMap(({ suspect, firstAt }) => {
       const ms = this.#now - firstAt;

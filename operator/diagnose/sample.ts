@@ -36,7 +36,10 @@ export interface Transaction {
   readonly rowsModified: number;
 }
 
-/** One transaction waits for a row lock of another. Both are {@link Transaction.id}s. */
+/**
+ * A transaction that waits for another transaction's row lock. `waiter` and `holder` are {@link
+ * Transaction.id} values.
+ */
 export interface RowLockWait {
   readonly waiter: string;
   readonly holder: string;
@@ -76,8 +79,8 @@ export interface Overview {
 }
 
 /**
- * The part of a sample that is read only when a session is waiting, because InnoDB latches its lock
- * system to list it.
+ * The expensive part of a sample. It is read only while some session is waiting, because InnoDB
+ * latches its lock system to list transactions and locks.
  */
 export interface Activity {
   readonly sessions: readonly SessionInfo[];
@@ -89,7 +92,10 @@ export interface Activity {
 /** One poll of one member. */
 export type Sample = Overview & Activity;
 
-/** States of a session that waits for the disk, for an acknowledgment, or behind one that does. */
+/**
+ * The thread states of a committing session that waits for the disk, for a replica's
+ * acknowledgment, or for an earlier commit.
+ */
 export const COMMIT_STATES: readonly string[] = [
   'Waiting for semi-sync ACK from replica',
   'waiting for handler commit',

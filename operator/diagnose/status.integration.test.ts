@@ -67,7 +67,7 @@ afterEach(async () => {
   await healthy();
 });
 
-test('the status names the session that holds the global read lock, and the suggested kill command ends it', async () => {
+test('the status names the session that holds the global read lock, and suggests a command that kills that session', async () => {
   const { threadId: session } = await root(primary, 'FLUSH TABLES WITH READ LOCK');
   const { decision } = await blockedBy('global-read-lock', session);
   assert.match(
@@ -85,7 +85,7 @@ test('the status names the session that holds the global read lock, and the sugg
   assert.match(await client.metrics(), /^holdfast_operator_writes_blocked 0$/m);
 });
 
-test('refuses to kill an internal, unknown or invalid session', async () => {
+test('the operator refuses to kill a session if it is internal to the cluster, or if its ID is unknown or malformed', async () => {
   const own = await kept(cluster.member(primary).connect('operator'));
   const refusal = async (member: unknown, session: unknown): Promise<string> =>
     (await client.order('/kill', { member, session })).text;
@@ -109,7 +109,7 @@ test('the status names the holder of LOCK TABLES, and masks control characters i
   assert.match(decision?.reason ?? '', /holds a table lock on holdfast\.a\?\[2Jb$/);
 });
 
-test('blames the idle transaction at the head of a metadata lock queue', async () => {
+test('when sessions queue for a metadata lock, the status names the idle transaction that holds the lock as the blocker', async () => {
   const idle = await app('BEGIN', 'SELECT * FROM note');
   const altered = inBackground(await app(), 'ALTER TABLE note ADD COLUMN extra INT');
   await blockedBy('metadata-lock', idle.threadId);
@@ -123,7 +123,7 @@ test('blames the idle transaction at the head of a metadata lock queue', async (
   await Promise.all([altered, written]);
 });
 
-test('blames the long query that a FLUSH waits for, and shows none of its text', async () => {
+test("the status reports a long query that blocks a FLUSH, without showing the query's text", async () => {
   const slow = await app();
   void inBackground(slow, "SELECT 'hunter2', SLEEP(60) FROM note");
   await untilState(await app(), 'User sleep');
@@ -135,7 +135,7 @@ test('blames the long query that a FLUSH waits for, and shows none of its text',
   await flushed;
 });
 
-test('reports the holder of a row lock even after the waiter has timed out', async () => {
+test('the status reports the session that holds a row lock, even after the statement waiting for the lock has timed out', async () => {
   const holder = await app('BEGIN', "UPDATE note SET text = 'held'");
   const writer = await app('SET innodb_lock_wait_timeout = 60');
   const written = inBackground(writer, "UPDATE note SET text = 'late'");
@@ -179,13 +179,13 @@ test('reports that max_connections is reached, and which account has the most co
   }
 });
 
-test('reports that transaction_read_only is on', async () => {
+test('the status reports blocked writes when the primary has transaction_read_only = ON', async () => {
   const admin = await root(primary, 'SET GLOBAL transaction_read_only = ON');
   await blockedBy('read-only', null);
   await admin.query('SET GLOBAL transaction_read_only = OFF');
 });
 
-test('reports that the database is read-only', async () => {
+test('the status reports blocked writes after ALTER DATABASE sets READ ONLY = 1', async () => {
   const admin = await app('ALTER DATABASE holdfast READ ONLY = 1');
   await blockedBy('read-only', null);
   await admin.query('ALTER DATABASE holdfast READ ONLY = 0');
@@ -205,7 +205,7 @@ test('reports a blocking prepared XA transaction, which has no session', async (
   await altered;
 });
 
-test('reports that the disk is full', async (t) => {
+test("the status reports a member's full disk", async (t) => {
   const admin = await root(primary, 'CREATE DATABASE cramped');
   const directory = join(cluster.member(primary).dataDir, 'cramped');
   const isMounted =
@@ -227,7 +227,7 @@ test('reports that the disk is full', async (t) => {
   }
 });
 
-test('names the commit that no replica acknowledges while the operator is paused', async () => {
+test('while the operator is paused, the status reports a commit that no replica acknowledges', async () => {
   await client.order('/pause');
   for (const replica of replicas) await root(replica, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
   const writer = await app();
@@ -242,7 +242,7 @@ test('names the commit that no replica acknowledges while the operator is paused
   await written;
 });
 
-test('counts unreceived transactions as lag, but not a stopped receiver on an idle cluster', async () => {
+test('a replica with a stopped receiver thread shows no lag until the primary commits a transaction', async () => {
   const [replica = ''] = replicas;
   await client.order('/pause');
   await root(replica, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
@@ -255,7 +255,7 @@ test('counts unreceived transactions as lag, but not a stopped receiver on an id
   await client.statusWhen('lag', (status) => (memberIn(status, replica).lagSeconds ?? 0) > 1);
 });
 
-test('shows the lag of a blocked applier, and the session that blocks it', async () => {
+test('the status shows the lag of a replica whose applier is blocked, and names the blocking session', async () => {
   const [replica = '', other = ''] = replicas;
   const { threadId: session } = await root(replica, 'LOCK TABLES note READ');
   await app('ALTER TABLE note ADD INDEX by_text (text)');
@@ -282,7 +282,7 @@ test('shows the lag of a blocked applier, and the session that blocks it', async
   await healthy();
 });
 
-test('reports that read_only is on while the operator is paused', async () => {
+test('while the operator is paused, the status reports that the primary has read_only = ON', async () => {
   await client.order('/pause');
   const admin = await root(primary, 'SET GLOBAL read_only = ON');
   const { situation } = await client.statusWhen(
@@ -294,9 +294,9 @@ test('reports that read_only is on while the operator is paused', async () => {
   await admin.query('SET GLOBAL read_only = OFF');
 });
 
-test("shows a member's errant mark in the status and metrics", async () => {
+test('the status and metrics show that a member is marked as having errant transactions', async () => {
   const [errant = ''] = replicas;
-  // Pause the operator, or it would repair the member as soon as it is marked as errant.
+  // Pause the operator, so that it does not repair the member that this test marks as errant.
   await client.order('/pause');
   const { serverUuid } = memberIn(await client.status(), errant);
   await root(
@@ -310,9 +310,9 @@ test("shows a member's errant mark in the status and metrics", async () => {
   );
 });
 
-test("reports the replicas' progress when the primary fails while they apply a transaction", async () => {
-  // Lock a table so that both appliers block after 900 rows. The lock uses the operator's account,
-  // whose sessions a failover does not kill.
+test('if the primary fails while the replicas are applying a transaction, the status reports how many rows each replica has applied', async () => {
+  // Lock `note` on both replicas, so that their appliers block at the UPDATE below, after inserting
+  // 900 rows. Use the operator's account, because a failover does not kill that account's sessions.
   for (const replica of replicas) {
     await kept(cluster.member(replica).connect('operator'), 'LOCK TABLES holdfast.note READ');
   }

@@ -5,7 +5,10 @@ import { lastPrimary } from '../decide/roles.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
 import { command, counted } from './text.ts';
 
-/** A replica with this much lag makes the cluster `degraded`: a failover to it would wait. */
+/**
+ * A replica with this much lag makes the cluster `degraded`, because a failover would have to wait
+ * for the replica to catch up.
+ */
 const DEGRADED_LAG_SECONDS = 5;
 
 /** The state of the cluster as the status shows it. */
@@ -14,7 +17,10 @@ export interface Summary {
   readonly situation: Situation | 'blocked';
   readonly reason: string;
   readonly remedy?: string;
-  /** How long the situation has lasted. Set only if it differs from the control loop's decision. */
+  /**
+   * How long `situation` has lasted. Set only if blocked writes or a replica's problem made the
+   * summary override the operator's own classification with `blocked` or `degraded`.
+   */
   readonly seconds?: number;
 }
 
@@ -31,7 +37,11 @@ interface Note {
   readonly seconds?: number;
 }
 
-/** Combines the control loop's last decision with the diagnosis, which the loop ignores. Pure. */
+/**
+ * Builds the summary that the status shows. Combines the operator's last decision with the
+ * diagnosis of replication lag and blocked writes, which the decision does not take into account.
+ * Has no side effects.
+ */
 export function summarize(decision: Decision, { members, diagnosis, paused }: Findings): Summary {
   const primary = lastPrimary(members);
   const blocked = primary === undefined ? [] : writeNotes(primary, diagnosis.get(primary.name));
@@ -46,7 +56,8 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
     ...(paused ? pausedNotes(decision, primary) : []),
   ];
   const remedy = [...new Set(notes.flatMap((note) => note.remedy ?? []))].join(' ');
-  // Only these situations can become `blocked`. The others already explain why writes fail.
+  // Report `blocked` only if the operator classified the cluster as `healthy`, `degraded` or
+  // `suspected`. Every other classification already explains why writes fail.
   const isServing = isHealthy || ['degraded', 'suspected'].includes(decision.situation);
   const situation =
     isServing && blocked.length > 0
@@ -66,7 +77,10 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
 
 const isBehind = ({ lagSeconds }: MemberDiagnosis): boolean => lagSeconds >= DEGRADED_LAG_SECONDS;
 
-/** Describes a member's first blocker. The status lists all blockers separately. */
+/**
+ * Describes the first condition that blocks a member's writes or replication applier. The other
+ * conditions are only counted here, because another part of the status lists them all.
+ */
 function blockerNotes(subject: string, { blockers }: MemberDiagnosis): readonly Note[] {
   const [first, ...others] = blockers;
   if (first === undefined) return [];
@@ -90,8 +104,8 @@ function replicaNotes(
   if (diagnosis === undefined || status === undefined) return [];
   const { lagSeconds, applying } = diagnosis;
   const left = count(subtract(status.received, status.executed));
-  // Mention the transaction being applied only if the replica lags or the cluster is unhealthy.
-  // Otherwise a few seconds are normal.
+  // Mention the transaction that the replica is applying only if the replica lags or the cluster is
+  // unhealthy. Otherwise, taking a few seconds to apply a transaction is normal.
   const isNotable = left > 0 && (!isHealthy || isBehind(diagnosis));
   const facts = [
     ...(status.isMarkedErrant ? ['is marked errant'] : []),

@@ -16,7 +16,8 @@ import {
 
 const DEADLINE_MS = 5000;
 /**
- * How long a logged disk-full error is treated as current. mysqld logs nothing once space is freed.
+ * How long the disk counts as full after mysqld has logged a disk-full error. A time limit is
+ * needed because mysqld logs nothing when space is freed.
  */
 const DISK_ERROR_SECONDS = 15;
 
@@ -101,14 +102,14 @@ const ACTIVITY = `SELECT ${object({
     {
       id: 'CAST(trx_id AS CHAR)',
       session: 'trx_mysql_thread_id',
-      // INNODB_TRX reports times in the system time zone, so NOW() is converted to it.
+      // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
       seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
       rowsModified: 'trx_rows_modified',
     },
     'information_schema.innodb_trx',
   ),
-  // A queue of n sessions for one row lock produces n² / 2 rows. One row per waiter is enough to
-  // find the head of the queue.
+  // Keep one row per waiting session, which is enough to find the head of a lock queue. MySQL
+  // reports n² / 2 rows when n sessions wait for one row lock.
   rowLockWaits: list(
     { waiter: 'CAST(waiter AS CHAR)', holder: 'CAST(holder AS CHAR)' },
     `(
@@ -126,9 +127,10 @@ interface RawOverview extends Overview {
 }
 
 /**
- * Reads what a member is doing: one statement while nothing waits, otherwise two.
- * @param isSuspect read the {@link Activity} in any case
- * @throws DeadlineError or SessionError
+ * Reads an overview of what a member is doing. If something may be blocked, a second query reads
+ * the member's sessions and locks.
+ * @param isSuspect forces the second query, which reads the {@link Activity}
+ * @throws DeadlineError if a query times out, or SessionError if it fails
  */
 export async function takeSample(session: AdminSession, isSuspect: boolean): Promise<Sample> {
   const read = async <T>(sql: string): Promise<T> =>

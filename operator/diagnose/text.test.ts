@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { printable, statementKind } from './text.ts';
 
-test('shows only the leading keywords of a statement', () => {
+test("statementKind returns only a statement's leading keywords, without comments or values", () => {
   assert.equal(
     statementKind("/* token=abc */ alter table users add pin int default '1234'"),
     'ALTER TABLE',
@@ -13,6 +13,6 @@ test('shows only the leading keywords of a statement', () => {
   assert.equal(statementKind(null), null);
 });
 
-test('replaces control and direction characters in names', () => {
+test('printable replaces control characters and Unicode bidirectional marks with question marks', () => {
   assert.equal(printable('a\u001b[2J\n\u202eü'), 'a?[2J??ü');
 });

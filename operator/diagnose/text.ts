@@ -15,8 +15,9 @@ const KEYWORDS = new Set(
 );
 
 /**
- * The leading keywords of a statement, such as `ALTER TABLE`. The rest may hold secrets.
- * @returns null when it begins with none
+ * Returns only the leading keywords of a statement, such as `ALTER TABLE`, because the rest may
+ * contain secrets.
+ * @returns null if the statement does not begin with a known keyword
  */
 export function statementKind(sql: string | null): string | null {
   const words = (sql ?? '')

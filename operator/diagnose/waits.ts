@@ -36,8 +36,8 @@ export const waitsIn = (activity: Activity): readonly Wait[] => [
 ];
 
 /**
- * Finds the sessions that each pending metadata lock waits for: the holders of conflicting locks,
- * or else the conflicting requests in the queue.
+ * Finds the sessions that block each pending metadata lock request. These are the holders of
+ * conflicting locks or, if there are none, the sessions with conflicting pending requests.
  */
 function metadataLockWaits(activity: Activity): readonly Wait[] {
   const { locks } = activity;
@@ -58,8 +58,9 @@ function metadataLockWaits(activity: Activity): readonly Wait[] {
 }
 
 /**
- * Returns the session that holds a lock, or 0 for a prepared XA transaction. MySQL lists such a
- * transaction's locks under its former session, but killing that session does not release them.
+ * Returns the ID of the session that holds a lock, or 0 if a prepared XA transaction holds the
+ * lock. MySQL attributes such a lock to the session that ran XA PREPARE, but killing that session
+ * would not release the lock.
  */
 function holderOf({ session, type }: MetadataLock, { sessions, transactions }: Activity): number {
   const isDetached =
@@ -71,8 +72,9 @@ function holderOf({ session, type }: MetadataLock, { sessions, transactions }: A
 }
 
 /**
- * Finds the sessions in "Waiting for table flush", and the older statements that they wait for.
- * That wait is in no lock table, and it lasts even when the FLUSH TABLES is killed.
+ * Finds the sessions in "Waiting for table flush", and the older statements that block them. MySQL
+ * does not list these waits as lock waits, and they continue even after the FLUSH TABLES statement
+ * is killed.
  */
 function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
   const waiting = sessions.filter(({ state }) => state === 'Waiting for table flush');

@@ -59,22 +59,26 @@ const secretPath = (): string => namespace.paths.secrets('holdfast-passwords');
 const readData = async (path: string): Promise<Readonly<Record<string, string>>> =>
   (await namespace.api.call<{ data?: Record<string, string> }>({ verb: 'get', path })).data ?? {};
 
-test('two operators fill an empty Secret with the same passwords', LIMIT, async () => {
-  await namespace.create('secrets', { metadata: { name: 'holdfast-passwords' } });
-  const [first, second] = await Promise.all([hostNamed('operator-a'), hostNamed('operator-b')]);
-  assert.deepEqual(first.passwords, second.passwords);
-  const data = await readData(secretPath());
-  assert.deepEqual(Object.keys(data).sort(), [...SECRET_KEYS].sort());
-  assert.equal(new Set(Object.values(data)).size, SECRET_KEYS.length);
-  assert.equal(
-    Buffer.from(data['holdfast_operator'] ?? '', 'base64').toString(),
-    first.passwords.operator,
-  );
-  assert.equal(first.passwords.operator.length, 32);
-});
+test(
+  'two operators that concurrently generate passwords for an empty Secret end up with the same passwords',
+  LIMIT,
+  async () => {
+    await namespace.create('secrets', { metadata: { name: 'holdfast-passwords' } });
+    const [first, second] = await Promise.all([hostNamed('operator-a'), hostNamed('operator-b')]);
+    assert.deepEqual(first.passwords, second.passwords);
+    const data = await readData(secretPath());
+    assert.deepEqual(Object.keys(data).sort(), [...SECRET_KEYS].sort());
+    assert.equal(new Set(Object.values(data)).size, SECRET_KEYS.length);
+    assert.equal(
+      Buffer.from(data['holdfast_operator'] ?? '', 'base64').toString(),
+      first.passwords.operator,
+    );
+    assert.equal(first.passwords.operator.length, 32);
+  },
+);
 
 test(
-  'the operator removes passwords from the annotations of a Secret that kubectl applied, and protects it from pruning',
+  "after kubectl apply of the password Secret, the operator removes the passwords from the Secret's annotations, and kubectl apply --prune keeps the Secret",
   LIMIT,
   async () => {
     const data = await readData(secretPath());
@@ -107,7 +111,7 @@ test(
 );
 
 test(
-  'once the cluster has data, a deleted Secret is restored but never regenerated',
+  'once the cluster has data, the operator recreates a deleted password Secret only if it still knows the original passwords',
   LIMIT,
   async () => {
     const hasData = () => Promise.resolve(true);
@@ -131,7 +135,7 @@ test('a deleted certificate is reissued by the same CA', LIMIT, async () => {
 });
 
 test(
-  "the cluster is still known to be initialized after the operator's ConfigMap is deleted",
+  "after the operator's ConfigMap is deleted, a new operator still detects that the cluster was initialized",
   LIMIT,
   async () => {
     const { api, paths } = namespace;
@@ -217,18 +221,22 @@ test(
   },
 );
 
-test('a pause applies to all operators, including one that starts later', LIMIT, async () => {
-  const another = await operate('operator-b');
-  const platforms = running.map(({ host }) => host.platform);
-  const arePaused = (paused: boolean) => (): boolean =>
-    running.every(({ host }) => host.platform.paused() === paused);
-  assert.equal(another.context.platform.paused(), false);
-  await platforms[0]?.recordPause(true);
-  await waitFor('both to be paused', arePaused(true), STRICT);
-  assert.equal((await operate('operator-c')).context.platform.paused(), true);
-  await platforms[1]?.recordPause(false);
-  await waitFor('all to act again', arePaused(false), STRICT);
-});
+test(
+  'pausing one operator pauses all operators, including one that starts later',
+  LIMIT,
+  async () => {
+    const another = await operate('operator-b');
+    const platforms = running.map(({ host }) => host.platform);
+    const arePaused = (paused: boolean) => (): boolean =>
+      running.every(({ host }) => host.platform.paused() === paused);
+    assert.equal(another.context.platform.paused(), false);
+    await platforms[0]?.recordPause(true);
+    await waitFor('both to be paused', arePaused(true), STRICT);
+    assert.equal((await operate('operator-c')).context.platform.paused(), true);
+    await platforms[1]?.recordPause(false);
+    await waitFor('all to act again', arePaused(false), STRICT);
+  },
+);
 
 test(
   'replacing a pod on a permanently lost node deletes both the pod and its volume claim',

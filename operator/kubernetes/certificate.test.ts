@@ -36,7 +36,7 @@ test('a certificate is renewed by the same CA 180 days before it expires', () =>
   assert.notEqual(second['tls.crt'], first['tls.crt']);
 });
 
-test('a Secret from an earlier release keeps its certificates and gets the missing ones', () => {
+test('a TLS Secret from an earlier release keeps its CA and MySQL certificate, and gains the missing Redis certificate', () => {
   const old = planCertificates({}, { mysql: MYSQL }, now);
   const next = planCertificates(old, NAMES, now);
   assert.deepEqual(Object.keys(next).sort(), ['ca.crt', 'ca.key', 'redis.crt', 'redis.key']);

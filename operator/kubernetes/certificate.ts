@@ -100,7 +100,8 @@ export class CertificateReconciler {
    * Issues missing certificates, and renews those that expire soon. A deleted Secret is recreated
    * with the same CA.
    * @returns the CA certificate, and whether the Secret was changed
-   * @throws ApiError, or Error when another operator wrote first, in which case the caller retries
+   * @throws ApiError if a request fails, or Error if another operator wrote the Secret first. The
+   * caller then retries
    */
   async keep(): Promise<{ readonly ca: string; readonly changed: boolean }> {
     const { name } = CERTIFICATE_SECRET;

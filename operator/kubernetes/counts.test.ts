@@ -31,14 +31,14 @@ test('a replica count set with kubectl scale is kept while the configured count 
   assert.equal(changedSetting(web('3', 5), entries), undefined);
 });
 
-test('the operator leaves a changed replica count to the maintenance reconciler, unless it changes from or to 0', () => {
+test('the operator scales a workload when its configured replica count changes from or to 0, and leaves other count changes to the maintenance reconciler', () => {
   assert.equal(planCount(web('4', 5), entries), undefined);
   assert.equal(changedSetting(web('4', 5), entries), 4);
   assert.equal(planCount(web('3'), { ...entries, 'web-setting': '0' })?.replicas, 3);
   assert.equal(planCount(web('0', 3), entries)?.replicas, 0);
 });
 
-test('a workload that release 0.1.0 or 0.2.0 has scaled keeps its replica count', () => {
+test('the operator keeps the replica count of a workload that was already scaled by holdfast 0.1.0 or 0.2.0', () => {
   assert.deepEqual(planCount(web('3', 1, { 'holdfast/scaled': 'yes' }), {}), { entries });
   assert.deepEqual(planCount(web('3'), { 'web-scaled': 'u1' }), { entries });
 });

@@ -41,8 +41,9 @@ export interface CountPlan {
 export const settingKey = (name: string): string => `${name}-setting`;
 
 /**
- * The new replica count of a running workload whose setting has changed. The maintenance reconciler
- * applies it. A change from or to 0 is excluded, because it changes the Redis topology.
+ * Returns a workload's configured replica count if it differs from the count last applied, so that
+ * the maintenance reconciler can scale the workload. A change from or to 0 alters the Redis
+ * topology, and is left to {@link planCount} instead.
  */
 export function changedSetting({ metadata }: Scalable, recorded: Entries): number | undefined {
   const { name, uid, annotations = {} } = metadata;
@@ -53,7 +54,8 @@ export function changedSetting({ metadata }: Scalable, recorded: Entries): numbe
 }
 
 /**
- * Plans to scale a workload to its configured count when it is new, or is turned on or off.
+ * Plans to scale a workload to its configured replica count, if the workload is new or the count
+ * changes from or to 0.
  * @param recorded the operator's ConfigMap
  * @returns undefined when there is nothing to do
  */
@@ -66,8 +68,9 @@ export function planCount(workload: Scalable, recorded: Entries): CountPlan | un
   const applied = isKnown ? recorded[settingKey(name)] : undefined;
   if (applied === setting || changedSetting(workload, recorded) !== undefined) return undefined;
   const entries = { [`${name}-scaled`]: uid, [settingKey(name)]: setting };
-  // Keep an existing count: earlier releases did not record the setting, and an administrator may
-  // already have scaled the workload.
+  // If the operator has no record of applying the replica setting, do not override a workload that
+  // was already scaled. The workload's count was set by an administrator, or by an earlier holdfast
+  // release that kept no such record.
   const hasCount =
     isKnown ||
     annotations[ANNOTATIONS.scaled] !== undefined ||

@@ -11,8 +11,9 @@ import type { Entries, State } from './state.ts';
 const CHANGED_AT = 'holdfast/redis-changed-at';
 
 /**
- * The lists of Redis servers and Sentinels that have changed. A list shrinks at once, so that the
- * removed pods drain, and grows when the new pods are ready.
+ * Returns the address lists of Redis servers and Sentinels that differ from the recorded lists. On
+ * a scale-down, addresses are removed at once, so that clients leave those pods. On a scale-up,
+ * addresses are added only when the new pods are ready.
  */
 export function changedLists(namespace: string, sets: RedisSets, recorded: Entries): Entries {
   const changed = (['redis', 'sentinel'] as const).flatMap((name) => {
@@ -44,7 +45,8 @@ export async function publishRedis(
   if (Object.keys(lists).length === 0) return;
   await state.write(lists);
   const body = { metadata: { annotations: { [CHANGED_AT]: new Date().toISOString() } } };
-  // If a patch fails, that pod still gets the lists with kubelet's next periodic sync.
+  // Ignore failed patches: the pod still gets the new Redis addresses with kubelet's next periodic
+  // sync.
   await Promise.allSettled(
     pods
       .all('web')

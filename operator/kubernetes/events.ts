@@ -15,8 +15,8 @@ export interface Subject {
 }
 
 /**
- * Writes one of the operator's events as an Event on a pod, for `kubectl describe`. Never rejects,
- * because the event is also in the log.
+ * Publishes an operator event as a Kubernetes Event on a pod, for `kubectl describe`. Failures are
+ * ignored, because the operator's log has the same information.
  * @param path the API path of the namespace's events: `…/NAMESPACE/events`
  */
 export async function sendEvent(

@@ -42,10 +42,11 @@ interface Dependencies extends Found {
 }
 
 /**
- * Creates the Kubernetes adapter. Retries until it has the passwords: on a new installation it
- * generates them in the Secret, and if the API server is unavailable it falls back to the
- * environment.
- * @param api for tests: replaces the client from the pod's service account or the kubeconfig
+ * Creates the Kubernetes adapter, retrying until the passwords are available. On a new
+ * installation, generates the passwords and stores them in the Secret. If the API server is
+ * unavailable, reads the passwords from environment variables.
+ * @param api a Kubernetes client for tests. By default, the client is built from the pod's service
+ * account or the kubeconfig.
  */
 export async function openKubernetes(
   config: KubernetesConfig,
@@ -126,7 +127,8 @@ class KubernetesHost implements Host {
   }
 
   /**
-   * Loads the pause flag and the pods' revisions, which the first decision needs. Never rejects.
+   * Loads what the operator needs for its first decision: whether it is paused, and the StatefulSet
+   * revision of each pod. Never rejects.
    */
   async preload(): Promise<void> {
     const { api, paths } = this.#parts;
@@ -142,7 +144,10 @@ class KubernetesHost implements Host {
     return this.#watch.silentMs > STALE_MS ? NO_NOTICE : this.#pods.notice(member);
   }
 
-  /** Writes a Kubernetes Event. A standby operator writes none, since they would be duplicates. */
+  /**
+   * Writes a Kubernetes Event. A standby operator writes no Events, because they would duplicate
+   * the active operator's.
+   */
   report(event: OperatorEvent): void {
     if (!this.lease.held && !this.#acts) return;
     const { api, paths } = this.#parts;
@@ -173,7 +178,10 @@ class KubernetesHost implements Host {
   }
 }
 
-/** Returns a function that logs each new problem once, and logs `end` when it is resolved. */
+/**
+ * Returns a function that logs each new problem once, and logs the message `end` when the problem
+ * is resolved.
+ */
 function onceEach(log: Logger, end: string): (problem: string | undefined) => void {
   let last: string | undefined;
   return (problem) => {
@@ -208,8 +216,9 @@ async function readAll(
       return { passwords, ca: certificatesBy === 'operator' ? own : ca, allowPlaintext: isAllowed };
     } catch (error) {
       say((error as Error).message);
-      // Fall back to the environment only if it also has the CA. Otherwise the operator would never
-      // use TLS.
+      // Fall back to the passwords in the environment variables, but only if the environment also
+      // has the CA certificate. An operator that started without the CA certificate would never use
+      // TLS.
       if (![operatorPassword, replicationPassword, ca].includes(''))
         return { passwords: known, ca, allowPlaintext };
       await sleep(AGAIN_MS);

@@ -54,7 +54,7 @@ test('a terminating web pod is taken out of service, but a terminating edge (ngi
   );
 });
 
-test('writes only the labels that differ', () => {
+test("a pod's label update contains only the labels whose current and desired values differ", () => {
   assert.equal(
     difference(
       pod('mysql-0', { [ROLE]: 'primary', [SERVICE]: 'yes' }),

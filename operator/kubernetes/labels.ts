@@ -5,8 +5,8 @@ import { whyRejoin } from '../decide/repair.ts';
 import { servingPrimary } from '../decide/roles.ts';
 
 /**
- * A pod is silent after this long without a response, ms. This removes it from its Service within
- * two seconds.
+ * A pod counts as silent after this long without a response, ms. With this value, an unresponsive
+ * pod leaves its Service within two seconds.
  */
 export const SILENT_MS = 1500;
 /** Grace period before a new pod that has never responded counts as silent, ms. */
@@ -23,17 +23,20 @@ export interface ProbedPod {
   readonly ready: boolean;
   /** The pod is terminating. */
   readonly leaving: boolean;
-  /** The pod's label currently includes it in its Service. */
+  /** Whether the pod currently has the label that its Service selects. */
   readonly inService: boolean;
 }
 
 /**
- * Chooses the silent pods of a workload that should get no traffic.
+ * Chooses which unresponsive pods of a workload to remove from its Service. No pod is removed in
+ * two cases:
+ * - More than half of the pods are unresponsive. The fault is then probably in the operator's own
+ * connectivity.
+ * - No responsive pod would stay in the Service. On a busy machine pods stall in turn, and a
+ * recovered pod does not rejoin immediately.
  *
- * If more than half seem silent, the operator probably cannot reach them, and all are kept. The
- * last pod in service is kept too: on a busy machine pods take turns being silent, and a recovered
- * pod does not rejoin its Service immediately. Terminating pods are not counted for these limits,
- * and the silent ones among them, such as those on a dead node, never get traffic.
+ * Terminating pods are exempt from both rules. They are always removed when unresponsive, for
+ * example on a dead node.
  */
 export function withdrawnPods(layer: readonly ProbedPod[]): ReadonlySet<string> {
   const staying = layer.filter((pod) => !pod.leaving && !isStarting(pod));
@@ -54,7 +57,8 @@ export type Labels = Readonly<Record<string, string | null>>;
 const inService = (is: boolean): Labels => ({ [LABELS.inService]: is ? 'yes' : 'no' });
 
 /**
- * Labels for the pods of a workload that is probed over HTTP.
+ * Returns the labels that add each pod to its Service or remove it, for a workload that is probed
+ * over HTTP.
  * @param leavers whether terminating pods get new requests
  */
 export function layerLabels(
@@ -68,10 +72,10 @@ export function layerLabels(
 }
 
 /**
- * Labels for the MySQL pods. Role labels are updated only while a primary is serving, since no
- * client could use new ones before then. An unresponsive member keeps its role, but is taken out of
- * service.
- * @param pods how long each member has been silent
+ * Returns the labels for the MySQL pods. While no primary is serving, the role labels stay
+ * unchanged, because new roles would be of no use to clients yet. An unresponsive member keeps its
+ * role label, but is labeled as out of service.
+ * @param pods how long each member has been unresponsive
  */
 export function memberLabels(
   { members }: ClusterObservation,

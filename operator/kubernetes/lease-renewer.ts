@@ -23,8 +23,8 @@ const TICK_MS = 50;
 /** Timeout for an API request, ms. It allows two renewal attempts before the lease is given up. */
 const DEADLINE_MS = 800;
 /**
- * Request timeout after a failure. A timeout closes the connection, so the next request also needs
- * a TLS handshake.
+ * The longer request timeout that applies after a failure. A timed-out request closes the
+ * connection, so the next request also needs time for a TLS handshake.
  */
 const RECONNECT_MS = 3000;
 /** Request timeout for an administrator's pause or resume command, ms. */
@@ -76,7 +76,10 @@ export class LeaseRenewer {
     return holds(this.#state, this.#options.clock.now());
   }
 
-  /** Whether another operator held the lease when it was last read, and it has not expired. */
+  /**
+   * Whether the last read showed that another operator holds the lease, and that lease has not
+   * expired since.
+   */
   get heldByAnother(): boolean {
     return heldByAnother(this.#state, this.#options.clock.now());
   }
@@ -89,7 +92,10 @@ export class LeaseRenewer {
     return this.#lease?.metadata.annotations?.[ANNOTATIONS.paused] === 'yes';
   }
 
-  /** Stores the pause flag on the lease. @throws ApiError, or Error when there is no lease */
+  /**
+   * Stores the pause flag on the lease.
+   * @throws ApiError if the request fails, or Error if there is no lease
+   */
   async recordPause(paused: boolean): Promise<void> {
     while (this.#working !== undefined) await this.#working;
     const recorded = this.#annotate({ [ANNOTATIONS.paused]: paused ? 'yes' : 'no' });
@@ -130,8 +136,8 @@ export class LeaseRenewer {
   }
 
   /**
-   * Whether this operator may kill another operator's MySQL sessions to take its locks. Rereads the
-   * lease to confirm that. Never rejects.
+   * Whether this operator may take over the leader election locks by killing another operator's
+   * MySQL sessions. Rereads the lease to confirm that this operator still holds it. Never rejects.
    */
   async mayTakeLocks(): Promise<boolean> {
     const { clock, me } = this.#options;
@@ -184,7 +190,10 @@ export class LeaseRenewer {
     }
   }
 
-  /** Reads the lease. @throws ApiError */
+  /**
+   * Reads the lease.
+   * @throws ApiError if the request fails
+   */
   async look(): Promise<void> {
     this.#lease = await this.#fetch();
     this.#state = seen(
@@ -204,14 +213,15 @@ export class LeaseRenewer {
     const { api, clock } = this.#options;
     const sentAt = clock.now();
     const lease = await api.call<Lease>(call);
-    // Return to the short timeout after a fast response. A fast read counts only on a standby,
-    // because it does not show that a write, which waits for etcd's disk, will be fast.
+    // A failed request lengthens the request timeout. Restore the normal timeout after a fast
+    // response. A fast read is enough only if another operator holds the lease. Otherwise this
+    // operator must also write, and writes may still be slow because they wait for etcd's disk.
     if (clock.now() - sentAt < DEADLINE_MS / 2 && (call.verb !== 'get' || this.heldByAnother))
       this.#timeoutMs = DEADLINE_MS;
     return lease;
   }
 
-  /** Replaces the lease that was read last. Fails with 409 when it has changed since. */
+  /** Replaces the lease. Fails with 409 if the lease has changed since it was last read. */
   async #write(holder: string): Promise<LeaseRecord> {
     const { path, name } = this.#options;
     const before = this.#lease;

@@ -60,17 +60,21 @@ test(
   },
 );
 
-test('the active operator takes a free lease before the standby', LIMIT, async (t) => {
-  const a = candidate('acting', 'a');
-  const b = candidate('acting', 'b');
-  t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
-  b.acts = true;
-  await waitFor('its lease', () => b.keeper.held, STRICT);
-  assert.equal(held(a, b), 'no,yes');
-});
+test(
+  'an unheld Kubernetes Lease goes to the operator that is already managing the members, not to the standby',
+  LIMIT,
+  async (t) => {
+    const a = candidate('acting', 'a');
+    const b = candidate('acting', 'b');
+    t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
+    b.acts = true;
+    await waitFor('its lease', () => b.keeper.held, STRICT);
+    assert.equal(held(a, b), 'no,yes');
+  },
+);
 
 test(
-  'an operator that is cut off from the API server stops using its lease before another operator takes it',
+  'an operator that is cut off from the API server stops using the lease before another operator acquires the lease',
   LIMIT,
   async (t) => {
     const proxy = await cuttableApi();

@@ -18,7 +18,7 @@ const theirs = (version: string) => ({ holder: 'b', version });
 const standing = (now = 0): LeaseState => seen(unseen('a', now), theirs('1'), now);
 const holding = (sentAt = 0): LeaseState => renewed(unseen('a', 0), ours('1'), sentAt);
 
-test('a lease is held for two seconds after its renewal was sent', () => {
+test('an operator considers itself the lease holder for two seconds after sending a renewal', () => {
   const state = renewed(unseen('a', 0), ours('1'), 1000);
   assert.deepEqual(
     [1000, 2999, 3000].map((now) => holds(state, now)),
@@ -26,7 +26,7 @@ test('a lease is held for two seconds after its renewal was sent', () => {
   );
 });
 
-test("another operator's lease expires three seconds after its last change", () => {
+test('a standby operator considers the Lease expired three seconds after it last saw the Lease change', () => {
   const first = seen(unseen('a', 0), theirs('1'), 500);
   const unchanged = seen(first, theirs('1'), 3000);
   const changed = seen(first, theirs('2'), 3000);
@@ -47,7 +47,7 @@ test('a newly started operator waits three seconds before it takes a lease that 
   assert.equal(nextStep({ ...state, seenAt: 3000 }, 3000), 'take');
 });
 
-test('the holder renews the lease every 500 ms, and a standby reads it every 250 ms', () => {
+test('the operator that holds the Lease renews it every 500 ms, and a standby operator reads the Lease every 250 ms', () => {
   assert.deepEqual(
     [249, 250].map((now) => nextStep(standing(0), now)),
     ['wait', 'look'],
@@ -58,7 +58,7 @@ test('the holder renews the lease every 500 ms, and a standby reads it every 250
   );
 });
 
-test('a standby waits briefly before taking a free lease, but the active operator does not', () => {
+test('when the Lease has no holder, the active operator takes it at once, but a standby operator waits briefly', () => {
   const free = seen(unseen('a', 0), { holder: '', version: '2' }, 100);
   assert.deepEqual(
     [nextStep(free, 101), nextStep({ ...free, seenAt: 400 }, 400)],
@@ -67,7 +67,7 @@ test('a standby waits briefly before taking a free lease, but the active operato
   assert.equal(nextStep(acting(free, 'acts', 101), 101), 'take');
 });
 
-test('a lease holder that cannot get the leader election locks in MySQL releases the lease after five seconds', () => {
+test('an operator releases the Kubernetes Lease after five seconds if it cannot get the leader election locks in MySQL', () => {
   const idle = acting(holding(0), 'stands by', 0);
   assert.equal(nextStep(renewed(idle, ours('2'), 4900), 5000), 'give back');
   const rested = { ...givenBack(idle, { holder: '', version: '3' }, 5000), seenAt: 6499 };
@@ -77,7 +77,7 @@ test('a lease holder that cannot get the leader election locks in MySQL releases
   );
 });
 
-test('a holder that was frozen retakes the lease only if no other operator has taken it', () => {
+test('an operator that was frozen while holding the lease retakes the lease only if no other operator has taken it', () => {
   const slept = acting(holding(0), 'acts', 0);
   assert.equal(holds(slept, 60_000), false);
   assert.equal(nextStep(slept, 60_000), 'look');
@@ -85,7 +85,7 @@ test('a holder that was frozen retakes the lease only if no other operator has t
   assert.equal(nextStep(seen(slept, ours('1'), 60_000), 60_001), 'take');
 });
 
-test("a lease holder may kill another operator's MySQL sessions only if it has not been the active operator since it took the lease", () => {
+test("an operator is allowed to kill another operator's MySQL sessions only between acquiring the Lease and becoming active", () => {
   assert.equal(mayEndSessions(holding(0), 100), true);
   assert.equal(mayEndSessions(acting(holding(0), 'acts', 50), 100), false);
   const lostItsLocks = acting(acting(holding(0), 'acts', 50), 'stands by', 60);

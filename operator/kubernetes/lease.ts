@@ -19,7 +19,7 @@ export const LEASE_MS = {
    * A holder that cannot get the leader election locks in MySQL releases the lease after this long.
    */
   idle: 5000,
-  /** How long an operator waits after releasing the lease before it takes it again. */
+  /** After releasing the lease, an operator waits this long before taking the lease again. */
   rest: 1500,
 } as const;
 
@@ -119,12 +119,16 @@ export const givenBack = (
 });
 
 /**
- * Whether this operator holds the lease. This expires with time, even if the operator was frozen.
+ * Whether this operator holds the lease. The result depends on the time since the last renewal, so
+ * it is false for an operator that resumes after a long freeze.
  */
 export const holds = ({ me, record, renewedAt }: LeaseState, now: number): boolean =>
   record?.holder === me && renewedAt !== undefined && now - renewedAt < LEASE_MS.giveUp;
 
-/** Whether another operator held the lease when it was last read, and it has not expired. */
+/**
+ * Whether the last read showed another operator as the holder, and that operator's lease has not
+ * expired since.
+ */
 export const heldByAnother = ({ me, record, changedAt }: LeaseState, now: number): boolean =>
   record !== undefined &&
   record.holder !== '' &&
@@ -141,9 +145,10 @@ function freeFrom({ me, record, changedAt }: LeaseState): number {
 export type LeaseStep = 'look' | 'take' | 'renew' | 'give back' | 'wait';
 
 /**
- * Chooses the next action on the lease. The active operator takes a free lease before a standby
- * does, so that it has both the lease and the locks. A holder that cannot get the locks releases
- * the lease, since another operator may be able to reach the members.
+ * Chooses the next action on the Kubernetes lease. The lease should belong to the active operator,
+ * the one with the leader election locks in MySQL, so a standby waits before taking a free lease.
+ * An operator that holds the lease but cannot get the locks releases the lease, since another
+ * operator may be able to reach the members.
  */
 export function nextStep(state: LeaseState, now: number): LeaseStep {
   const { me, record, renewedAt, seenAt, idleSince, restUntil } = state;
@@ -158,9 +163,10 @@ export function nextStep(state: LeaseState, now: number): LeaseStep {
 }
 
 /**
- * Whether this operator may kill the sessions that hold the members' locks. It must hold the lease,
- * and not have been active since it took it. If it was active and then lost the locks, the operator
- * that has them now is better able to act.
+ * Whether this operator may take the leader election locks in MySQL by killing the sessions that
+ * hold them. This operator must hold the Kubernetes lease, and must not have been the active
+ * operator since taking the lease. If it was active and then lost the locks, it leaves them to the
+ * operator that took over, which is better placed to manage the members.
  */
 export const mayEndSessions = (state: LeaseState, now: number): boolean =>
   holds(state, now) && !state.acted;

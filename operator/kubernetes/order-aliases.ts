@@ -1,8 +1,9 @@
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 
 /*
- * The syntax that release 0.1.0 documented for order.ts. It is defined here rather than in
- * cli/compat/ because the container image has no CLI.
+ * The command-line syntax that release 0.1.0 documented for order.ts, the script that sends
+ * requests to the operator. This compatibility code runs in the operator's pod, and the container
+ * image has no CLI, so the code cannot be in cli/compat/.
  */
 
 export const USAGE = `Usage: node operator/kubernetes/order.ts COMMAND, in the pod of the active operator

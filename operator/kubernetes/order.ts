@@ -7,8 +7,9 @@ import { formatResponse, requestFor, USAGE } from './order-aliases.ts';
 import { readSecret } from './secret.ts';
 
 /*
- * `npx holdfast --target kubernetes …` runs this in the pod of the active operator, with an API
- * path and a JSON body: `order.ts /switchover '{"to": "mysql-1"}'`. It prints the response.
+ * Sends a command to the operator and prints the response. `npx holdfast --target kubernetes …`
+ * runs this script in the active operator's pod, with an API path and a JSON body: `order.ts
+ * /switchover '{"to": "mysql-1"}'`.
  */
 
 /** The request timeout, which is longer than any of the operator's own timeouts, ms. */
@@ -16,7 +17,7 @@ const TIMEOUT_MS = 120_000;
 
 /**
  * Reads the operator's password from the environment, or else from the Secret. The first operator
- * pod lacks the variable, because it fills the Secret only after it has started.
+ * pod has no password in its environment, because that pod itself fills the Secret after starting.
  */
 async function password(): Promise<string> {
   const { MYSQL_OPERATOR_PASSWORD: own = '', POD_NAMESPACE: namespace = '' } = process.env;

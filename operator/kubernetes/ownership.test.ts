@@ -17,7 +17,7 @@ test('patches a Secret so that deployment tools do not prune it, unless it is al
   assert.equal(planOwnership({ values, annotations: PROTECTED, labels: {} }), undefined);
 });
 
-test('removes the last applied configuration and every annotation that contains a secret', () => {
+test("removes a Secret's last-applied-configuration annotation, and every annotation that reveals a password stored in the Secret", () => {
   const annotations = {
     ...PROTECTED,
     'kubectl.kubernetes.io/last-applied-configuration': '{"data":{"root":"b2xk"}}',

@@ -3,14 +3,15 @@ import type { Api, Body, Paths } from '../../common/kubernetes-client/api.ts';
 import { readSecret, type FoundSecret } from './secret.ts';
 
 /*
- * Cleans up the metadata of the operator's Secrets. They are in no manifest, but release 0.2.0 had
- * one there, and an administrator may restore a copy with `kubectl apply`. Both leave metadata that
- * exposes the values, or that makes a deployment tool prune the Secret.
+ * Cleans up the metadata of the operator's Secrets. Applying a Secret from a manifest leaves
+ * metadata that exposes the Secret's values, or that makes a deployment tool prune the Secret. The
+ * current manifests omit these Secrets, but those of release 0.2.0 included one, and an
+ * administrator may restore a copy with `kubectl apply`.
  */
 
 /**
- * This label is removed from the Secrets, because `kubectl apply --prune --applyset` deletes only
- * objects that have it.
+ * The label that lets `kubectl apply --prune --applyset` delete an object. The operator removes the
+ * label from its Secrets to protect them from that deletion.
  */
 const APPLY_SET = 'applyset.kubernetes.io/part-of';
 
@@ -21,12 +22,16 @@ const NEVER_PRUNE: Readonly<Record<string, string>> = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
 };
 
-/** Annotations are not searched for shorter secret values, which could match by chance. */
+/**
+ * The minimum length of the secret values to search for in annotations. A shorter value could match
+ * by chance.
+ */
 const SHORTEST_SECRET = 12;
 
 /**
- * Builds a merge patch that removes leaked values from a Secret's metadata, and protects the Secret
- * from pruning. It never changes the Secret's data.
+ * Builds a merge patch for a Secret's metadata. The patch removes annotations that reveal the
+ * Secret's values, and keeps deployment tools from pruning the Secret. The Secret's data never
+ * changes.
  * @returns undefined when there is nothing to change
  */
 export function planOwnership({

@@ -9,8 +9,9 @@ import { allUseTls, hasPlaintextMember } from './plaintext-pods.ts';
 import type { State } from './state.ts';
 
 /*
- * Release 0.1.0 had no TLS, so plaintext is allowed while a rolling upgrade replaces its pods. Only
- * the Kubernetes API decides that, never what a server says.
+ * Release 0.1.0 had no TLS, so the operator allows plaintext connections while a rolling upgrade
+ * replaces that release's pods. The operator detects such pods only through the Kubernetes API. It
+ * never trusts a MySQL handshake that offers no TLS.
  */
 
 const CONNECT_MS = 2000;
@@ -28,8 +29,9 @@ async function listPods({ api, paths }: Cluster): Promise<readonly V1Pod[]> {
 }
 
 /**
- * Whether plaintext is allowed. Call it before the first certificates are issued: the new pods
- * wait for those, and so start after the decision is stored.
+ * Decides whether MySQL connections without TLS are allowed. Call this before issuing the first
+ * certificates. New pods cannot start without certificates, so that order ensures that every new
+ * pod sees the decision.
  * @throws ApiError
  */
 export async function decidePlaintext(cluster: Cluster): Promise<boolean> {

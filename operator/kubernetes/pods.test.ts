@@ -38,7 +38,7 @@ test('a member is reported as leaving (about to stop) while its pod is being del
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('after a force deletion, a member is leaving until mysqld runs in the replacement pod', () => {
+test('after its pod is force-deleted, a member is reported as leaving (about to stop) until mysqld runs in the replacement pod', () => {
   const pods = new Pods();
   pods.apply('ADDED', member('mysql-0', { runs: true }));
   pods.apply('DELETED', member('mysql-0', { runs: true }));
@@ -72,7 +72,7 @@ test('a member whose pod was evicted is reported as leaving (about to stop)', ()
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('a pod of an older StatefulSet revision is reported as outdated, unless it is from release 0.2.0 and has no hosts file', () => {
+test('a pod is reported as outdated if its StatefulSet revision is old, unless the pod is from holdfast 0.2.0 (no "hosts" init container)', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0'), member('mysql-2', { revision: 'r2' })]);
   assert.equal(pods.notice('mysql-0').outdated, false);

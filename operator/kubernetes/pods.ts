@@ -8,9 +8,11 @@ export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 const ENDED = new Set(['Failed', 'Succeeded']);
 
 /**
- * Whether a pod resolves the other members through a hosts file. Pods of release 0.2.0 use DNS,
- * whose cache can keep a replaced member's old address. They are not reported as outdated, so that
- * a rollout first promotes the lowest ordinal, whose address has not changed yet.
+ * Whether a pod resolves the other members' names through a hosts file.
+ * Pods of release 0.2.0 use DNS instead, and may cache the old address of a replaced pod. So a
+ * switchover should avoid the pods that a rollout has replaced, which it normally prefers. To
+ * remove that preference, 0.2.0 pods are never reported as awaiting replacement. The switchover
+ * then picks the pod with the lowest ordinal, which still has its old address.
  */
 const hasHostsFile = (pod: Pod | undefined): boolean =>
   pod?.spec.initContainers?.some(({ name }) => name === 'hosts') === true;
@@ -52,9 +54,10 @@ export class Pods {
   }
 
   /**
-   * Reports whether a member's pod is leaving or outdated. A force-deleted pod is replaced in the
-   * API immediately, while its mysqld still runs. So the member counts as leaving until mysqld runs
-   * in the replacement pod.
+   * Reports whether a member's pod is shutting down (`leaving`), or has yet to be replaced by a
+   * rollout (`outdated`). A member also counts as leaving if mysqld has not run in its replacement
+   * pod yet. The reason is that after a forced deletion, Kubernetes creates the replacement while
+   * the old mysqld is still running.
    */
   notice(member: string): MemberNotice {
     const pod = this.#pods.get(member);

@@ -6,8 +6,8 @@ import type { ProbedPod } from './labels.ts';
 import { componentOf, type Pods } from './pods.ts';
 
 /**
- * Interval between probes of a pod, ms: for the lease holder, which takes pods out of service, and
- * for a standby operator.
+ * The interval between probes of a pod, ms. `withdraws` applies to the operator that holds the
+ * Lease, and so can take pods out of service. `standsBy` applies to a standby operator.
  */
 export const PACE_MS = { withdraws: 600, standsBy: 1200 } as const;
 /** A round of probes that is this late means that the operator itself was stalled, ms. */

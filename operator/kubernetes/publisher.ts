@@ -43,12 +43,13 @@ export class Publisher {
     this.#cancel?.();
   }
 
-  /** Something may have changed: brings the labels up to date. */
+  /** Brings the pod labels up to date. Called whenever a pod's role or health may have changed. */
   nudge(): void {
     const { lease, operator } = this.#options;
     if (!lease.held) return;
-    // The web Service also publishes pods that are not ready, so terminating web pods must be taken
-    // out of service by their label.
+    // Take terminating web pods out of service by changing the label that the web Service selects
+    // on. A failing readiness probe would not be enough, because that Service also routes to pods
+    // that are not ready.
     for (const layer of PROBED_LAYERS)
       this.#label(
         layerLabels(this.#prober.layer(layer), layer === 'web' ? 'are withdrawn' : 'stay'),
@@ -70,8 +71,8 @@ export class Publisher {
   }
 
   /**
-   * Polls the marker that records that the cluster was initialized, so that a standby operator
-   * knows about the bootstrap before it takes over.
+   * Polls Kubernetes for the marker that says the MySQL cluster has been bootstrapped. A standby
+   * operator polls too, so that it already has the answer when it takes over.
    */
   #readMark(): void {
     const { state, clock } = this.#options;

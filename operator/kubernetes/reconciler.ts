@@ -20,7 +20,10 @@ import { VolumeExpander } from './volumes.ts';
 
 /** Interval between reconciliation rounds, ms. */
 const ROUND_MS = 5000;
-/** The initialized marker, Secrets and volume sizes are checked once in this many rounds. */
+/**
+ * The Secrets, the volume sizes and the "cluster is initialized" marker are checked once in this
+ * many rounds.
+ */
 const SELDOM = 3;
 
 /** The dependencies of {@link Reconciler}. */
@@ -36,11 +39,18 @@ export interface ReconcilerOptions {
   readonly passwords: Passwords;
   readonly certificates: CertificateReconciler;
   readonly clock: Clock;
-  /** Called after each round with its last error message, or with undefined if it succeeded. */
+  /**
+   * Called after each reconciliation round with the round's last error message, or with undefined
+   * if the round succeeded.
+   */
   readonly trouble: (problem: string | undefined) => void;
 }
 
-/** Reads the target revision of the MySQL StatefulSet into `pods`. @throws ApiError */
+/**
+ * Reads the revision that the MySQL StatefulSet is rolling out, and stores it in
+ * `pods.updateRevision`.
+ * @throws ApiError
+ */
 export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<void> {
   const path = paths.statefulSets(WORKLOADS.mysql);
   const { status } = await api.call<V1StatefulSet>({ verb: 'get', path });
@@ -49,7 +59,7 @@ export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<
 
 /**
  * Runs the periodic Kubernetes tasks: scales workloads, tracks the rollout revision, replaces lost
- * pods, expands volumes, and restores the Secrets and the initialized marker.
+ * pods, expands volumes, and restores the Secrets and the "cluster is initialized" marker.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
@@ -112,7 +122,10 @@ export class Reconciler {
     this.#sentinels.follow({ redis, sentinel }, entries);
   }
 
-  /** Restores the initialized marker and the password Secret if they were deleted. */
+  /**
+   * Restores the "cluster is initialized" marker (see state.ts) and the password Secret if they
+   * were deleted.
+   */
   async #restore(): Promise<void> {
     const { api, paths, state, passwords, operator } = this.#options;
     await state.load();
@@ -142,8 +155,9 @@ export class Reconciler {
   }
 
   /**
-   * Replaces a pod and its volume. A MySQL pod is replaced only if its data is redundant. A Redis
-   * or Sentinel pod need only be unready, since losing cached responses is harmless.
+   * Replaces a pod and its volume, if that is safe. A MySQL pod is replaced only if other members
+   * have its data. A Redis or Sentinel pod is replaced only if it is not ready. Its data needs no
+   * check, since losing cached responses is harmless.
    */
   async #replace(pod: Pod): Promise<void> {
     const { api, paths, pods, operator } = this.#options;

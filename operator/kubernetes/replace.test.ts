@@ -5,7 +5,7 @@ import { whyNotReplace } from './replace.ts';
 
 const away = gone(2, { row: null });
 
-test('a member may be replaced only if it is unreachable and the others have all transactions', () => {
+test("replacing a member's pod and volume is allowed only if the member is unreachable and both other members have all transactions", () => {
   for (const [members, reason] of [
     [[primary(0), member(1), away], undefined],
     [[primary(0), member(1), member(2)], 'it still responds, so its node is not lost'],

@@ -11,10 +11,10 @@ export const hasLostNode = ({ metadata }: Pod): boolean =>
   metadata.annotations?.[ANNOTATIONS.replace] === 'yes';
 
 /**
- * Checks whether a member's pod may be replaced, which deletes its data. Only an administrator can
- * know that the node is permanently lost. This function verifies that the other members have all
- * the data: a primary is serving, and a quorum responds.
- * @returns why the pod may not be replaced; undefined if it may
+ * Checks whether it is safe to replace a member's pod, which deletes the member's data. An
+ * administrator requests the replacement by declaring the pod's node permanently lost. The other
+ * members must have all the data: a primary must be serving, and a quorum must respond.
+ * @returns why the replacement is refused, or undefined if it is safe
  */
 export function whyNotReplace({ members }: ClusterObservation, name: string): string | undefined {
   const primary = servingPrimary(members);
@@ -33,8 +33,9 @@ export function whyNotReplace({ members }: ClusterObservation, name: string): st
 }
 
 /**
- * Deletes the pod's PersistentVolumeClaims, and then force-deletes the pod. Its StatefulSet
- * recreates both. The claims go first, so that the new pod does not reuse them.
+ * Deletes the pod's PersistentVolumeClaims, and then force-deletes the pod. The StatefulSet
+ * recreates the claims and the pod. The claims are deleted first, so that the new pod does not
+ * reuse them.
  * @throws ApiError
  */
 export async function replacePod(api: Api, paths: Paths, { metadata, spec }: Pod): Promise<void> {

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { estimateRunnableThreads } from './runnable-threads.ts';
 
-test('assumes that an unresponsive mysqld is busy with all its sessions, for a limited time and only while its port accepts connections', async () => {
+test('the load estimate for an unresponsive mysqld is one runnable thread per session, and drops to 0 if mysqld stays unresponsive', async () => {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server.unref(), 'listening');
   const { port } = server.address() as AddressInfo;

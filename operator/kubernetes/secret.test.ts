@@ -21,14 +21,14 @@ test('the Secret has a key for each MySQL account, each Redis account, and cooki
   ]);
 });
 
-test('an empty Secret is filled at the first start', () => {
+test("an empty Secret is filled with generated passwords at the cluster's first start", () => {
   assert.deepEqual(planSecret({ stored: {}, known: {}, hasData: false }, make), {
     kind: 'fill',
     add: whole('made'),
   });
 });
 
-test('an empty password in the environment is ignored', () => {
+test("a password is generated for the Secret if the password's environment variable is empty", () => {
   assert.deepEqual(
     planSecret(
       { stored: {}, known: { holdfast_operator: '', holdfast_replication: '' }, hasData: false },
@@ -47,14 +47,14 @@ test('keeps passwords that an administrator has set', () => {
   assert.equal(root, 'made');
 });
 
-test('uses a complete Secret unchanged', () => {
+test('leaves a Secret unchanged if it has every password', () => {
   assert.deepEqual(planSecret({ stored: whole('kept'), known: {}, hasData: true }, make), {
     kind: 'complete',
     passwords: whole('kept'),
   });
 });
 
-test('refuses to generate a missing password once the cluster has data', () => {
+test('refuses to regenerate a password that is missing from the Secret if existing data depends on the password', () => {
   const plan = planSecret(
     { stored: { ...whole('kept'), redis: '' }, known: {}, hasData: true },
     make,
@@ -66,7 +66,7 @@ test('refuses to generate a missing password once the cluster has data', () => {
   );
 });
 
-test('generates a password that a newer release has added, even if the cluster has data', () => {
+test('generates the missing password of an account that a newer holdfast release introduced, even if the cluster already has data', () => {
   const { redis_service: _, ...old } = whole('kept');
   assert.deepEqual(planSecret({ stored: old, known: {}, hasData: true }, make), {
     kind: 'fill',
@@ -81,7 +81,7 @@ test('refills an empty Secret with the passwords that the operator remembers, wh
   });
 });
 
-test('refuses to restore the Secret when only two of its passwords are known', () => {
+test('refuses to refill an empty Secret if the cluster has data and the operator knows only some of the passwords', () => {
   assert.equal(
     planSecret(
       {

@@ -16,8 +16,9 @@ export type SecretPlan =
   | { readonly kind: 'refuse'; readonly reason: string };
 
 /**
- * Decides how to complete the password Secret. Once the cluster has data, missing passwords may
- * only be restored, because new ones would not match the existing accounts.
+ * Decides how to fill in the passwords that are missing from the Secret. Once the cluster has data,
+ * they must come from `known`, because newly generated passwords would not match the existing
+ * accounts.
  * @param known passwords that this operator got at startup, or has read before
  * @param make generates one password
  */
@@ -66,9 +67,10 @@ export interface EnsureSecret {
 }
 
 /**
- * Reads the passwords, after filling in missing ones where that is allowed. If two operators do so
- * concurrently, the slower one fails, and reads the other's passwords when it retries.
- * @returns the passwords, and whether some were filled in
+ * Reads the passwords from the Secret, first adding missing ones if {@link planSecret} allows it.
+ * If two operators add passwords concurrently, the slower operator fails, and reads the faster
+ * one's passwords on its retry.
+ * @returns the passwords, and whether any were added
  * @throws ApiError, or Error with instructions for the administrator
  */
 export async function ensureSecret({
@@ -102,6 +104,7 @@ const isComplete = (stored: Passwords): boolean =>
   SECRET_KEYS.every((key) => (stored[key] ?? '') !== '');
 
 /**
+ * Reads a Secret.
  * @returns undefined when the Secret does not exist
  * @throws ApiError
  */

@@ -40,8 +40,8 @@ function isSettled(set: Scalable): boolean {
 }
 
 /**
- * Updates the Sentinels' quorum and peers after scaling, and after a pod was replaced. That takes
- * up to 10 s for each Sentinel, so it runs in the background.
+ * Updates the Sentinels' quorum and peers after scaling, and after a pod was replaced. The update
+ * runs in the background, because it takes up to 10 s for each Sentinel.
  */
 export class SentinelReconciler {
   readonly #parts: Dependencies;

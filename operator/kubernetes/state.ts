@@ -19,7 +19,7 @@ export type Entries = Readonly<Record<string, string>>;
 /**
  * The operator's persistent state in Kubernetes: the scaling state, and the marker that the cluster
  * has been initialized. The marker is stored both in a ConfigMap and on the volume claims. Either
- * is enough, so deleting one of them cannot cause a new cluster to be bootstrapped.
+ * copy of the marker is enough, so deleting one copy cannot cause a new cluster to be bootstrapped.
  */
 export class State {
   readonly #api: Api;
@@ -32,7 +32,9 @@ export class State {
   }
 
   /**
-   * Whether the initialized marker was found. Until then, another operator may set it at any time.
+   * Whether this operator has seen the "initialized" marker, which records in Kubernetes that the
+   * MySQL cluster was bootstrapped. A result of false may be stale, because another operator can
+   * set the marker at any time.
    */
   get isMarked(): boolean {
     return this.#initialized === true;
@@ -65,7 +67,9 @@ export class State {
   }
 
   /**
-   * Restores the initialized marker where it is missing, such as on a new claim. @throws ApiError
+   * Restores any missing copy of the "initialized" marker, which records that the cluster was
+   * bootstrapped. For example, a new PersistentVolumeClaim lacks the marker.
+   * @throws ApiError if a Kubernetes request fails
    */
   async keepMark(): Promise<void> {
     if (this.#initialized !== true) return;

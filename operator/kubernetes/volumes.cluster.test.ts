@@ -6,7 +6,10 @@ import { Journal } from '../journal.ts';
 import { makeNamespace, accountApi, type TestNamespace } from './testing/cluster.ts';
 import { VolumeExpander } from './volumes.ts';
 
-/* These tests use real claims, bound to unmounted volumes, and the operator's own permissions. */
+/*
+ * These tests use real PersistentVolumeClaims, whose volumes are never mounted. They run with the
+ * operator's RBAC permissions.
+ */
 
 let space: TestNamespace;
 let api: Api;
@@ -112,7 +115,7 @@ after(async () => {
   kubectl(['delete', 'pv,storageclass', '--wait=false', '-l', `test=${space.name}`]);
 });
 
-test('reports once that the StorageClass cannot expand a claim', async () => {
+test('logs only one event when a StorageClass repeatedly refuses to expand a volume claim', async () => {
   await expander.expand();
   journal.note('OPERATOR_RESUMED', 'Another event');
   await expander.expand();
@@ -127,9 +130,9 @@ test('reports once that the StorageClass cannot expand a claim', async () => {
   assert.match(requests(), /data-mysql-0=2Gi/);
 });
 
-test('expands only the bound volume claims below the configured size, once the StorageClass allows expansion', async () => {
+test('once the StorageClass allows expansion, expands only the volume claims that are bound and smaller than the configured size', async () => {
   apply(storageClass(true), statefulSet('backup', '10Gi'));
-  // Retry, because the admission plugin reads StorageClasses from a cache.
+  // Retry, because the admission plugin caches StorageClasses and may not see the change yet.
   for (
     let attempt = 0;
     attempt < 20 && !/backup-0=10Gi.* data-mysql-0=5Gi/.test(requests());
@@ -142,7 +145,7 @@ test('expands only the bound volume claims below the configured size, once the S
   );
 });
 
-test('expands a claim that is bound later, and never shrinks one', async () => {
+test('waits until a pending volume claim is bound before expanding it, and never shrinks a claim', async () => {
   volume('data-mysql-2', '2Gi');
   await bound('data-mysql-2');
   apply(statefulSet('mysql', '3Gi'));
@@ -151,7 +154,7 @@ test('expands a claim that is bound later, and never shrinks one', async () => {
   assert.equal(journal.events.at(-1)?.text, 'Expanding the claim data-mysql-2 from 2Gi to 3Gi');
 });
 
-test("the operator may not patch a claim that is not one of holdfast's", async () => {
+test('Kubernetes denies the operator permission to patch a volume claim that does not belong to holdfast', async () => {
   const body = { spec: { resources: { requests: { storage: '5Gi' } } } };
   await assert.rejects(
     api.call({ verb: 'patch', path: space.paths.claims('copy-of-mysql-0'), body }),

@@ -20,8 +20,9 @@ const CONFLICT = 409;
 const INVALID = 422;
 
 /**
- * Whether to raise a claim's storage request to `size`. Kubernetes expands only bound claims, so a
- * new one starts at the size of the template. An invalid quantity never causes an expansion.
+ * Whether to raise a PersistentVolumeClaim's storage request to `size`. False until the claim is
+ * bound, because Kubernetes expands only bound claims. Until then, the claim keeps the size from
+ * the StatefulSet's template. Also false if either size cannot be parsed.
  */
 const needsExpansion = ({ metadata, spec, status }: Claim, size: string): boolean =>
   status.phase === 'Bound' &&
@@ -46,8 +47,9 @@ export class VolumeExpander {
   }
 
   /**
-   * Raises each bound claim that is smaller than `storage.growTo` to that size.
-   * @throws ApiError, unless the API server refuses the expansion, which is logged as an event
+   * Expands each bound volume claim that is smaller than `storage.growTo` to that size. If the API
+   * server refuses an expansion, the refusal is logged as an event.
+   * @throws ApiError for any other API failure
    */
   async expand(): Promise<void> {
     const { api, paths } = this.#parts;

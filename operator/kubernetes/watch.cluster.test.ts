@@ -61,7 +61,7 @@ function watchThrough(
   return { pods, watch, troubles };
 }
 
-test('sees a pod being created, started and deleted', LIMIT, async (t) => {
+test('the pod watch reports when a pod is created, started and deleted', LIMIT, async (t) => {
   const { pods, watch } = watchThrough(namespace.api);
   t.after(() => watch.stop());
   await namespace.pod('mysql-0', MEMBER);
@@ -90,28 +90,32 @@ test('resumes the watch after its connection was cut, without missing events', L
   }
 });
 
-test('restarts the watch after ten seconds of silence from the server', LIMIT, async (t) => {
-  const { pods, watch, troubles } = watchThrough(proxy.api);
-  t.after(() => {
+test(
+  'the pod watch reconnects after receiving no data from the API server for ten seconds',
+  LIMIT,
+  async (t) => {
+    const { pods, watch, troubles } = watchThrough(proxy.api);
+    t.after(() => {
+      proxy.mend();
+      watch.stop();
+    });
+    await waitFor('the list', () => watch.silentMs < 1000, STRICT);
+    proxy.silence();
+    await namespace.pod('web-d', { 'app.kubernetes.io/component': 'web' });
+    await waitFor('the silence to be long', () => watch.silentMs > 11_000, {
+      ...STRICT,
+      timeoutMs: 25_000,
+    });
     proxy.mend();
-    watch.stop();
-  });
-  await waitFor('the list', () => watch.silentMs < 1000, STRICT);
-  proxy.silence();
-  await namespace.pod('web-d', { 'app.kubernetes.io/component': 'web' });
-  await waitFor('the silence to be long', () => watch.silentMs > 11_000, {
-    ...STRICT,
-    timeoutMs: 25_000,
-  });
-  proxy.mend();
-  await waitFor('the pod that came meanwhile', () => pods.get('web-d') !== undefined, {
-    ...STRICT,
-    timeoutMs: 15_000,
-  });
-  assert.match(troubles.join(), /no data received for 10 s/);
-});
+    await waitFor('the pod that came meanwhile', () => pods.get('web-d') !== undefined, {
+      ...STRICT,
+      timeoutMs: 15_000,
+    });
+    assert.match(troubles.join(), /no data received for 10 s/);
+  },
+);
 
-test('lists the pods again when the resourceVersion has expired', LIMIT, async (t) => {
+test('the pod watch lists all pods again if its resourceVersion has expired', LIMIT, async (t) => {
   const { pods, watch, troubles } = watchThrough(namespace.api, '1');
   t.after(() => watch.stop());
   await namespace.pod('web-e', { 'app.kubernetes.io/component': 'web' });

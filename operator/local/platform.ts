@@ -22,8 +22,8 @@ export const localHost = (settings: Settings): Host => ({
 });
 
 /**
- * Locally, the members come from the settings, the initialized marker is a file, and there is no
- * lease.
+ * Builds the operator's platform adapter for a local stack. The members come from the settings, a
+ * file records that the cluster is initialized, and there is no Kubernetes Lease.
  */
 function platformOf({ members, initializedMark: mark, outdated = '' }: Settings): Platform {
   let known = false;
@@ -35,7 +35,8 @@ function platformOf({ members, initializedMark: mark, outdated = '' }: Settings)
       await writeDurably(mark);
       known = true;
     },
-    // The pause flag is kept in memory: there is only one operator, and a restart resumes it.
+    // The pause flag is kept only in memory, because a local stack has just one operator.
+    // Restarting the operator ends the pause.
     paused: () => paused,
     recordPause: (is) => {
       paused = is;
@@ -54,8 +55,8 @@ const TEXT =
   'This cluster is initialized. Without this file, empty members would be initialized as a new cluster.\n';
 
 /**
- * Writes the marker file atomically, and syncs it. If a power loss removed the file, a cluster that
- * had lost its data would be bootstrapped as a new one.
+ * Atomically writes and syncs the file that marks the cluster as initialized. If a power loss
+ * removed the file, a cluster that had lost its data would be bootstrapped as a new one.
  */
 async function writeDurably(path: string): Promise<void> {
   try {

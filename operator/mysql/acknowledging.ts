@@ -4,8 +4,9 @@ import type { MemberControl } from './control.ts';
 const FLUSH_MS = 5000;
 
 /**
- * Switches a replica's acknowledgments and relay log syncs on or off together. MySQL negotiates
- * acknowledgments when the receiver connects, so a running receiver is restarted.
+ * Turns a replica's semisynchronous acknowledgments and `sync_relay_log` on or off together.
+ * Restarts a running receiver thread, because the acknowledgment setting takes effect only when the
+ * receiver connects.
  */
 export async function setAcknowledging(
   control: MemberControl,
@@ -14,7 +15,8 @@ export async function setAcknowledging(
 ): Promise<void> {
   if (receiver.state !== 'off') await control.stopReceiver();
   if (isOn) {
-    // Rotate the relay log to sync the transactions that were received without syncs.
+    // Rotating the relay log flushes to disk the transactions that arrived while sync_relay_log was
+    // 0.
     if (receiver.host !== '') await control.run("FLUSH LOCAL RELAY LOGS FOR CHANNEL ''", FLUSH_MS);
     await control.run('SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_replica_enabled = ON');
   } else {

@@ -14,11 +14,14 @@ const ROW_ID = '`holdfast_row_id`';
 const ROW_HASH = '`holdfast_row_hash`';
 
 /**
- * Builds the SQL that adds a primary key to a table, or the remaining steps after an interruption.
+ * Builds the SQL that adds a primary key to a table. After an interrupted attempt, builds only the
+ * remaining steps.
  *
- * Each member numbers the rows itself, and concurrent inserts leave them in a different order on
- * each. So the rows are first sorted by a hash, because a collation can treat different values as
- * equal. The primary key is added last, because ALTER TABLE ignores ORDER BY once there is one.
+ * Each member generates the key values itself, in row order, and concurrent inserts can leave that
+ * order different on each member. The SQL therefore sorts the rows first, so that all members
+ * assign the same keys. It sorts by a hash of the row, because a collation can treat different
+ * values as equal. The primary key is added last, because ALTER TABLE ignores ORDER BY on a table
+ * with a primary key.
  * @param table the schema-qualified, quoted table name
  */
 export function addKeyStatement(table: string, columns: readonly Column[]): string {

@@ -32,15 +32,15 @@ const WAIT_MS = 5000;
 const POLL_MS = 20;
 const ER_NO_SUCH_THREAD = 1094;
 /**
- * KILL of the applier is denied with this error on a member that release 0.1.0 started. The kill is
- * then skipped.
+ * On a member that was started by holdfast 0.1.0, KILL of the applier fails with this error. The
+ * operator then skips the kill.
  */
 const ER_KILL_DENIED = 1095;
 
 /**
- * Kills an applier that waits for the rest of a partially received transaction, which would block
- * STOP REPLICA or a shutdown for a minute. The applier rolls it back at once, and stops with an
- * error. The relay log is kept.
+ * Kills an applier that is waiting for the rest of a partially received transaction. That wait
+ * would block STOP REPLICA or a shutdown for a minute. The killed applier rolls the transaction
+ * back at once, and stops with an error. The relay log is kept.
  */
 export async function killWaitingApplier(control: MemberControl, clock: Clock): Promise<void> {
   const [coordinator] = await control.run(WAITING_APPLIER_STATEMENT);

@@ -2,9 +2,9 @@ import { quoted } from '../../common/sql/quote.ts';
 import type { MemberControl } from './control.ts';
 
 /*
- * CLONE begins by dropping the recipient's tables and databases. These steps remove objects that
- * would make that fail on every attempt. They destroy data, so use them only on a member that is
- * marked for a re-seed.
+ * CLONE begins by dropping the recipient's tables and databases. The functions here remove objects
+ * that would make that drop fail on every attempt. These functions destroy data, so use them only
+ * on a member that is marked for a re-seed.
  */
 
 const QUICK_MS = 2000;
@@ -39,8 +39,8 @@ export async function dropNamesWithBackticks(control: MemberControl): Promise<vo
 }
 
 /**
- * Rolls back prepared XA transactions, whose table locks block CLONE even across restarts. The next
- * clone attempt copies the same transactions from the donor.
+ * Rolls back prepared XA transactions, whose table locks block CLONE even across restarts. These
+ * transactions are not lost, because the next CLONE copies them from the donor.
  */
 export const rollBackPrepared = (control: MemberControl): Promise<void> =>
   control.inOwnSession(async (session) => {

@@ -8,8 +8,8 @@ import { cloneTls, errnoOf } from './session.ts';
 /** Node's maximum timeout, 24 days. A clone is limited by {@link STALLED_MS} instead. */
 const CLONE_MS = 2 ** 31 - 1;
 /**
- * A clone that copies no data for this long is killed, ms. This includes the time that it spends
- * dropping and syncing files.
+ * How long a clone may copy no data before it is killed, ms. Time spent dropping and syncing files
+ * counts toward this limit.
  */
 const STALLED_MS = 30 * 60_000;
 /** Interval between polls of a clone's progress, ms. */
@@ -79,8 +79,8 @@ const allowDonor = (control: MemberControl, { host, port }: Endpoint): Promise<u
   control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
 
 /**
- * A dry run. CLONE checks all its preconditions before it creates the target directory, and this
- * directory cannot be created.
+ * A CLONE statement that only checks the preconditions. Its DATA DIRECTORY cannot be created, so
+ * CLONE fails after all its checks and before it copies any data.
  */
 export const TRIAL_CLONE_STATEMENT =
   "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = '/dev/null/trial'";
@@ -116,7 +116,8 @@ export const isDonorBusy = (error: unknown): boolean =>
   errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
 
 /**
- * Reports the clone's progress. If it stalls, aborts `stalled` with the reason and kills the clone.
+ * Reports the clone's progress. If the clone stops making progress, kills the CLONE statement, and
+ * passes the reason to the AbortController `stalled`.
  */
 async function watchProgress(
   control: MemberControl,
@@ -146,8 +147,8 @@ const describe = ({ done, estimate }: Progress, elapsedMs: number): string =>
   `${mega(done)} of ${mega(estimate)} MB, ${(done / Math.max(1, elapsedMs) / 1000).toFixed(1)} MB/s`;
 
 /**
- * Kills the CLONE statement, which closing its connection would not do. Does nothing if the member
- * does not respond.
+ * Kills the CLONE statement, which would keep running if its connection were merely closed. Does
+ * nothing if the member does not respond.
  */
 const kill = (control: MemberControl, id: number): Promise<unknown> =>
   control.inOwnSession((session) => session.query(`KILL ${id}`, QUICK_MS)).catch(() => undefined);

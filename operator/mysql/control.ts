@@ -33,8 +33,9 @@ const TIMEOUT_MS = 315_360_000_000;
 /** Timeout for mysqld to exit after RESTART or CLONE, ms. */
 const ENDS_MS = 10_000;
 /**
- * How many times to poll a running applier for progress before relying on its earlier state. It may
- * be in the middle of a large transaction.
+ * How many times fencing polls a replica's applier thread for progress. A large transaction shows
+ * no progress. So if the applier ran before the fencing and still runs after the last poll, it is
+ * assumed to be working.
  */
 const APPLIER_POLLS = 20;
 /** The receiver's reconnect interval and heartbeat period, in seconds. */
@@ -42,15 +43,18 @@ const RETRY_S = 1;
 const HEARTBEAT_S = 0.5;
 
 /**
- * Sets the flag that `MemberStatus.wroteSinceStart` reads. While it is unset, all the member's
- * transactions are in binary logs that were saved when mysqld started. The flag is stored as a
- * trace level that produces no output, so a restart resets it.
+ * Sets the flag that `MemberStatus.wroteSinceStart` reports. A member's binary logs are saved
+ * outside the data directory when mysqld starts. While the flag is unset, the member has written
+ * nothing since, so the saved logs are complete.
+ * The flag is stored in a global variable, so that a restart clears it. The chosen trace level
+ * produces no output.
  */
 const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
 
 /**
- * A clause for CHANGE REPLICATION SOURCE that keeps the empty relay log of the `epoch` channel,
- * where the operator stores state. Recreating the log would take 15 ms instead of 3.
+ * The operator stores state in the settings of the unused `epoch` replication channel, with CHANGE
+ * REPLICATION SOURCE. This clause keeps that statement from recreating the channel's empty relay
+ * log, which cuts the time from 15 ms to 3 ms.
  */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
@@ -67,9 +71,9 @@ export interface ControlOptions {
 }
 
 /**
- * The statements that change a member. Every method is idempotent, and throws NotLeadingError,
- * DeadlineError or SessionError when it fails. Statements run in the session that holds the
- * member's lock, except for the write of the epoch row.
+ * Runs the statements that change a member. Every method is idempotent, and throws NotLeadingError,
+ * DeadlineError or SessionError when it fails. Statements run in the session that holds the leader
+ * election lock on the member. Only the epoch row is written in a separate session.
  */
 export class MemberControl {
   readonly name: string;
@@ -84,13 +88,16 @@ export class MemberControl {
     return this.#options.lock.member;
   }
 
-  /** Exposed because CLONE also logs in with the replication account. */
+  /**
+   * The replication account's password. It is public because CLONE also logs in with that account.
+   */
   get replicationPassword(): string {
     return this.#options.replicationPassword;
   }
 
   /**
-   * Returns a copy that also calls `guard` before each statement, and sends nothing if it throws.
+   * Returns a copy of this object that also calls `guard` before each statement. If `guard` throws,
+   * the statement is not sent.
    */
   guardedBy(guard: () => void): MemberControl {
     const outer = this.#options.guard;
@@ -144,9 +151,11 @@ export class MemberControl {
   }
 
   /**
-   * Durably detaches the member from its source. The source is changed only if the applier keeps
-   * running, because MySQL would otherwise delete the unapplied relay log. If the applier has
-   * stopped, stopping the receiver has to suffice: mysqld never starts a receiver by itself.
+   * Durably detaches the member from its replication source, by stopping the receiver thread and
+   * setting a dummy source host.
+   * If the applier thread has stopped too, the host is left unchanged, because changing it would
+   * delete the unapplied relay log. The member stays detached anyway, because mysqld never starts
+   * the receiver by itself.
    */
   async fence(status: MemberStatus): Promise<void> {
     await this.stopReceiver();
@@ -158,9 +167,9 @@ export class MemberControl {
   }
 
   /**
-   * Whether the applier has applied everything or is making progress. Its state alone is not
-   * enough: a restarted applier runs for a few milliseconds before it fails at the same transaction
-   * again.
+   * Whether the applier has applied everything or is making progress. Checking that the thread runs
+   * is not enough: after a restart, a broken applier runs for a few milliseconds before it fails at
+   * the same transaction again.
    */
   async #keepsApplying(before: MemberStatus): Promise<boolean> {
     for (let polls = 0; polls < APPLIER_POLLS; polls += 1) {
@@ -173,17 +182,20 @@ export class MemberControl {
   }
 
   /**
-   * Durably records an epoch (failover number) on the member, which then takes no part in another
-   * failover with that epoch or a lower one.
-   * @param own the member's server_uuid, to make it count toward the quorum; undefined leaves that
-   * unchanged
+   * Durably records an epoch (failover number) on the member. The member then takes no part in
+   * another failover with that epoch or a lower one.
+   * @param own the member's server_uuid. Storing the UUID makes the member count toward the quorum.
+   * If undefined, the stored UUID is not changed.
    */
   async promise(epoch: number, own: string | undefined): Promise<void> {
     const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
     await this.writePromise(`SOURCE_HOST = '${promisedEpochHost(epoch)}'${user}`);
   }
 
-  /** As {@link promise}, and records that no other member has data. */
+  /**
+   * Records an epoch as {@link promise} does, and also records that this member has the only copy
+   * of the data.
+   */
   async promiseAsLastCopy(epoch: number, own?: string): Promise<void> {
     const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
     await this.writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'${user}`);
@@ -204,16 +216,17 @@ export class MemberControl {
   }
 
   /**
-   * Durably marks the member for a re-seed. Its data may be incomplete from now on, so it no longer
-   * counts toward the quorum.
+   * Durably marks the member for a re-seed (replacing its data with a clone of another member). A
+   * marked member may lack acknowledged writes, so it does not count toward the failover quorum.
    */
   async giveUp(): Promise<void> {
     await this.writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
   }
 
   /**
-   * Durably marks the member as having errant transactions, so that it is not elected. Does nothing
-   * if it does not count toward the quorum, since it cannot be elected anyway.
+   * Durably marks the member as having errant transactions (ones that the primary never had), so
+   * that the member is not elected. Does nothing if the member is already excluded from the
+   * failover quorum, and so from elections.
    */
   async markErrant({ promise, serverUuid }: MemberStatus): Promise<void> {
     if (promise?.own) await this.writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
@@ -237,8 +250,9 @@ export class MemberControl {
   }
 
   /**
-   * Corrects the settings that acknowledgments rely on, as far as possible without a restart.
-   * @throws Error listing the settings that can only be changed in the option file
+   * Corrects the disk sync and semisynchronous replication settings that keep acknowledged writes
+   * durable.
+   * @throws Error listing any wrong settings that need a change to the option file and a restart
    */
   async fixSettings(role: 'primary' | 'replica', acknowledgments: number): Promise<void> {
     await this.run(`SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1,
@@ -258,15 +272,17 @@ export class MemberControl {
   }
 
   /**
-   * Writes the epoch row and waits for its acknowledgment, which also covers all earlier commits.
+   * Writes the epoch row, which records this member's promotion, and waits for a replica's
+   * acknowledgment. The acknowledgment proves that the replica also has all earlier commits.
    */
   async writeEpochRow(epoch: number): Promise<void> {
     await this.inOwnSession((session) => writeEpochRow(session, { member: this.name, epoch }));
   }
 
   /**
-   * Runs a task in a separate session. The session that holds the lock may be busy, and must never
-   * commit: if it were killed while waiting for an acknowledgment, it would keep the lock.
+   * Runs a task in a new session. The operator's usual session holds the leader election lock, and
+   * may be busy. The usual session must also never commit: if it were killed while waiting for a
+   * replica's acknowledgment, MySQL would not release the lock.
    */
   async inOwnSession<T>(task: (session: AdminSession) => Promise<T>): Promise<T> {
     const { open, operator, guard } = this.#options;
@@ -295,9 +311,9 @@ export class MemberControl {
   }
 
   /**
-   * Starts replication from a primary. GTID auto-positioning can only be enabled while both
-   * replication threads are stopped, so it is set only once. If the member already has this source
-   * and an unapplied relay log, only its receiver is started.
+   * Starts replication from a primary. If GTID auto-positioning is still off, both replication
+   * threads are stopped first, because MySQL cannot enable auto-positioning while they run. If the
+   * member already has this source and an unapplied relay log, only the receiver thread is started.
    */
   async follow(source: MemberAddress, status: MemberStatus): Promise<void> {
     const { name, host, port } = source;
@@ -330,8 +346,9 @@ export class MemberControl {
   }
 
   /**
-   * Logs in once with the replication account. After a start the first login of an account takes
-   * longer, and the replicas will log in when this member is promoted. Never rejects.
+   * Logs in once with the replication account, so that the replicas can connect quickly if this
+   * member is promoted. An account's first login after mysqld starts is slower than later logins.
+   * Never throws.
    */
   async warmReplicationLogin(): Promise<void> {
     const login = { user: USERS.replication, password: this.#options.replicationPassword };

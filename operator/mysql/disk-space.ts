@@ -6,9 +6,9 @@ const QUICK_MS = 5000;
 const SLOW_MS = 120_000;
 
 /**
- * Reads the data directory's path and free space. MySQL cannot report free space, so a pod's
- * readiness probe stores it in `myisam_max_sort_file_size`, which is unused without MyISAM. Until
- * then the variable has its default of 8 EiB.
+ * Reads the data directory's path and free space. MySQL cannot report free space, so the pod's
+ * readiness probe writes the number of free bytes to `myisam_max_sort_file_size`, a variable that
+ * only MyISAM uses. Before the first probe, the variable has its default of 8 EiB.
  */
 export const VOLUME_STATEMENT =
   'SELECT @@global.datadir AS directory, @@global.myisam_max_sort_file_size AS free';
@@ -28,8 +28,8 @@ export const TABLESPACES_STATEMENT = `SELECT SUM(TOTAL_EXTENTS * EXTENT_SIZE) AS
   FROM information_schema.files WHERE FILE_TYPE <> 'TEMPORARY'`;
 
 /**
- * The size in bytes of all tablespaces, which CLONE copies, and of the user tablespaces, which
- * CLONE first drops on the recipient.
+ * Reads two sizes, in bytes: that of all tablespaces, and that of the user tablespaces. CLONE
+ * copies all of the donor's tablespaces, after dropping the recipient's user tablespaces.
  */
 export async function readTablespaces(
   session: AdminSession,

@@ -3,8 +3,9 @@ import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './raw-status.ts';
 
 /*
- * A replica skips relay log syncs only while it has recorded its guarantor: the member that has the
- * unsynced commits on disk. See docs/internals/durability.md.
+ * A replica may skip relay log syncs only while it has a recorded guarantor. The guarantor is the
+ * member whose disk holds the commits that the replica has not synced. See
+ * docs/internals/durability.md.
  */
 
 interface Control {
@@ -13,16 +14,17 @@ interface Control {
 }
 
 /**
- * Durably records which primary's commits this replica acknowledges without syncing; '' clears it.
- * The name is kept in an unused setting of the `epoch` replication channel.
+ * Durably records a replica's guarantor: the primary whose commits the replica acknowledges without
+ * syncing its relay log. An empty name clears the record. The name is stored in SOURCE_SSL_CRLPATH,
+ * an otherwise unused setting of the replication channel named `epoch`.
  */
 export async function recordGuarantor(control: Control, name: string): Promise<void> {
   await control.writePromise(`SOURCE_SSL_CRLPATH = '${name}'`);
 }
 
 /**
- * Lets a replica acknowledge commits without syncing its relay log. Call it only if the replica
- * still has every commit that it has acknowledged.
+ * Lets a replica acknowledge commits without syncing its relay log to disk. Call this function only
+ * if the replica has lost none of the commits that it acknowledged earlier.
  */
 export async function skipSyncs(control: Control, primary: string): Promise<void> {
   await recordGuarantor(control, primary);

@@ -48,26 +48,26 @@ export async function createEpochTable(run: Run): Promise<void> {
 }
 
 /*
- * Version 0.1.0 kept the epoch row in the service's database, where the service could write it. The
- * row is moved when a newer operator promotes a member that a newer version has started. A rolling
- * update can combine old and new operators, services and members in any way. That is safe, because
- * each member always has exactly one row, which all versions read and write.
+ * Version 0.1.0 kept the epoch row in the service's database, where the service could write it.
+ * These statements move the row to the operator's database during a promotion. A rolling update can
+ * combine old and new operators, services and members in any way. That is safe, because each member
+ * always has exactly one epoch row, which all versions read and write.
  *
- * The move is one atomic RENAME. Before it, the new table is empty, so new readers fall back to the
- * old table. After it, the old name is a view of the new table, for old readers.
+ * The move is one atomic RENAME. Before the RENAME, the new table is empty, so new readers fall
+ * back to the old table. Afterward, the old name is a view of the new table, for old readers.
  *
  * The view runs with the invoker's privileges. So the service cannot write the row under either
- * name, and an old operator can under both. The grants are replicated before the move, so they also
- * reach members that no newer version has started yet.
+ * name, while an old operator can write it under both. The grants are replicated before the move,
+ * so they also reach members that were started by 0.1.0.
  *
- * No client is connected during the move, because the member is being promoted. The acknowledgment
- * of its epoch row also covers the move. If the promotion fails, another member still has the old
- * table, and the next promotion starts over. Transactions that only the failed member has are
- * errant, as usual.
+ * No client is connected during the move, because the member is being promoted. The replica's
+ * acknowledgment of the new epoch row also covers the move. If the promotion fails, another member
+ * still has the old table, and the next promotion starts over. Transactions that only the failed
+ * member has are errant, as usual.
  *
- * If an old version started the member, the operator lacks the privileges, and the row stays until
- * the next promotion. This code and the view can be removed once upgrades from 0.1.0 are no longer
- * supported.
+ * If 0.1.0 started the promoted member, the operator lacks the privileges for the move, and the row
+ * stays until the next promotion. This code and the view can be removed once upgrades from 0.1.0
+ * are no longer supported.
  */
 const NEXT_VIEW = `${DATABASE}.epoch_next`;
 const EMPTY_TABLE = `${OPERATOR_DATABASE}.epoch_empty`;
@@ -108,8 +108,9 @@ const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
   });
 
 /**
- * Commits a no-op transaction and waits for its acknowledgment, which also covers all earlier
- * commits. It locks no row, so it blocks no other session if it hangs.
+ * Commits a no-op transaction and waits for a replica's acknowledgment, which proves that the
+ * replica also has all earlier commits. The transaction locks no row, so it blocks no other session
+ * while waiting.
  */
 export async function commitNothing(
   session: AdminSession,
@@ -119,8 +120,9 @@ export async function commitNothing(
 }
 
 /**
- * Writes the epoch row, and waits until it is acknowledged.
- * @throws Error when a concurrent promotion committed first
+ * Writes the epoch row, which records a member's promotion, and waits until a replica acknowledges
+ * the commit.
+ * @throws Error if a concurrent promotion committed first
  */
 export async function writeEpochRow(
   session: AdminSession,

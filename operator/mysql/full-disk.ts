@@ -5,8 +5,9 @@ import { errnoOf, type Row } from './session.ts';
 const ER_TABLEACCESS_DENIED = 1142;
 
 /**
- * Searches the error log for a recent wait for disk space, because a commit that waits for space
- * has no distinct thread state.
+ * A query that searches MySQL's error log for a recent message about waiting for disk space. The
+ * process list cannot reveal a full disk, because a commit that waits for space has no distinct
+ * thread state.
  */
 const WAITS_FOR_SPACE = `SELECT 1 FROM performance_schema.error_log
   WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 15 SECOND LIMIT 1`;
@@ -18,8 +19,8 @@ export const syncsWithoutCommits = (before: MemberStatus, now: MemberStatus): bo
   sameGtidSet(before.executed, now.executed);
 
 /**
- * Checks the error log for a recent wait for disk space. Always false on a member that an earlier
- * release started, where the operator may not read that log.
+ * Checks the error log for a recent wait for disk space. Returns false on a member that an earlier
+ * holdfast release started, because the operator lacks the privilege to read the error log there.
  */
 export async function isDiskFull(run: (sql: string) => Promise<readonly Row[]>): Promise<boolean> {
   try {

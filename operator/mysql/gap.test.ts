@@ -11,7 +11,7 @@ test('detects a reset of the GTID set even if transactions with tagged GTIDs wer
   assert.equal(gapIn(status, gtids('1:a:1-5')), undefined);
 });
 
-test('a shrinking GTID set counts as a reset only while the same mysqld stays the primary', () => {
+test('the operator treats a shrinking gtid_executed as a binary log reset only if the primary has neither restarted nor changed', () => {
   const before = primary(0, { executed: '0:1-100', wroteSinceStart: true }).status;
   const after = { ...before, executed: gtids('0:1-3') };
   assert.equal(wasResetBetween(before, after), true);

@@ -5,16 +5,17 @@ import type { RawStatus } from './raw-status.ts';
 /** The value of {@link MemberStatus.gap} for a member whose GTID set was reset. */
 export const WAS_RESET = 'its GTID set was reset (RESET BINARY LOGS AND GTIDS)';
 
-/** The number of replication filters, as part of the status statement. */
+/** A subquery of the member status query that counts the replication filters. */
 export const FILTERS = `(SELECT COUNT(*) FROM performance_schema.replication_applier_filters
   WHERE CHANNEL_NAME = '' AND FILTER_RULE <> '')`;
 
 /**
- * Explains why a member's GTID set does not describe its data; undefined when it does.
+ * Returns why a member's GTID set does not match the member's data, or undefined if they match.
  *
- * A member with an epoch row normally has transaction 1 of the server that wrote the row. After a
- * GTID reset it lacks that transaction, and has only later ones of that server, if any. A restored
- * backup also lacks it, but is told apart by the GTIDs of its original cluster.
+ * To detect a GTID reset, this function uses the epoch row, which holds the server UUID of the last
+ * promoted primary. The GTID set normally contains `UUID:1`. The set counts as reset if it has
+ * neither `UUID:1` nor any GTID of another server. The second condition excludes a restored backup,
+ * which lacks `UUID:1` but keeps the original cluster's GTIDs.
  */
 export function gapIn(
   { row, serverUuid, filters = 0 }: RawStatus,
@@ -31,9 +32,10 @@ export function gapIn(
 }
 
 /**
- * Whether a primary's GTID set was reset between two of its statuses. {@link gapIn} misses that as
- * soon as a new commit has taken the number 1. A set that shrank across a restart is not reported:
- * that is an older copy of the data, whose GTIDs are still right.
+ * Whether a primary's GTID set was reset between two polls. {@link gapIn} detects a reset by the
+ * absence of transaction number 1, and so misses the reset once a new commit reuses that number.
+ * This function checks instead whether the set has lost GTIDs. A loss across a restart is not a
+ * reset: the member then has older data, and its GTID set matches that data.
  */
 export const wasResetBetween = (before: MemberStatus, after: MemberStatus): boolean =>
   after.wroteSinceStart &&

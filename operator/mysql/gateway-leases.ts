@@ -6,8 +6,8 @@ const ER_NO_SUCH_THREAD = 1094;
 const ER_NO_SUCH_TABLE = 1146;
 
 /**
- * Finds the sessions that have set a user variable. IGNORE INDEX forces a hash join, because each
- * index lookup in the Performance Schema visits all threads.
+ * Finds the sessions that have set the given user variable. IGNORE INDEX forces a hash join, which
+ * is faster here: the Performance Schema scans all threads for every index lookup.
  */
 const MARKED_SESSIONS = `SELECT processlist_id AS id
   FROM performance_schema.threads IGNORE INDEX (PRIMARY)

@@ -38,8 +38,8 @@ const PROTECTED = [
 
 /**
  * Finds out who last set `read_only` or a variable that bypasses replication. `variables_info`
- * covers all sessions, even ended ones and stored programs, and needs no instrumentation. The
- * filter on SET_HOST excludes changes by the `init_file`.
+ * needs no instrumentation, and also shows changes made by stored programs and by sessions that
+ * have ended. The filter on SET_HOST excludes changes that the `init_file` made at startup.
  */
 export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_TIME AS CHAR) AS at,
     SET_USER AS user, SET_HOST AS host
@@ -50,8 +50,8 @@ export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_T
 const SYSTEM_SCHEMAS = ['information_schema', 'performance_schema', 'sys'];
 
 /**
- * Builds one SELECT of the UNION in CATALOG_STATEMENT. It returns a JSON object, because the source
- * tables have different collations.
+ * Builds one SELECT of the UNION in CATALOG_STATEMENT. The columns are wrapped in a JSON object,
+ * because the UNION would otherwise mix the different collations of the queried tables.
  */
 const found = (kind: string, db: string, name: string, engine = "''"): string =>
   `SELECT JSON_OBJECT('kind', '${kind}', 'db', ${db}, 'name', ${name}, 'engine', ${engine}) AS found`;
@@ -78,7 +78,10 @@ export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME'
 
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** Returns no rows if access is denied, as it is on a member that an older release started. */
+/**
+ * Runs a query, and returns no rows if access is denied. That happens on a member that an older
+ * holdfast release started.
+ */
 const ifAllowed = (run: Run, sql: string): Promise<readonly Row[]> =>
   run(sql).catch((error: unknown) => {
     if (errnoOf(error) === ER_TABLEACCESS_DENIED) return [];
@@ -124,7 +127,10 @@ export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> 
   };
 }
 
-/** A table that cannot be read, such as a crashed MyISAM table, is assumed to have rows. */
+/**
+ * Whether a table has rows. An unreadable table, such as a crashed MyISAM table, is assumed to have
+ * rows.
+ */
 const hasRows = (run: Run, table: string): Promise<boolean> =>
   run(`SELECT 1 FROM ${table} LIMIT 1`).then(
     (rows) => rows.length > 0,

@@ -11,8 +11,9 @@ const LARGE_ROWS = 10_000;
 const REPORTED = 10;
 
 /**
- * A SELECT with a timeout. Reading statistics blocks while another session has an exclusive
- * metadata lock, which must not delay an inspection.
+ * A SELECT with a 2 s timeout. Reading a table's statistics blocks while another session has an
+ * exclusive metadata lock on the table. The timeout keeps that wait from holding up the operator's
+ * checks of the member.
  */
 const SELECT = 'SELECT /*+ MAX_EXECUTION_TIME(2000) */';
 
@@ -21,7 +22,7 @@ const literal = (text: unknown): string =>
   `_utf8mb3 X'${Buffer.from(String(text)).toString('hex')}'`;
 
 /**
- * The largest tables in which a replica has no key to find a row by, largest first.
+ * Lists the largest tables that have no key by which a replica could look up a row, largest first.
  * @param candidates `db` and `name` of each table without a PRIMARY KEY constraint
  * @returns undefined when MySQL returns an error, such as a timeout
  */

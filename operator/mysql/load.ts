@@ -2,9 +2,9 @@ import type { Load } from '../decide/observation.ts';
 import type { Row } from './session.ts';
 
 /**
- * Samples a primary's running sessions and disk waits. Unlike the status query, it needs neither
- * the disk nor a lock that commits take, so it works during a stall. For an unfinished file
- * operation, `TIMER_WAIT` is its duration so far, in picoseconds.
+ * Samples a primary's running sessions and disk waits. Unlike the status query, this query works
+ * while commits are stalled, because it needs neither the disk nor any lock that a commit holds.
+ * For an unfinished file operation, `TIMER_WAIT` is the duration so far, in picoseconds.
  */
 export const LOAD_STATEMENT = `SELECT
   COUNT(*) AS sessions,
@@ -21,7 +21,8 @@ export const LOAD_STATEMENT = `SELECT
 
 /**
  * Parses the result of {@link LOAD_STATEMENT}.
- * @returns undefined if the member does not time file operations (release 0.4.0 and older)
+ * @returns undefined if the member's Performance Schema does not measure file I/O waits, as with
+ * holdfast 0.4.0 and older
  */
 export const readLoad = ([row]: readonly Row[]): Load | undefined =>
   row?.['isMeasured'] === 'YES'

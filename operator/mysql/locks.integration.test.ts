@@ -70,7 +70,7 @@ const leadAll = (locks: Locks): Promise<void> =>
   );
 
 test(
-  "only one of two operators becomes the leader, and the other holds no member's lock",
+  'only one of two operators becomes the leader, and the other holds no leader election lock on any member',
   LIMIT,
   async () => {
     const first = operatorLocks();
@@ -131,7 +131,7 @@ test(
 );
 
 test(
-  "a running task's statements are rejected once the operator has lost leadership, even if it regains it",
+  'once an operator has lost leadership, the tasks that it started earlier cannot run statements, even if it becomes the leader again',
   LIMIT,
   async () => {
     const locks = operatorLocks();
@@ -163,7 +163,7 @@ test(
 );
 
 test(
-  "a statement that times out is killed with its session, which frees the member's leader election lock",
+  "when an operator's statement times out, its session is killed, which frees the leader election lock on that member",
   LIMIT,
   async () => {
     const locks = operatorLocks();
@@ -174,13 +174,13 @@ test(
 );
 
 test(
-  'rejects other statements on the session that runs a CLONE, because their timeout would abort the clone',
+  'a session that runs a CLONE rejects other statements, because a statement timeout would abort the CLONE',
   LIMIT,
   async () => {
     const locks = operatorLocks();
     await leadAll(locks);
     const lock = locks.of('mysql-1');
-    // The long timeout makes the lock treat this statement like a CLONE.
+    // The long timeout makes MemberLock treat the SLEEP as a long-running statement, like a CLONE.
     const clone = lock.run('SELECT SLEEP(0.5) AS interrupted', 3_600_000);
     await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
     assert.deepEqual(await clone, [{ interrupted: 0 }]);

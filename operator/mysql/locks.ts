@@ -2,17 +2,22 @@ import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
 import { MemberLock, NotLeadingError, type LockAccess } from './member-lock.ts';
 
 /**
- * How long to wait for the remaining members once it is certain whether a quorum of locks is
- * available, ms. It is short, so that a dead member does not delay the operator.
+ * The operator requests its lock on all members at once. Once it knows whether it has a quorum, it
+ * waits this much longer for the remaining responses, ms. The wait is short, so that a dead member
+ * does not delay the operator.
  */
 const GRACE_MS = 30;
-/** How long an operator without the lease leaves free locks for the lease holder to take, ms. */
+/**
+ * How long an operator without the Kubernetes Lease waits before taking free locks, ms. The delay
+ * lets the Lease holder take the locks first.
+ */
 const YIELD_MS = 400;
 
 /**
- * Leader election among operators: the active one holds the locks of a quorum of members. Any two
- * quorums share a member, so two operators are never active at once. A standby waits until a whole
- * quorum of locks is free, so that it does not take them from the active operator one by one.
+ * Leader election among operators. Each member has one MySQL named lock, and the active operator
+ * holds a quorum of these locks. Any two quorums share a member, so two operators are never active
+ * at once. A standby operator waits until a whole quorum of locks is free. If the standby took each
+ * lock as it became free, it could gradually displace a working operator.
  */
 export class Locks {
   readonly all: readonly MemberLock[];
@@ -65,8 +70,8 @@ export class Locks {
   }
 
   /**
-   * Acquires missing locks and keeps idle sessions alive. Releases all locks if they are fewer than
-   * a quorum. Never rejects.
+   * Acquires the member locks that this operator lacks, and keeps the locks' idle sessions alive.
+   * If the operator holds fewer locks than a quorum, releases them all. Never rejects.
    */
   maintain(): Promise<void> {
     if (this.#forcing) return Promise.resolve();

@@ -13,8 +13,8 @@ const IDLE_SECONDS = 20;
 const KEEP_ALIVE_MS = 5000;
 const CONNECT_MS = 1000;
 /**
- * A statement with a longer timeout than this, such as CLONE, makes the session reject other
- * statements while it runs, ms.
+ * A statement whose timeout exceeds this many milliseconds counts as long-running, like CLONE.
+ * While such a statement runs, the session rejects all others.
  */
 const LONG_MS = 60_000;
 /** How long to wait for a killed session to release its lock, and the retry interval, ms. */
@@ -61,8 +61,8 @@ export class MemberLock {
   #long = 0;
   #usedAt = 0;
   /**
-   * The random name of an extra lock that the session takes, which identifies it even if mysqld
-   * reuses connection IDs.
+   * The random name of a second lock that the session takes. This name identifies the session even
+   * if mysqld reuses connection IDs.
    */
   #mark = '';
 
@@ -77,7 +77,9 @@ export class MemberLock {
     return this.#session?.alive === true;
   }
 
-  /** Whether a CLONE is occupying the session, which rejects other statements until it finishes. */
+  /**
+   * Whether the session is running a CLONE. Other statements are rejected until the CLONE finishes.
+   */
   get occupied(): boolean {
     return this.#long > 0;
   }
@@ -100,9 +102,10 @@ export class MemberLock {
   }
 
   /**
-   * Kills the session of the operator that holds the lock, and takes the lock. Call it only if
-   * `Platform.mayTakeLocks` allows it. A killed session that is waiting in a commit would keep its
-   * lock, which is why lock sessions never commit. Never rejects.
+   * Takes the member's leader election lock from another operator, by killing that operator's MySQL
+   * session. Call this only if `Platform.mayTakeLocks` allows it. Never rejects.
+   * KILL would not free the lock of a session that is waiting in a commit. For that reason,
+   * operators never commit in the session that holds the lock.
    */
   async takeFromOther(): Promise<boolean> {
     const session = await this.#open().catch(() => undefined);
@@ -149,8 +152,8 @@ export class MemberLock {
     const { name } = this.member;
     if (session?.alive !== true)
       throw new NotLeadingError(`this operator does not hold the lock of ${name}`);
-    // Reject the statement during a CLONE. It would queue behind the CLONE and time out, which
-    // would kill the session and the CLONE.
+    // Reject the statement while a CLONE runs. The statement would queue behind the CLONE and time
+    // out, and a timeout kills the session along with its CLONE.
     if (this.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
     const long = Number(deadlineMs > LONG_MS);
     this.#running += 1;
@@ -178,7 +181,7 @@ export class MemberLock {
     ]);
   }
 
-  /** Whether the session has sent nothing for a while. */
+  /** Whether the session holds the lock, and has been idle for at least KEEP_ALIVE_MS. */
   isIdle(now: number): boolean {
     return this.held && this.#running === 0 && now - this.#usedAt >= KEEP_ALIVE_MS;
   }
@@ -190,8 +193,8 @@ export class MemberLock {
   }
 
   /**
-   * Kills this operator's own session, which would keep the lock for as long as its statement
-   * hangs.
+   * Kills this operator's own session after a statement hangs. Otherwise, the session would keep
+   * the member's lock until the statement ends.
    */
   async #abandon(session: AdminSession): Promise<void> {
     this.release();
@@ -235,8 +238,8 @@ export class MemberLock {
         return true;
       }
     } catch {
-      // Ignore the error, which usually means that mysqld is stopping. The next round tries the
-      // lock again.
+      // Ignore the error, which usually means that mysqld is stopping. The operator's control loop
+      // will try to take the lock again.
     }
     session.end();
     return false;

@@ -4,21 +4,25 @@ import type { MemberControl } from './control.ts';
 /** The accounts of the operator, replication, the supervisor, and mysqld's own threads. */
 const INTERNAL_USERS = [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
 /**
- * Process list commands that have no application client. A killed session may still be listed while
- * it waits, but its client is disconnected.
+ * The process list's `Command` values for threads without an application client. `Killed` is
+ * included because a killed session may stay listed after its client is disconnected.
  */
 const WITHOUT_CLIENT = ['Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump'];
 
 export const THREADS_STATEMENT = 'SELECT COUNT(*) AS threads FROM performance_schema.threads';
 
-/** An upper bound on the number of sessions, which is much faster than listing them. */
+/**
+ * Returns an upper bound on the number of sessions. This query is much faster than listing the
+ * sessions.
+ */
 export const countThreads = async (control: MemberControl): Promise<number> =>
   Number((await control.run(THREADS_STATEMENT))[0]?.['threads']);
 
 /**
- * The sessions that have a client. Requires `performance_schema_show_processlist = OFF`, since the
- * Performance Schema does not show which sessions are killed. The list in INFORMATION_SCHEMA does,
- * but needs a temporary table, which can crash mysqld on a full disk.
+ * Lists the sessions that have a client. Requires `performance_schema_show_processlist = OFF`,
+ * since the Performance Schema does not show which sessions are killed.
+ * INFORMATION_SCHEMA.PROCESSLIST is not used, because it needs a temporary table, which can crash
+ * mysqld on a full disk.
  */
 export const clientSessions = async (control: MemberControl): Promise<readonly { id: number }[]> =>
   (await control.run('SHOW PROCESSLIST'))

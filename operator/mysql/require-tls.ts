@@ -19,10 +19,10 @@ const PLAINTEXT_DUMPS = `SELECT processlist_id AS id FROM performance_schema.thr
     AND connection_type = 'TCP/IP'`;
 
 /**
- * Takes the next step toward requiring TLS for holdfast's own accounts. Runs on the primary as an
- * ordinary replicated transaction, so no member restarts. Safe to repeat.
+ * Makes holdfast's own accounts require TLS, and disconnects plaintext replicas, one per call. The
+ * ALTER USER runs on the primary and replicates, so no member restarts. Safe to repeat.
  * @param replicas the number of replicas in the cluster
- * @returns whether nothing is left to do
+ * @returns true once the accounts require TLS and all replicas are connected with TLS
  * @throws DeadlineError, SessionError
  */
 export async function requireTls({ query }: AdminSession, replicas: number): Promise<boolean> {
@@ -31,13 +31,14 @@ export async function requireTls({ query }: AdminSession, replicas: number): Pro
   if (!(await isOpen())) return false;
   if ((await rows(UNRESTRICTED, Object.values(USERS))).length > 0)
     await rows(requirementStatement('SSL'));
-  // Disconnect one plaintext replica. A replica that restarted with a backlog still has its old
-  // channel settings, and the operator reconfigures it once the primary rejects its login. The
-  // other replica acknowledges commits in the meantime.
+  // Disconnect one replica that still replicates without TLS. (A replica keeps its old replication
+  // settings if it restarts with unapplied transactions.) The primary now rejects plaintext logins,
+  // so the replica cannot reconnect, and the operator then reconfigures that replica with TLS.
+  // Meanwhile, the other replica acknowledges commits.
   const [plaintext] = await rows(PLAINTEXT_DUMPS, USERS.replication);
   const hasAll = (await rows(REPLICAS)).length >= replicas;
   if (plaintext !== undefined && hasAll) await rows('KILL ?', plaintext['id']);
-  // Check again that the primary is writable: during a demotion, the account change could have
-  // reported success although no replica has it.
+  // Check again that the primary is writable before reporting success. On a primary that is being
+  // demoted, the ALTER USER that requires TLS can return OK without reaching any replica.
   return plaintext === undefined && hasAll && isOpen();
 }

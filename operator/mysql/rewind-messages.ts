@@ -5,10 +5,10 @@ import type { BinlogTail, RewindOrder } from '../decide/rewind.ts';
 import type { MemberControl } from './control.ts';
 
 /*
- * The operator's side of the protocol with servers/mysql/rewind.sh, by which a crashed old primary
- * learns where to truncate its binary log. Both can reach the new primary, so they exchange
- * messages in user variables there. A session's variables can be set only by that session, and
- * disappear when it ends.
+ * The operator's side of the protocol that tells a crashed old primary where to truncate its binary
+ * log. The other side is servers/mysql/rewind.sh. The operator and the script can both reach the
+ * new primary, so they exchange messages in user variables there. A user variable can be set only
+ * by its own session, and disappears when that session ends.
  */
 
 export interface RewindRequest extends BinlogTail {
@@ -23,9 +23,12 @@ export const REQUESTS_STATEMENT = `SELECT CONVERT(VARIABLE_VALUE USING ascii) AS
 export const ORDER_STATEMENT = 'SET @holdfast_rewind_order = ?';
 
 /**
- * Creates a file that makes the supervisor kill mysqld, since no SQL statement stops mysqld without
- * committing its hung transactions. Unlike other ways to create a file, a buffer pool dump takes no
- * lock and leaves no setting behind after the restart.
+ * Creates the marker file that tells mysqld's supervisor to kill mysqld. A kill is needed because
+ * any shutdown through SQL would commit the transactions that still await a replica's
+ * acknowledgment.
+ * The statement creates the file by dumping the buffer pool under the marker's name. Unlike other
+ * ways to create a file through SQL, a dump takes no lock and leaves no setting behind after the
+ * restart.
  */
 export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_filename = '${KILL_REQUEST_FILE}',
   GLOBAL innodb_buffer_pool_dump_now = ON`;

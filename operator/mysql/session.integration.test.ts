@@ -32,37 +32,45 @@ test('a statement that times out is rejected, and its session stays open', LIMIT
   assert.equal(session.alive, false);
 });
 
-test('a slow member gets extra time for a statement', LIMIT, async () => {
-  const { session } = await open(20_000);
-  assert.deepEqual(await session.query('SELECT SLEEP(0.2) AS slept', 20), [{ slept: 0 }]);
-  session.end();
-});
+test(
+  'a statement that exceeds its timeout still succeeds within the grace period for a slow member',
+  LIMIT,
+  async () => {
+    const { session } = await open(20_000);
+    assert.deepEqual(await session.query('SELECT SLEEP(0.2) AS slept', 20), [{ slept: 0 }]);
+    session.end();
+  },
+);
 
-test('a repeated status query returns current values', LIMIT, async () => {
-  await openReplication(servers.members);
-  const { session } = await open();
-  const { session: other } = await open();
-  const status = async (): Promise<readonly unknown[]> => {
-    const { readOnly, offline, source, row, executed } = await askStatus(
-      (sql) => session.query(sql, 5000),
-      1,
+test(
+  'repeating the member status query on one session returns current values each time',
+  LIMIT,
+  async () => {
+    await openReplication(servers.members);
+    const { session } = await open();
+    const { session: other } = await open();
+    const status = async (): Promise<readonly unknown[]> => {
+      const { readOnly, offline, source, row, executed } = await askStatus(
+        (sql) => session.query(sql, 5000),
+        1,
+      );
+      return [readOnly, offline, source, row?.epoch, [...executed.values()].flat().at(-1)?.last];
+    };
+    const before = [await status(), await status(), await status()];
+    const last = Number(before[0]?.at(-1));
+    assert.deepEqual(
+      before,
+      Array.from({ length: 3 }, () => [false, false, false, 1, last]),
     );
-    return [readOnly, offline, source, row?.epoch, [...executed.values()].flat().at(-1)?.last];
-  };
-  const before = [await status(), await status(), await status()];
-  const last = Number(before[0]?.at(-1));
-  assert.deepEqual(
-    before,
-    Array.from({ length: 3 }, () => [false, false, false, 1, last]),
-  );
-  await other.query(`UPDATE ${EPOCH_TABLE} SET epoch = 2`, 5000);
-  await other.query(
-    `SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON,
+    await other.query(`UPDATE ${EPOCH_TABLE} SET epoch = 2`, 5000);
+    await other.query(
+      `SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON,
     GLOBAL rpl_semi_sync_source_enabled = ON`,
-    5000,
-  );
-  assert.deepEqual(await status(), [true, true, true, 2, last + 1]);
-});
+      5000,
+    );
+    assert.deepEqual(await status(), [true, true, true, 2, last + 1]);
+  },
+);
 
 test('ending a session closes its socket, even if the member is frozen', LIMIT, async () => {
   const sockets = (): number =>
@@ -82,7 +90,8 @@ test('both idle and busy sessions detect that mysqld was killed', LIMIT, async (
   const { session: unread } = await open();
   const hanging = assert.rejects(busy.query('DO SLEEP(30)', 30_000), SessionError);
   await sleep(100);
-  // Freeze mysqld first: if it has unread data when it is killed, the connection ends with a reset.
+  // Freeze mysqld so that the next query stays unread. Killing a process with unread data resets
+  // the TCP connection, which this test must also cover.
   await member.freeze();
   const waiting = assert.rejects(unread.query('DO 0', 30_000), SessionError);
   await sleep(100);

@@ -12,16 +12,17 @@ import {
 import { LATE_LOGIN_MS } from '../../mysql-client/latency.ts';
 
 /**
- * The idle time before TCP keepalive probes begin, ms. A dead connection is closed ten seconds
- * later. Without this, a CLONE, which may take hours, would not notice a machine that has lost
- * power.
+ * The idle time before TCP keepalive probes begin, in ms. A dead connection is closed ten seconds
+ * later. Without keepalive, the operator would not notice that a member lost power during a CLONE,
+ * which may take hours.
  */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
- * Overrides global values that an administrator may have set to suit an application. The row lock
- * timeout is short, because any row lock that the operator waits for belongs to a hung commit.
- * long_query_time keeps the operator's deliberate waits out of the slow query log.
+ * The settings of the operator's sessions. They override global values that an administrator may
+ * have set for an application. The row lock timeout is short, because the operator waits for a row
+ * lock only when the holder is a commit that no replica has acknowledged. long_query_time keeps the
+ * operator's deliberate waits out of the slow query log.
  */
 const SESSION_SETTINGS = `SET SESSION autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
   transaction_isolation = 'REPEATABLE-READ', transaction_read_only = OFF, sql_safe_updates = OFF,
@@ -98,7 +99,8 @@ export interface SessionOptions {
 
 /**
  * Connects to a member.
- * @throws DeadlineError or SessionError; its `code` is ECONNREFUSED when nothing listens
+ * @throws DeadlineError on a timeout, or SessionError. If nothing listens on the port, the
+ * SessionError's `code` is ECONNREFUSED.
  */
 export type OpenSession = (options: SessionOptions) => Promise<AdminSession>;
 
@@ -112,9 +114,9 @@ export const sessionsWith =
     encrypted(options.member.host, encryption, (used) => attempt(options, used));
 
 /**
- * Whether `one` must use TLS to connect to `other`, judging by the operator's own connections. In a
- * cluster with TLS, this is false only if the operator allows plaintext and has had to fall back to
- * it.
+ * Whether member `one` must use TLS to connect to member `other`. True if the operator has itself
+ * connected to `one` over TLS, and has not had to fall back to plaintext with `other`. Such a
+ * fallback happens only if the settings allow plaintext.
  */
 const canEncrypt = (one: Endpoint, other: Endpoint): boolean =>
   hasEncrypted(one.host) && !hasFallenBack(other.host);
@@ -148,8 +150,8 @@ async function attempt(
     ...driverOptions(encryption),
   });
   const lost = watchLoss(connection);
-  // Allow more time once the server has sent its handshake: it is alive, and a new login would be
-  // just as slow.
+  // Extend the login timeout once the server has sent its handshake. The server is then slow rather
+  // than dead, and starting the login again would not be faster.
   const loginGraceMs = (): number => graceMs() + (wasGreeted(connection) ? LATE_LOGIN_MS : 0);
   await within({ deadlineMs, graceMs: loginGraceMs }, `Connecting to ${member.name}`, (done) =>
     connection.connect((error) =>
@@ -207,7 +209,8 @@ function wrap(
     },
     query: async (sql, deadlineMs, values = []) => {
       const what = `${name}: ${sql.slice(0, 80)}${sql.length > 80 ? '…' : ''}`;
-      // Prepare a repeated SELECT, such as the status query, which halves its cost for mysqld.
+      // Run a repeated SELECT, such as the status query, as a prepared statement. This halves the
+      // query's cost for mysqld.
       const isRepeated = sql === last && sql.startsWith('SELECT') && values.length === 0;
       last = sql;
       try {
@@ -222,8 +225,8 @@ function wrap(
         });
         return Array.isArray(rows) ? (rows as Row[]) : [];
       } catch (error) {
-        // Mark the session as lost here: if the connection drops during a statement, the driver
-        // reports that only to the statement's callback.
+        // Mark the session as lost here. If the connection drops during a statement, the driver
+        // reports the loss only to the statement's callback.
         if ((error as Partial<QueryError>).fatal === true) loss.report(error as Error);
         throw named(error, what);
       }
@@ -238,8 +241,9 @@ async function within<T>(
   start: (done: (error: Error | null | undefined, result?: T) => void) => void,
 ): Promise<T | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
-  // Node runs overdue timers before it reads sockets. The second timer ensures that a response that
-  // has already arrived is read first.
+  // Node runs overdue timers before it reads sockets, so a response may already be waiting in the
+  // socket when this timer fires. Report the timeout from a second timer, which gives Node a chance
+  // to read that response first.
   let timer = setTimeout(() => {
     const extraMs = graceMs();
     const message = `${what}: no response within ${deadlineMs + extraMs} ms`;

@@ -18,7 +18,7 @@ const GOOD: DurableSettings = {
   sync_relay_log: 1,
 };
 
-test('reports no violations for safe settings', () => {
+test('reports no unsafe MySQL settings for a correctly configured member', () => {
   assert.deepEqual(unsafeSettings(GOOD, 3), []);
   assert.deepEqual(
     unsafeSettings({ ...GOOD, rpl_semi_sync_source_wait_for_replica_count: 2 }, 5),

@@ -1,14 +1,15 @@
 import { acknowledgments } from '../../common/mysql/members.ts';
 
 /**
- * The minimum semisynchronous timeout, one day. With less, MySQL could fall back to asynchronous
- * replication before an administrator has intervened.
+ * The minimum semisynchronous replication timeout, one day. If no replica acknowledges a commit
+ * within the timeout, MySQL falls back to asynchronous replication. A day gives an administrator
+ * time to repair the replicas first.
  */
 const LEAST_TIMEOUT_MS = 86_400_000;
 
 /**
- * The variables that a member's acknowledgments rely on, each with its required value and the text
- * for that value in messages.
+ * The MySQL variables that keep acknowledged writes from being lost. Each entry has the required
+ * value, and the wording of that value in messages.
  */
 const NEEDED = {
   relay_log_recovery: [0, 'OFF (a restart would discard acknowledged transactions)'],

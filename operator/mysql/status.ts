@@ -37,8 +37,9 @@ const RECEIVER = `(SELECT ${object({
   heartbeat: age('s.LAST_HEARTBEAT_TIMESTAMP'),
   queued: age('s.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP'),
   queueing: age('s.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP'),
-  // Also check the receiver's thread state, because the `queueing` timestamp is not set while a
-  // transaction's first or last event is synced.
+  // Whether the receiver thread is writing to the relay log. The `queueing` timestamp alone does
+  // not show this, because it is unset while a transaction's first or last binlog event is synced
+  // to disk.
   writing: `EXISTS (SELECT 1 FROM performance_schema.threads t WHERE t.THREAD_ID = s.THREAD_ID
     AND (t.PROCESSLIST_STATE LIKE 'Queueing%' OR t.PROCESSLIST_STATE LIKE 'Flushing relay log%'))`,
 })} FROM ${STATUS} s JOIN ${CONFIGURATION} c USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '')`;
@@ -59,22 +60,25 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
- * Counts the sessions whose commit waits for an acknowledgment or the disk, and those that send
- * transactions to a replica. Evaluated only on a primary, since it scans all sessions. It avoids
- * the process list in INFORMATION_SCHEMA, which needs a temporary table and so fails on a full
- * disk.
+ * SQL that counts the sessions whose commit waits for an acknowledgment or the disk, and the
+ * sessions that send transactions to a replica. The count scans all sessions, so it runs only on a
+ * primary. It uses the Performance Schema, because INFORMATION_SCHEMA.PROCESSLIST needs a temporary
+ * table and so fails on a full disk.
  */
 const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   waiting: `COUNT(IF(COMMAND IN ('Query', 'Execute') AND STATE IN (
     'Waiting for semi-sync ACK from replica', 'waiting for handler commit'), 1, NULL))`,
   unacknowledged: "COUNT(IF(STATE = 'Waiting for semi-sync ACK from replica', 1, NULL))",
-  // Count only the replication account, so that another slow binlog consumer cannot hide a hung
-  // commit.
+  // Count only the binlog dump threads of holdfast's own replicas. The operator treats sending as
+  // commit progress, so counting a slow external binlog client could hide a hung commit.
   sending: `COUNT(IF(COMMAND = 'Binlog Dump GTID' AND STATE LIKE 'Sending%'
     AND USER = '${USERS.replication}', 1, NULL))`,
 })} FROM performance_schema.processlist), NULL)`;
 
-/** A primary's disk activity. COUNT_MISC approximates the number of syncs, which dominate it. */
+/**
+ * SQL for a primary's disk activity. COUNT_MISC is used as the number of syncs, because most
+ * operations that it counts are syncs.
+ */
 const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   binlogBytes: "SUM(IF(EVENT_NAME = 'wait/io/file/sql/binlog', SUM_NUMBER_OF_BYTES_WRITE, 0))",
   syncs: `SUM(IF(EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file',
@@ -145,8 +149,8 @@ export async function askStatus(
 }
 
 /**
- * The value of `rpl_semi_sync_replica_trace_level` that flags a member as possibly having written
- * since it started. It differs from the variable's default.
+ * `rpl_semi_sync_replica_trace_level` is used as a flag. This non-default value means that the
+ * member may have accepted writes since mysqld started.
  */
 export const WROTE = 33;
 
@@ -166,8 +170,9 @@ const NO_RECEIVER: RawReceiver = {
 const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
 
 /**
- * The value that marks a member as errant, stored as SOURCE_USER of its `epoch` replication
- * channel. Seven UUID digits are dropped to stay within 32 characters.
+ * The value that marks a member as having errant transactions. It is stored as SOURCE_USER of the
+ * member's `epoch` replication channel. Seven digits of the UUID are dropped, because SOURCE_USER
+ * holds only 32 characters.
  */
 export const errantPromiserOf = (serverUuid: string): string => ERRANT + lineageOf(serverUuid);
 

@@ -3,7 +3,8 @@ import type { MemberControl } from './control.ts';
 import type { AdminSession } from './session.ts';
 
 /**
- * If the operator hangs, mysqld drops its request for the global read lock after this many seconds.
+ * If the operator hangs, mysqld drops the operator's request for the global read lock after this
+ * many seconds.
  */
 const LIFETIME_S = 10;
 const QUICK_MS = 2000;
@@ -13,9 +14,11 @@ const IS_QUEUED = `SELECT COUNT(*) AS queued FROM performance_schema.processlist
   WHERE ID = ? AND STATE LIKE 'Waiting for%'`;
 
 /**
- * Runs a task while no session can begin a write. Accounts with CONNECTION_ADMIN can log in despite
- * `offline_mode`, and `super_read_only` cannot be set while a commit hangs. A request for the global
- * read lock has to wait for that commit too, but all later writes queue behind it.
+ * Runs a task while no session can begin a write, by requesting the global read lock. A commit that
+ * awaits a replica's acknowledgment may block the lock request, but later writes still queue behind
+ * the request.
+ * System variables cannot achieve this: accounts with CONNECTION_ADMIN can log in despite
+ * `offline_mode`, and `super_read_only` cannot be set while a commit is waiting.
  */
 export const behindWriteBarrier = <T>(
   control: MemberControl,

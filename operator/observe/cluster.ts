@@ -26,8 +26,9 @@ const SUSPICIOUS_ROUND_MS = 50;
 /** Polling speeds up once the primary has not responded for this long, ms. */
 const SUSPICION_MS = 300;
 /**
- * How long the failover of a silent or stalled primary counts as recent, ms. During that time, an
- * overloaded primary gets longer timeouts.
+ * How long a failover that was triggered by a timeout (an unresponsive primary or hung commits)
+ * counts as recent, ms. During this period, the operator waits longer before replacing a primary
+ * that is overloaded.
  */
 const RECENT_MS = 300_000;
 
@@ -160,7 +161,10 @@ export class ClusterWatch {
     for (const inspector of this.#inspectors.values()) inspector.stop();
   }
 
-  /** Inspects a member now. @throws Error when that fails */
+  /**
+   * Reads the facts about a member that are too expensive for regular polls.
+   * @throws Error if the member cannot be inspected
+   */
   inspect(name: string, serverUuid: string): Promise<Inspection> {
     return (
       this.#inspectors.get(name)?.inspect(serverUuid) ??
@@ -234,12 +238,16 @@ export class ClusterWatch {
     );
   }
 
-  /** How much longer than usual a member may take, because its recent responses were slow. */
+  /** The extra time to add to a member's timeouts because its recent responses were slow. */
   graceMs(name: string): number {
     return this.#watcherOf(name)?.latency.graceMs ?? 0;
   }
 
-  /** Like {@link graceMs}, for a commit, which depends on the primary and its fastest replica. */
+  /**
+   * Returns the extra time to allow for a commit because members have been slow. A commit needs the
+   * primary and one replica, so this is the larger {@link graceMs} of the primary and its fastest
+   * replica.
+   */
   commitGraceMs(primary: string): number {
     const replicas = this.watchers.filter(({ member }) => member.name !== primary);
     const [fastest = 0] = replicas.map(({ latency }) => latency.graceMs).toSorted((a, b) => a - b);
@@ -272,8 +280,9 @@ export class ClusterWatch {
     const lateMs = this.#standstill.check(now);
     if (lateMs === 0) return;
     this.#options.stoodStill(lateMs);
-    // Keep the observations if the members' timeouts are already extended by more than twice this
-    // stall. Otherwise an operator that is always late would never detect a failure.
+    // Ignore a short stall of the operator, or an operator that stalls often would keep discarding
+    // its observations and never detect a failure. A stall is short if it takes less than half of
+    // the margin (`graceMs`) in every member's timeouts.
     if (this.watchers.every(({ latency }) => 2 * lateMs < latency.graceMs)) return;
     for (const watcher of this.watchers) watcher.discard();
     this.#errant.forgetAll();
@@ -281,8 +290,8 @@ export class ClusterWatch {
   }
 
   /**
-   * How long the last primary's commits have been hung. This comes from its status or, while it is
-   * silent, from {@link HungDisk}.
+   * Returns how long commits have been hanging on the latest primary. Uses the primary's status, or
+   * {@link HungDisk} while the primary does not respond.
    */
   #stalledPrimary(members: readonly MemberObservation[], now: number): Stall {
     const primary = lastPrimary(members);
@@ -297,8 +306,10 @@ export class ClusterWatch {
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
     const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
-    // HungDisk needs a recent login as proof that the primary is reachable. Accept a successful
-    // load sample too, because a busy member's poll has a long timeout and so causes no reconnect.
+    // HungDisk diagnoses a hung disk only if the primary is known to be reachable. The usual
+    // evidence is a recent login by the operator. But the operator's poll of a busy primary keeps
+    // waiting on one connection, without logging in again. So a recent response to the operator's
+    // load sampling also counts as evidence.
     const sampledAt = this.#sampler?.name === name ? (this.#sampler.last?.at ?? 0) : 0;
     const isSampled = sampledAt > Math.max(respondedAt + SILENCE_MS, watcher.openedAt ?? 0);
     const hungMs = this.#hungDisk.lastingMs({

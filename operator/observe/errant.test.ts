@@ -3,7 +3,11 @@ import { test } from 'node:test';
 import { gtids, uuidOf } from '../decide/fixtures.ts';
 import { ErrantTransactions } from './errant.ts';
 
-/** One poll: mysql-1's GTID set and response time, then the primary's set and query time. */
+/**
+ * The result of polling mysql-1 and the primary once. `executed` is mysql-1's GTID set, and
+ * `respondedAt` is when mysql-1 responded. `has` is the primary's GTID set, and `askedAt` is when
+ * the primary was queried.
+ */
 type PollResult = readonly [
   executed: string,
   respondedAt: number,
@@ -38,7 +42,7 @@ test("a replica's extra transactions count as errant only once a later poll show
   );
 });
 
-test('a commit that a replica shows before its primary is not errant', () => {
+test('a commit that appears on a replica before it appears on the primary is not errant', () => {
   assert.deepEqual(
     lasting(
       ['0:1-6', 100, '0:1-5', 90, 110],

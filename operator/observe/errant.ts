@@ -18,14 +18,18 @@ interface Suspicion {
   readonly respondedAt: number;
   /** The server_uuid of the primary that the member was compared with. */
   readonly primary: string;
-  /** When a later poll of the primary confirmed that it still lacked the transactions. */
+  /**
+   * The time at which a later poll confirmed that the primary still lacked the transactions in
+   * `extra`.
+   */
   readonly confirmedAt: number | undefined;
 }
 
 /**
- * Finds members with transactions that the primary lacks. A brief difference is normal: the members
- * are polled at different times, and a replica may apply a transaction while the primary is still
- * waiting for its acknowledgment.
+ * Finds members with errant transactions, which are transactions that the primary lacks. A
+ * difference counts only if a later poll confirms it, because a brief one is normal: the members
+ * are polled at different times, and a replica may apply a transaction before the primary has
+ * finished committing it.
  */
 export class ErrantTransactions {
   readonly #suspicions = new Map<string, Suspicion>();

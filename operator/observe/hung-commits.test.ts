@@ -32,7 +32,7 @@ test('a large transaction that is being sent to a replica is not a hung commit',
   assert.equal(commits.lastingMs(sending, at(9900, DISCONNECTED)), 900, 'no replica receives it');
 });
 
-test('a commit does not count as hung while a replica syncs it to its relay log', () => {
+test('a commit does not count as hung while a replica is syncing the transaction to the relay log', () => {
   const commits = new HungCommits();
   const waiting = member(0, { waiting: 1, awaitsAcknowledgment: true });
   const syncing = (queueingMs: number) => member(1, { receiver: { queueingMs } });
@@ -63,7 +63,7 @@ test('a commit of 200 MB gets 20 s to sync the binary log before it counts as hu
   assert.equal(commits.lastingMs(writing(5.2e9), at(24_000)), 3000);
 });
 
-test('a stalled commit gets no extra sync time for the bytes that earlier commits wrote', () => {
+test('earlier large commits do not extend how long a later commit may sync before it counts as hung', () => {
   const commits = new HungCommits();
   const idle = (binlogBytes: number) => member(0, { disk: { binlogBytes, syncs: 0 } });
   commits.lastingMs(idle(0), at(1000));
@@ -71,7 +71,7 @@ test('a stalled commit gets no extra sync time for the bytes that earlier commit
   assert.equal(commits.lastingMs(writing(2e8), at(6000)), 2000);
 });
 
-test('a waiting commit does not count as hung while InnoDB completes disk syncs, unless it awaits a replica or the disk is full', () => {
+test('a slow commit is not considered hung while InnoDB keeps syncing, unless the commit awaits a replica or the disk is full', () => {
   const commits = new HungCommits();
   commits.lastingMs(writing(0, 1), at(1000));
   assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);

@@ -5,13 +5,15 @@ import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 /** The assumed sync throughput of a slow disk, in bytes per ms (10 MB/s). */
 const SLOWEST_SYNC = 10_000;
 /**
- * Binary log bytes written up to this long before the last finished commit may belong to the next
- * one, so they count toward its allowed sync time, ms.
+ * The more binary log bytes the primary has recently written, the longer a commit can wait before
+ * it counts as hung. Bytes are counted from this many ms before commits last made progress, because
+ * a commit can start writing before the previous one finishes.
  */
 const OVERLAP_MS = 1000;
 /**
- * A replica that has been receiving one transaction for this long, ms, is taken to be busy with a
- * large one. The primary's commits then do not count as hung.
+ * If a replica has been receiving the same transaction for this many ms, the operator assumes that
+ * the transaction is large. While that transfer lasts, the primary's waiting commits do not count
+ * as hung.
  */
 const LARGE_MS = 1000;
 
@@ -21,8 +23,9 @@ interface Sample {
 }
 
 /**
- * Detects a primary whose commits hang: sessions wait in a commit, and nothing shows that the commit
- * advances. A slow commit does not hang. Times are on the operator's monotonic clock, ms.
+ * Detects a primary whose commits hang: sessions wait in a commit, with no sign of progress. A
+ * commit that is slow but progressing does not count as hung. Times are on the operator's monotonic
+ * clock, ms.
  */
 export class HungCommits {
   #last: { readonly name: string; readonly status: MemberStatus } | undefined;
@@ -41,8 +44,8 @@ export class HungCommits {
   }
 
   /**
-   * Time for the primary to sync what it has just written to its binary log, ms. MySQL reports no
-   * progress during that one system call.
+   * The time that the primary is allowed for syncing its latest binary log writes, ms. The
+   * allowance is needed because MySQL reports no progress during a sync.
    */
   get allowanceMs(): number {
     const bytes = (this.#samples.at(-1)?.binlogBytes ?? 0) - (this.#samples[0]?.binlogBytes ?? 0);
@@ -50,8 +53,8 @@ export class HungCommits {
   }
 
   /**
-   * For how long commits have hung beyond {@link allowanceMs}; 0 when they do not. Call it with each
-   * observation.
+   * Returns how long commits have been hung, minus {@link allowanceMs}; 0 if no commit is hung.
+   * Call this method with each observation.
    * @param replicas the other members that respond
    */
   lastingMs(
@@ -79,24 +82,27 @@ export class HungCommits {
   }
 }
 
-/** Whether commits finish, or wait only for a disk that is busy and still completes syncs. */
+/**
+ * Whether commits have made progress between two statuses. Waiting for a busy disk counts as
+ * progress, as long as the disk still completes syncs.
+ */
 const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
   now.waiting === 0 ||
   !sameGtidSet(before.executed, now.executed) ||
   (!now.awaitsAcknowledgment && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
 
 /**
- * Whether a transaction is being transferred to the replica's relay log. A broken connection looks
- * the same until the replica times out.
+ * Whether a transaction appears to be on its way to the replica's relay log. This can also be true
+ * for a broken connection, until the replica's network timeout expires.
  */
 const isInTransit = (primary: MemberStatus, replica: MemberStatus): boolean =>
   (primary.sending && replica.receiver.state === 'on') ||
   (primary.awaitsAcknowledgment && isReceiving(replica));
 
 /**
- * Whether the replica has already received the whole commit group that is waiting. The primary
- * keeps sending later commits during that wait, and a replica that is receiving those has already
- * sent its acknowledgment.
+ * Whether the replica has received all transactions of the primary's waiting group commit. If so,
+ * the replica should already have acknowledged them. Any data that it still receives belongs to
+ * later transactions, and does not show that the waiting commits are progressing.
  */
 const hasWholeGroup = (primary: MemberStatus, replica: MemberStatus, groupSize: number): boolean =>
   (replica.receiver.queueingMs ?? 0) < LARGE_MS &&

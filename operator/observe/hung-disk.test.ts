@@ -22,7 +22,7 @@ function lastOf(...polls: readonly PrimaryView[]): number | undefined {
   return polls.map((one) => disk.lastingMs(one)).at(-1);
 }
 
-test("counts how long the disk has hung from the primary's last response or last replicated transaction", () => {
+test("a disk hang is timed from the primary's last poll response or the last transaction that a replica received, whichever is later", () => {
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000)), 4000);
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000, { respondedAt: 1000 })), 3000);
   assert.equal(
@@ -37,19 +37,19 @@ test("counts how long the disk has hung from the primary's last response or last
   );
 });
 
-test("counts a hung disk from when commits first stalled, if that was before the primary's last response", () => {
+test("if the primary's last poll response showed stalled commits, a disk hang is timed from the start of that stall", () => {
   assert.equal(lastOf(view(0), view(4000, { respondedAt: 2000, hungAt: 700 })), 3300);
 });
 
-test('reports no hung disk if the primary has accepted no recent login', () => {
+test('a silent primary is not diagnosed with a hung disk unless a recent login shows that it is reachable', () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: undefined })), 0);
   assert.equal(lastOf(view(0), view(4000, { openedAt: 1000 })), 0);
 });
 
-test("reports no hung disk if the primary has responded to a status poll since the operator's last login", () => {
+test('a primary is not diagnosed with a hung disk if it responded to a status query after the operator last logged in', () => {
   assert.equal(lastOf(view(0), view(4000, { openedAt: 2000, respondedAt: 2001 })), 0);
 });
 
-test('resets the duration of a hung disk when the primary changes', () => {
+test('the measured duration of a disk hang returns to zero when another member becomes the primary', () => {
   assert.equal(lastOf(view(0), view(4000, { primary: 'mysql-1' })), 0);
 });

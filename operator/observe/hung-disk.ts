@@ -1,8 +1,8 @@
 import { EMPTY_GTID_SET, sameGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 
 /**
- * How long a successful login counts as evidence that the primary is reachable, ms. The operator
- * logs in again after each poll that times out.
+ * How long a successful login counts as evidence that the primary is reachable, ms. While polls
+ * time out, the operator keeps renewing this evidence, because it logs in again after each timeout.
  */
 const LOGIN_MS = 2500;
 
@@ -24,17 +24,21 @@ export interface PrimaryView {
 }
 
 /**
- * Detects a primary with a hung disk: it accepts logins but completes no status query, and its
- * replicas receive no new transactions. The status query may need the disk to read the epoch row.
- * Heartbeats continue, so they prove nothing. The logins distinguish this case from an unreachable
- * primary.
+ * Detects a primary with a hung disk from three signs:
+ * 1. The primary accepts logins, so it is reachable.
+ * 2. The operator's status query hangs, because it reads a table and so may need the disk.
+ * 3. The replicas receive no new transactions. Replication heartbeats do not count, because they
+ * continue despite a hung disk.
  */
 export class HungDisk {
   #last:
     | { readonly primary: string; readonly received: readonly GtidSet[]; readonly at: number }
     | undefined;
 
-  /** How long the disk has appeared hung, ms; otherwise 0. Call it with each observation. */
+  /**
+   * Returns how long the disk has appeared hung, ms, or 0 if the disk does not appear hung. Call
+   * this method with each observation.
+   */
   lastingMs({ primary, respondedAt, hungAt, openedAt, received, now }: PrimaryView): number {
     const last = this.#last;
     const isSame =

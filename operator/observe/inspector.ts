@@ -4,18 +4,21 @@ import type { AdminSession } from '../mysql/session.ts';
 import type { WatcherOptions } from './watcher.ts';
 
 /**
- * Intervals between the two parts of an inspection, ms: the quick check of server variables, and
- * the slow scan of tables and grants (the catalog).
+ * How often each part of an inspection runs, ms: the quick check of server variables, and the slow
+ * scan of tables and grants (the catalog).
  */
 const VARIABLES_MS = 1000;
 const CATALOG_MS = 10_000;
-/** Timeouts of the login and of each statement, ms. A catalog may have many thousand tables. */
+/**
+ * Timeouts of the login and of each statement, ms. The statement timeout is long, because a member
+ * may have many thousands of tables to scan.
+ */
 const CONNECT_MS = 2000;
 const STATEMENT_MS = 20_000;
 
 /**
- * Checks one member for data that may be in no binary log. It has a connection of its own, so that
- * a slow inspection never delays the detection of a failure.
+ * Checks one member for data that may be in no binary log. The inspector has its own connection, so
+ * that a slow inspection never delays the detection of a failure.
  */
 export class Inspector {
   readonly #options: Omit<WatcherOptions, 'members'>;
@@ -36,7 +39,9 @@ export class Inspector {
     return this.#inspection;
   }
 
-  /** Begins an inspection if one is due. A failed one is repeated when the next is due. */
+  /**
+   * Begins an inspection if one is due. A failed inspection is not retried until the next interval.
+   */
   poll(serverUuid: string): void {
     const now = this.#options.clock.now();
     if (this.#running !== undefined || now - this.#variablesAt < VARIABLES_MS) return;
@@ -44,8 +49,8 @@ export class Inspector {
   }
 
   /**
-   * Inspects everything now.
-   * @throws DeadlineError or SessionError
+   * Runs a full inspection now.
+   * @throws DeadlineError if a query times out, or SessionError if it fails
    */
   async inspect(serverUuid: string): Promise<Inspection> {
     while (this.#running !== undefined) await this.#running;
@@ -53,8 +58,9 @@ export class Inspector {
   }
 
   /**
-   * Closes the connection if it was opened before `time`. After the member's host has lost power,
-   * the connection may be half-open, and a re-seed would wait for the long statement timeout.
+   * Closes the connection if it was opened before `time`. If the member's host has lost power, such
+   * a connection may be half-open. An inspection over that connection would hang until the long
+   * statement timeout, and delay the member's re-seed.
    */
   closeIfOpenedBefore(time: number): void {
     if (this.#connectedAt < time) this.#session?.end();
@@ -89,8 +95,9 @@ export class Inspector {
       session.query(sql, STATEMENT_MS);
     const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
     const { bypass, wasWritable } = await readVariables(run);
-    // Keep an earlier finding that someone set a variable such as `sql_log_bin`. mysqld forgets
-    // that in a restart, possibly before a paused operator has recorded it.
+    // If an earlier inspection found that someone set a variable such as `sql_log_bin`, keep that
+    // finding. It may be the only record: a restart of mysqld erases the evidence, and a paused
+    // operator may not have stored the finding yet.
     const variables = { serverUuid, wasWritable, bypass: bypass ?? before?.bypass };
     if (before !== undefined) this.#inspection = { ...before, ...variables };
     if (before !== undefined && !withCatalog) return { ...before, ...variables };

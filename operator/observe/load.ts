@@ -10,16 +10,20 @@ import type { Platform } from '../ports.ts';
 /** The minimum interval between samples: CALM_MS normally, SUSPECT_MS while the primary is slow. */
 const CALM_MS = 900;
 const SUSPECT_MS = 200;
-/** The sample's timeout is long, because a new login would be delayed by the same overload. */
+/**
+ * The timeout of the query that samples the load. It is long, because reconnecting would not help:
+ * an overload delays a new login too.
+ */
 const TIMEOUT_MS = 10_000;
 /**
- * How long a peak in running sessions still counts as the current load, because the commits and
- * polls that queued up need time to finish.
+ * How long a peak in running sessions still counts as the current load. The commits and polls that
+ * queued up during the peak need this time to finish.
  */
 const PEAK_MS = 2000;
 /**
- * A wait for the disk or an acknowledgment counts only if all samples of this period show it,
- * because a preempted thread also seems to wait.
+ * The primary counts as waiting for its disk or for an acknowledgment only if every sample in this
+ * period shows the wait. One sample is not enough, because a preempted thread also appears to be
+ * waiting.
  */
 const PERSISTS_MS = 1000;
 
@@ -33,7 +37,10 @@ interface SamplerOptions extends Access {
   readonly platform: Platform;
 }
 
-/** Samples a primary's load in a session of its own, which a slow status poll does not delay. */
+/**
+ * Samples a primary's load. Uses a dedicated MySQL session, so that a slow status poll does not
+ * delay the samples.
+ */
 export class LoadSampler {
   readonly name: string;
   readonly #options: SamplerOptions;
@@ -52,7 +59,7 @@ export class LoadSampler {
     this.name = options.member.name;
   }
 
-  /** A summary of the last samples, however old. */
+  /** A summary of the most recent load samples, regardless of their age. */
   get last(): Sample | undefined {
     const at = this.#samples.at(-1)?.at;
     if (at === undefined) return undefined;
@@ -96,22 +103,24 @@ export class LoadSampler {
       this.#silentSince = undefined;
       this.#sessions = Number(rows[0]?.['sessions'] ?? 0);
       const load = readLoad(rows);
-      // Subtract this query's duration from the disk wait, because a file operation may have waited
-      // just as long for a CPU.
+      // The measured disk wait may include time spent waiting for a CPU. The duration of the
+      // sampling query serves as an estimate of the CPU wait, and is subtracted from the disk wait.
       const delayMs = clock.now() - since;
       if (load === undefined) this.#samples = [];
       else this.#record({ ...load, diskWaitMs: load.diskWaitMs - delayMs }, since);
     } catch {
-      // Only close the session. The status poll (watcher.ts) reports what is wrong with the member.
+      // Close the session without reporting the error. The status poll (watcher.ts) reports what is
+      // wrong with the member.
       this.#session?.end();
     }
     this.#isQuerying = false;
   }
 
   /**
-   * Gets the number of runnable threads from the platform while mysqld does not respond. When
-   * hundreds of threads wake at once, mysqld sends nothing until each has had its time slice, and
-   * only the kernel can distinguish that from a freeze.
+   * While mysqld does not respond, reads from the operating system how many of its threads are
+   * running or waiting for a CPU. The count distinguishes an overloaded mysqld from a frozen one.
+   * Both look the same to a client: when hundreds of threads wake at once, mysqld sends nothing
+   * until each has had its time slice.
    */
   async #countThreads(since: number): Promise<void> {
     const { runnableThreads } = this.#options.platform;

@@ -10,7 +10,7 @@ test('reports each event loop stall only once', () => {
   assert.equal(standstill.check(61_001), 0);
 });
 
-test('warns when event loop stalls add up to a second, and not again until a minute has passed without them', () => {
+test('warns when event loop stalls add up to a second, and warns again only after a minute with no stall', () => {
   const report = new StandstillReport();
   assert.equal(report.add(214, 1000), undefined);
   assert.equal(report.add(600, 3000), undefined);

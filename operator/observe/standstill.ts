@@ -1,10 +1,12 @@
-/** A timer that fires more than this late means that the operator itself was stalled, ms. */
+/**
+ * If a timer fires more than this many milliseconds late, the operator itself counts as stalled.
+ */
 export const LATE_MS = 200;
 
 /**
- * Detects that the operator's event loop was stalled, because its machine slept or the process was
- * stopped or too busy. Its timers then fire before it reads responses that arrived long ago, and
- * every member looks silent.
+ * Detects stalls of the operator's event loop, as when the machine sleeps, or the process is
+ * suspended or overloaded. After a stall, timeouts fire before the waiting responses are read, so
+ * every member would seem unresponsive.
  */
 export class Standstill {
   #due: number | undefined;
@@ -14,7 +16,10 @@ export class Standstill {
     this.#due = due;
   }
 
-  /** How late the check is, ms; 0 when it is in time. Each delay is reported once. */
+  /**
+   * Returns how many milliseconds overdue this call is, or 0 if the delay is at most LATE_MS. Each
+   * delay is reported only once.
+   */
   check(now: number): number {
     const lateMs = this.#due === undefined ? 0 : now - this.#due;
     if (lateMs <= LATE_MS) return 0;
@@ -23,10 +28,16 @@ export class Standstill {
   }
 }
 
-/** A warning is logged when stalls add up to this much within WINDOW_MS. */
+/**
+ * A warning is logged when the operator's event loop stalls for this many milliseconds in total
+ * within WINDOW_MS.
+ */
 const NOTICEABLE_MS = 1000;
 const WINDOW_MS = 10_000;
-/** The warning is repeated only after this long without noticeable stalls, ms. */
+/**
+ * The warning about stalls is logged again only after this many milliseconds without noticeable
+ * stalls.
+ */
 const QUIET_MS = 60_000;
 
 /** Rate-limits the warning about stalls, which occur many times a minute on a busy machine. */

@@ -3,7 +3,10 @@ import { test } from 'node:test';
 import { type FailedQuery, SessionError } from '../mysql/session.ts';
 import { MemberWatcher } from './watcher.ts';
 
-/** Runs polls that fail with this error, and returns the contact state and the retry delays. */
+/**
+ * Runs polls that fail with the given error. Returns the watcher's view of the member's
+ * reachability, and the retry delays.
+ */
 async function fail(code: string, errno: number, polls = 1) {
   const pauses: number[] = [];
   const clock = {
@@ -40,7 +43,7 @@ for (const [code, errno] of Object.entries({
   EAI_AGAIN: -3001,
   EHOSTDOWN: -112,
 })) {
-  test(`treats ${code} as silence, which the replicas must confirm before a failover`, async () => {
+  test(`a status poll that fails with ${code} marks the member only as unresponsive, so the replicas must confirm the failure before a failover`, async () => {
     assert.deepEqual((await fail(code, errno)).contact, { kind: 'silent', forMs: 0, code });
   });
 }
@@ -49,15 +52,15 @@ test("a member that denies the operator's login is reported as running but unusa
   assert.equal((await fail('ER_ACCESS_DENIED_ERROR', 1045)).contact.kind, 'unusable');
 });
 
-test('retries a refused connection after 20 ms', async () => {
+test("after ECONNREFUSED, the operator retries a member's status poll after 20 ms", async () => {
   assert.deepEqual(await pausesAfter('ECONNREFUSED', -111), [20]);
 });
 
-test('retries a reset connection four times within milliseconds, and then every 20 ms', async () => {
+test("after ECONNRESET, the operator retries a member's status poll after 1, 2, 3 and 4 ms, and then every 20 ms", async () => {
   assert.deepEqual(await pausesAfter('ECONNRESET', -104, 6), [1, 2, 3, 4, 20, 20]);
 });
 
-test('treats an unreachable host as silent, and keeps trying', async () => {
+test("after EHOSTUNREACH, the operator retries a member's status poll after 1 ms", async () => {
   assert.deepEqual(await pausesAfter('EHOSTUNREACH', -113), [1]);
 });
 

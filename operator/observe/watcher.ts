@@ -17,8 +17,8 @@ import type { Clock } from '../ports.ts';
 /** Timeout for a status poll, after which the connection is closed, ms. */
 const RESPONSE_MS = 1000;
 /**
- * The longer timeout for retrying a poll on an overloaded member, because abandoned polls would add
- * to its load.
+ * The timeout for retrying a poll on an overloaded member. It is longer than usual, because
+ * abandoned polls would add to the member's load.
  */
 const BUSY_RESPONSE_MS = 8000;
 /** A member is silent if its last response is older than this, ms. Polls run every 250 ms. */
@@ -28,11 +28,14 @@ const RECONNECT_MS = 20;
 /** The number of quick retries after a lost connection, with delays of 1, 2, … ms. */
 const QUICK_RETRIES = 4;
 /**
- * The statement that detects a shutdown. It is short and repeated, since tools such as mydumper
- * refuse to run alongside a long-running query.
+ * The statement that detects a shutdown, by being interrupted. A short sleep is repeated instead of
+ * one long sleep, because tools such as mydumper refuse to run alongside a long-running query.
  */
 const SLEEP = 'DO SLEEP(1)';
-/** Timeout for the SLEEP, ms. It is generous, because the status polls detect a silent member. */
+/**
+ * Timeout for the `SLEEP` statement, ms. The timeout can be long, because the status polls already
+ * detect an unresponsive member.
+ */
 const SLEEP_TIMEOUT_MS = 7_200_000;
 /** The minimum interval between attempts to open the connection that detects a shutdown, ms. */
 const SLEEP_AGAIN_MS = 1000;
@@ -75,8 +78,9 @@ export class MemberWatcher {
   #trouble: Trouble | undefined;
   #status: MemberStatus | undefined;
   /**
-   * The member's `server_uuid` when a GTID reset was detected. Kept until the member is durably
-   * marked for a re-seed.
+   * The `server_uuid` that the member had when the watcher noticed a reset of its GTID set. This
+   * field remembers the reset until the member is durably marked for a re-seed (replacement of its
+   * data by a clone).
    */
   #resetUuid: string | undefined;
   #isFresh = false;
@@ -122,8 +126,9 @@ export class MemberWatcher {
   }
 
   /**
-   * Resets the contact state after the operator itself was stalled. The member is not considered
-   * responsive until its next response.
+   * Forgets the member's recent poll errors, and restarts the timer that measures how long the
+   * member has been unresponsive. Called after the operator itself has stalled, which makes both
+   * unreliable. The member counts as responsive only after its next response.
    */
   discard(): void {
     this.#respondedAt = this.#options.clock.now();
@@ -146,7 +151,7 @@ export class MemberWatcher {
     await this.poll();
   }
 
-  /** Closes both connections permanently. */
+  /** Permanently closes the polling connection and the connection that detects a shutdown. */
   stop(): void {
     this.#stopped = true;
     this.#session?.end();
@@ -248,8 +253,8 @@ export class MemberWatcher {
     try {
       const sleeper = await this.#open().finally(() => (this.#sleepsSince = now));
       this.#sleeper = sleeper;
-      // Repeat the SLEEP until one fails. A SLEEP that a shutdown interrupts can report success,
-      // but the next one fails at once.
+      // Repeat the SLEEP until it fails. An interrupted SLEEP can report success during a shutdown,
+      // but the next SLEEP then fails at once.
       do await sleeper.query(SLEEP, SLEEP_TIMEOUT_MS);
       while (this.#sleeper === sleeper);
       sleeper.end();
@@ -263,7 +268,10 @@ export class MemberWatcher {
   }
 }
 
-/** Classifies a failed poll; undefined if the error shows only that MySQL did not respond. */
+/**
+ * Classifies the error of a failed poll. Returns undefined if the error shows only that MySQL did
+ * not respond.
+ */
 function troubleOf(error: unknown): Trouble | undefined {
   if (codeOf(error) === 'ECONNREFUSED') return { kind: 'refused' };
   const errno = errnoOf(error);

@@ -45,8 +45,9 @@ async function readFile(
       const statement = isCandidate ? parseEventStatement(String(info)) : undefined;
       if (statement !== undefined) statements.push(statement);
     }
-    // If the page ended inside a compressed transaction, the next page starts after it. That loses
-    // nothing, because only DDL is of interest, and DDL is never compressed.
+    // If this page of binlog events ended inside a compressed transaction, the next page skips the
+    // rest of the transaction. That is harmless: only DDL matters here, and DDL is never
+    // compressed.
     const next = Number(rows.at(-1)?.['End_log_pos'] ?? size);
     position = next > position ? next : size;
   }

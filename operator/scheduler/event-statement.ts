@@ -1,7 +1,9 @@
 import { DEFAULT_DIALECT, Tokenizer, type TokenKind } from '../../common/sql/tokenizer.ts';
 import type { EventName } from './events.ts';
 
-/** What a CREATE, ALTER or DROP EVENT in a binlog does to the status of an event. */
+/**
+ * The effect of a logged CREATE, ALTER or DROP EVENT statement on the status of a scheduled event.
+ */
 export interface EventStatement {
   readonly verb: 'CREATE' | 'CREATE IF NOT EXISTS' | 'ALTER' | 'DROP';
   readonly event: EventName;

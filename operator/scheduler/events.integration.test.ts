@@ -19,7 +19,10 @@ const PATIENCE_MS = 120_000;
 const client = await clientOf(operator);
 let primary = await waitUntilHealthy(operator);
 
-/** Runs statements as root. @returns the first column of the last one */
+/**
+ * Runs statements as root.
+ * @returns the first column of the last statement's result
+ */
 async function on(member: string, ...statements: string[]): Promise<readonly unknown[]> {
   using connection = await cluster.member(member).connectAsRoot();
   let rows: unknown;
@@ -49,7 +52,7 @@ const RECORDED =
 const others = (): readonly string[] =>
   cluster.members.map(({ name }) => name).filter((name) => name !== primary);
 
-/** Asserts that exactly these events are running, and only on the primary. */
+/** Asserts that exactly these scheduled events are running, and only on the primary. */
 async function run(...events: readonly string[]): Promise<void> {
   await on(primary, 'DELETE FROM shop.run');
   await becomes(
@@ -130,7 +133,7 @@ test('a finished one-time event does not run again on the next primary', async (
   await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
 });
 
-test('scheduled events run on a promoted member that was re-seeded, although its binary logs do not contain them', async () => {
+test('scheduled events run after a re-seeded member is promoted, although its binary logs lack their CREATE EVENT statements', async () => {
   const member = cluster.member(others()[0] ?? '');
   await takeDown(cluster, member);
   rmSync(member.dataDir, { recursive: true });
@@ -144,7 +147,7 @@ test('scheduled events run on a promoted member that was re-seeded, although its
   await run('tick', 'zähler');
 });
 
-test('changes to scheduled events just before the primary crashes survive, although the operator had not recorded them', async () => {
+test('changes to scheduled events survive a failover, even if they were made while the operator was paused', async () => {
   await client.order('/pause');
   await on(
     primary,

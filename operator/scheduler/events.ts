@@ -7,10 +7,14 @@ export interface EventName {
 /** A row of `information_schema.events`. */
 export interface ScheduledEvent extends EventName {
   /**
-   * A replicated event is always `REPLICA_SIDE_DISABLED`, regardless of its status on the source.
+   * On a replica, a replicated scheduled event is always `REPLICA_SIDE_DISABLED`, regardless of its
+   * status on the primary.
    */
   readonly status: 'ENABLED' | 'DISABLED' | 'REPLICA_SIDE_DISABLED';
-  /** When the event was created or last altered, in Unix seconds. The same on all members. */
+  /**
+   * When the scheduled event was created or last altered, in Unix seconds. The value is the same on
+   * all members.
+   */
   readonly alteredAt: number;
   /** Seconds since `alteredAt`. */
   readonly age: number;
@@ -20,11 +24,11 @@ export interface ScheduledEvent extends EventName {
   readonly collation: string;
 }
 
-/** The replicated record of whether an event is enabled. */
+/** A replicated record of whether a scheduled event is enabled. */
 export interface EventRecord extends EventName {
   /**
-   * The event's last change when the record was written, in Unix seconds. The record is stale once
-   * the event is altered again.
+   * The scheduled event's `alteredAt` at the time this record was written, in Unix seconds. The
+   * record is stale once the event is altered again.
    */
   readonly alteredAt: number;
   readonly enabled: boolean;

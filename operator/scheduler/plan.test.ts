@@ -16,18 +16,18 @@ const EVENT: ScheduledEvent = {
 const NOTHING = { restore: [], lookUp: [], record: [], forget: [] };
 const DISABLED = { schema: 'shop', name: 'job', alteredAt: 100, enabled: false };
 
-test('does not record the status of a just-altered event, since another change in the same second would go unnoticed', () => {
+test('the operator delays recording the status of a just-altered scheduled event, because event timestamps cannot distinguish two changes in one second', () => {
   assert.deepEqual(planFor([{ ...EVENT, age: 1 }], []), NOTHING);
 });
 
-test('disables a one-time event that is enabled on this member but has already run on an earlier primary', () => {
+test('the operator disables a one-time scheduled event on the current primary if the event has already run on an earlier primary', () => {
   assert.deepEqual(planFor([EVENT], [DISABLED]), {
     ...NOTHING,
     restore: [{ event: EVENT, enabled: false }],
   });
 });
 
-test('updates the recorded status of an event that a user has enabled since it was recorded', () => {
+test('the operator updates its stored status of a disabled scheduled event when a user enables the event', () => {
   assert.deepEqual(planFor([{ ...EVENT, alteredAt: 105 }], [DISABLED]), {
     ...NOTHING,
     record: [{ schema: 'shop', name: 'job', alteredAt: 105, enabled: true }],

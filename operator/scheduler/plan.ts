@@ -1,22 +1,25 @@
 import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
 
 /**
- * An event's status is recorded only once it has been unchanged for this long. `LAST_ALTERED` has
- * whole seconds, so an earlier record would still look valid after another change in the same
- * second.
+ * The operator records whether a scheduled event is enabled only after the event has been unchanged
+ * for this long. The operator detects changes by `LAST_ALTERED`, which has a resolution of one
+ * second. Without the delay, another change within the same second would go unnoticed.
  */
 const SETTLED_SECONDS = 2;
 
 /**
- * The changes that bring the primary's scheduled events and their recorded enabled status into
- * agreement.
+ * The changes needed to make the primary's scheduled events agree with the operator's records of
+ * which events are enabled.
  */
 export interface Plan {
-  /** Events to enable or disable, because their status differs from the recorded one. */
+  /**
+   * Scheduled events to enable or disable, because their status differs from the recorded status.
+   */
   readonly restore: readonly { readonly event: ScheduledEvent; readonly enabled: boolean }[];
   /**
-   * Replicated events without an up-to-date record, whose status must be looked up in the binary
-   * logs.
+   * Scheduled events that this member received as a replica, and for which the operator has no
+   * current record. The operator must search the binary logs to learn whether each event should be
+   * enabled.
    */
   readonly lookUp: readonly ScheduledEvent[];
   readonly record: readonly EventRecord[];
@@ -24,8 +27,8 @@ export interface Plan {
 }
 
 /**
- * Compares the primary's scheduled events with their recorded status, and plans the changes to
- * both. Pure.
+ * Compares the primary's scheduled events with the operator's records of which events are enabled.
+ * Plans which events to enable or disable, and which records to update. Does no I/O.
  */
 export function planFor(events: readonly ScheduledEvent[], records: readonly EventRecord[]): Plan {
   const recordOf = new Map(records.map((record) => [keyOf(record), record]));
@@ -34,8 +37,9 @@ export function planFor(events: readonly ScheduledEvent[], records: readonly Eve
     return record?.alteredAt === event.alteredAt ? record.enabled : undefined;
   };
   const replicated = events.filter(({ status }) => status === 'REPLICA_SIDE_DISABLED');
-  // Find one-time events that have already run elsewhere. Such an event disables itself without a
-  // binlog entry, so a member that was cloned earlier would run it again.
+  // Find one-time scheduled events that have already run on another member, so that they can be
+  // disabled here. MySQL disables such an event after running it, but does not replicate that
+  // change. The event is therefore still enabled on a member that was cloned before the event ran.
   const finished = events.filter(
     (event) => event.status === 'ENABLED' && recorded(event) === false,
   );
@@ -57,8 +61,9 @@ export function planFor(events: readonly ScheduledEvent[], records: readonly Eve
         alteredAt,
         enabled: status === 'ENABLED',
       })),
-    // Delete obsolete records only when no event has just changed: a renamed event needs its old
-    // record until the new name has one.
+    // Delete the status records of scheduled events that no longer exist, but not if any event has
+    // just changed. The change could be a rename, and the record under the old name is needed until
+    // the new name has a record.
     forget: events.every(isSettled) ? records.filter((record) => !existing.has(keyOf(record))) : [],
   };
 }

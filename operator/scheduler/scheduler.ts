@@ -22,7 +22,10 @@ import {
 import { trace } from './trace.ts';
 
 const POLL_MS = 1000;
-/** Transient errors: a lock wait timeout, or the member is being closed or stopped. */
+/**
+ * Transient errors, which occur on a lock wait timeout, or while the member is being demoted or
+ * shut down.
+ */
 const TRANSIENT = new Set<number>([
   RETRYABLE.serverShutdown,
   RETRYABLE.lockWaitTimeout,
@@ -47,21 +50,25 @@ export function keepEventsRunning(
 }
 
 /**
- * Reconciles the scheduled events of one member. Replication drops the status of an event, so the
- * primary records it in a replicated table, and the next primary restores it from there. Changes
- * that were too recent to be recorded are looked up in the new primary's binary logs.
+ * Reconciles the scheduled events of one member. Replication does not preserve whether an event is
+ * enabled. Each event's status is therefore recorded in a replicated table on the primary, and
+ * restored from that table on the next primary. Changes that were too recent to be recorded are
+ * looked up in the new primary's binary logs.
  */
 class EventKeeper {
   readonly #context: Context;
   readonly #loop: ControlLoop;
   readonly #member: string;
   readonly #prepared = new WeakSet<AdminSession>();
-  /** Event versions whose status was not found in the binary logs, and is not looked up again. */
+  /**
+   * The scheduled events whose status was not found in the binary logs, keyed by name and time of
+   * last change. The search is not repeated for them.
+   */
   readonly #unknown = new Set<string>();
   readonly #reported = new Set<string>();
   /**
-   * Whether the table of recorded event statuses may have rows. While it is empty and there are no
-   * events, it is not read.
+   * Whether the table that records the status of scheduled events may have rows. Reading the table
+   * is skipped while it is known to be empty and no scheduled events exist.
    */
   #hasRecords = true;
 
@@ -92,8 +99,9 @@ class EventKeeper {
     if (!this.#prepared.has(session)) await limitLockWaits(session);
     this.#prepared.add(session);
     const { setting, isRunning, isOpen } = await readScheduler(session);
-    // Turn the scheduler off on a member that is not the open primary. MySQL would otherwise start
-    // it midway through the next promotion, when super_read_only is turned off.
+    // Turn the event scheduler off unless this member is the writable primary. Otherwise MySQL
+    // would start the scheduler midway through the member's promotion, when super_read_only is
+    // turned off.
     if (!isOpen && setting === 'ON') await stopScheduler(session);
     if (!isOpen || !this.#mayWrite) return;
     const events = await readEvents(session);
@@ -143,10 +151,12 @@ class EventKeeper {
       await setStatus(session, event, enabled);
     } catch (error) {
       if (errnoOf(error) === undefined || TRANSIENT.has(errnoOf(error) ?? 0)) throw error;
-      // One event that cannot be altered must not hold up the others.
+      // Log the error and continue, so that one scheduled event that cannot be altered does not
+      // block the others.
       return this.report(error as Error);
     }
-    // This logs one entry for all enabled events, because the journal drops consecutive duplicates.
+    // This message is emitted once per enabled scheduled event. It appears only once in the
+    // operator's log, because `journal` drops consecutive duplicates.
     if (enabled)
       this.#context.journal.note(
         'SCHEDULED_EVENTS_ENABLED',
@@ -154,7 +164,10 @@ class EventKeeper {
       );
   }
 
-  /** Logs each non-transient MySQL error once. The control loop reports unreachable members. */
+  /**
+   * Logs each non-transient MySQL error once. Ignores connection errors, because the control loop
+   * already reports unreachable members.
+   */
   report(error: Error): void {
     const errno = errnoOf(error) ?? 0;
     const isRefusal = errno > 0 && !TRANSIENT.has(errno);

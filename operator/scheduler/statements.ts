@@ -25,8 +25,8 @@ const CREATE_RECORDS = `CREATE TABLE ${RECORDS} (
   PRIMARY KEY (event_schema, event_name))`;
 
 /**
- * Reads the event scheduler's state. It also checks the scheduler thread, which stops after some
- * errors while the variable stays ON.
+ * Reads the event scheduler's state. The query also checks the scheduler thread, because some
+ * errors stop the thread while `event_scheduler` stays ON.
  */
 const SCHEDULER = `SELECT @@global.event_scheduler AS setting,
   NOT (@@global.read_only OR @@global.offline_mode) AS isOpen,
@@ -68,7 +68,10 @@ export async function limitLockWaits(session: AdminSession): Promise<void> {
   await session.query(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_SECONDS}`, DEADLINE_MS);
 }
 
-/** @param only the one event to read; by default, all events are read */
+/**
+ * Reads the scheduled events.
+ * @param only the one event to read; by default, all events are read
+ */
 export async function readEvents(
   session: AdminSession,
   only?: EventName,
@@ -127,7 +130,10 @@ export async function deleteRecords(
   );
 }
 
-/** The statement that enables or disables an event, and keeps its definer. */
+/**
+ * Builds the statement that enables or disables a scheduled event without changing the event's
+ * definer.
+ */
 function alterStatement({ schema, name, definer }: ScheduledEvent, enabled: boolean): string {
   const at = definer.lastIndexOf('@');
   return (
@@ -136,14 +142,14 @@ function alterStatement({ schema, name, definer }: ScheduledEvent, enabled: bool
   );
 }
 
-/** Changes the status of an event, and nothing else. */
+/** Enables or disables a scheduled event, and changes nothing else. */
 export async function setStatus(
   session: AdminSession,
   event: ScheduledEvent,
   enabled: boolean,
 ): Promise<void> {
-  // Use the event's own character set. ALTER EVENT stores the session's, and MySQL then interprets
-  // the existing body with it.
+  // Switch the session to the scheduled event's character set. ALTER EVENT stores the session's
+  // character set with the event, and MySQL would misread the event's body in a different one.
   await session.query('SET character_set_client = ?, collation_connection = ?', DEADLINE_MS, [
     event.characterSet,
     event.collation,

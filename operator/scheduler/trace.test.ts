@@ -9,7 +9,9 @@ const recorded = (name: string, enabled: boolean): EventRecord[] => [
   { schema: 'shop', name, alteredAt: 1, enabled },
 ];
 
-/** Returns whether the event shop.job is enabled after the given binary log statements. */
+/**
+ * Returns whether the scheduled event shop.job is enabled after the given binary log statements.
+ */
 const after = (sql: readonly string[], records: readonly EventRecord[] = []): boolean | undefined =>
   trace(
     { schema: 'shop', name: 'job' },
@@ -17,7 +19,7 @@ const after = (sql: readonly string[], records: readonly EventRecord[] = []): bo
     records,
   ).enabled;
 
-test("reads an event's ENABLE or DISABLE clause, and ignores those words in a name, string, comment or body", () => {
+test("reads a scheduled event's ENABLE or DISABLE clause, and ignores those words in a name, string, comment or body", () => {
   assert.equal(after([`CREATE DEFINER=\`event\`@\`%\` EVENT job ${SCHEDULE} DO SELECT 1`]), true);
   assert.equal(after([`CREATE EVENT job ${SCHEDULE} disable on replica DO SELECT 1`]), false);
   assert.equal(
@@ -34,7 +36,7 @@ test("reads an event's ENABLE or DISABLE clause, and ignores those words in a na
   assert.equal(after(['ALTER EVENT other.job ENABLE', 'ALTER TABLE event ENABLE KEYS']), undefined);
 });
 
-test("the last ENABLE or DISABLE determines an event's status, even across renames", () => {
+test("the last ENABLE or DISABLE determines a scheduled event's status, even across renames", () => {
   assert.equal(
     after(['ALTER EVENT job ENABLE', 'ALTER EVENT job DISABLE', "ALTER EVENT job COMMENT ''"]),
     false,
@@ -50,7 +52,7 @@ test("the last ENABLE or DISABLE determines an event's status, even across renam
   );
 });
 
-test("uses an altered event's earlier recorded status only if the binary log has the statement that altered it", () => {
+test('an altered scheduled event keeps its recorded status if the binary log shows only a rename, and has an unknown status if the ALTER EVENT is not in the log', () => {
   assert.equal(after(['ALTER EVENT old RENAME TO job'], recorded('old', true)), true);
   assert.equal(after([], recorded('job', true)), undefined);
 });

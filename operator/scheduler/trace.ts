@@ -1,18 +1,24 @@
 import type { EventStatement } from './event-statement.ts';
 import { keyOf, type EventName, type EventRecord } from './events.ts';
 
-/** An event's status, as derived from the most recent statements in the binary logs. */
+/**
+ * Whether a scheduled event is enabled, according to the most recent statements in the binary logs.
+ */
 export interface Trace {
-  /** Undefined if neither the statements nor the records determine the status. */
+  /**
+   * Whether the scheduled event is enabled. Undefined if neither the logged statements nor the
+   * recorded status determine that.
+   */
   readonly enabled: boolean | undefined;
-  /** Older statements cannot change the result. */
+  /** True if reading older statements from the binary logs could not change `enabled`. */
   readonly isFinal: boolean;
 }
 
 /**
- * Follows an event back through its statements, to the last one that set its status. Pure.
+ * Determines whether a scheduled event is enabled, by searching backward for the last statement
+ * that set its status. Has no side effects.
  * @param statements oldest first, up to the present
- * @param records the events' recorded status from before these statements
+ * @param records the status that was recorded for each scheduled event before these statements
  */
 export function trace(
   event: EventName,
@@ -20,8 +26,8 @@ export function trace(
   records: readonly EventRecord[],
 ): Trace {
   let key = keyOf(event);
-  // The status from a CREATE EVENT IF NOT EXISTS. It applies only if the event did not exist
-  // before, because the statement is logged even when it does nothing.
+  // Whether a CREATE EVENT IF NOT EXISTS declared the scheduled event as enabled. MySQL logs that
+  // statement even when it does nothing, so use this value only if the event did not exist before.
   let ifAbsent: boolean | undefined;
   for (const { verb, event: subject, renamedTo, enabled } of statements.toReversed()) {
     const isGone = keyOf(subject) === key && (verb === 'DROP' || renamedTo !== undefined);
@@ -31,8 +37,10 @@ export function trace(
     else if (enabled !== undefined) return { enabled, isFinal: true };
     key = keyOf(subject);
   }
-  // Use the recorded status only if a statement that altered the event was found. Otherwise the
-  // unseen change may have enabled or disabled it.
+  // No statement settled whether the scheduled event is enabled, although the event has changed
+  // since `records` was saved. Fall back to `records` only if some statement names the event, and
+  // so explains the change. Otherwise a statement is missing, and might have enabled or disabled
+  // the event.
   const isExplained = statements.some(
     ({ event: subject, renamedTo }) => keyOf(renamedTo ?? subject) === keyOf(event),
   );

@@ -4,9 +4,10 @@ import type { TestMember } from '../../proof/harness/servers.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 
 /**
- * Stops the replicas' receivers, and runs each script on the primary until its commit is in the
- * binary log. No operator may be running.
- * @returns a function that waits for the result that each client receives
+ * Creates commits that hang while waiting for a replica's acknowledgment. Stops the replicas'
+ * receiver threads, and runs each SQL script on the primary until its commit is in the binary log.
+ * Stop all operators first, or they would restart the receivers.
+ * @returns a function that waits for the outcome of each script
  */
 export async function hangCommits(
   primary: TestMember,

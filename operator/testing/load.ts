@@ -22,7 +22,11 @@ const POLL_MS = 50;
 
 /** A set of running writers, and their acknowledged writes. */
 export interface Load {
-  /** Values whose commit, and the statement after it, succeeded. */
+  /**
+   * The values of the acknowledged writes. A write counts as acknowledged only if one more
+   * statement succeeds after the commit, because a mysqld that is shutting down reports success for
+   * unreplicated commits.
+   */
   readonly acknowledged: readonly string[];
   /** Waits until `count` more writes are acknowledged. */
   readonly more: (count?: number, options?: WaitOptions) => Promise<void>;
@@ -119,7 +123,7 @@ async function askPrimary(member: TestMember, epochTable: string): Promise<Prima
     const epoch = (rows[0] as { readonly epoch?: number } | undefined)?.epoch ?? 0;
     if (epoch > 0) return { epoch, connection };
   } catch {
-    // A member that is closed or shutting down is not the primary.
+    // Ignore the error: a member that is offline or shutting down is not the primary.
   }
   connection.destroy();
   return undefined;

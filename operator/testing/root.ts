@@ -3,13 +3,16 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { argvOf } from '../../common/system/run.ts';
 import { TEST_PASSWORDS, testPrograms, type TestMember } from '../../proof/harness/servers.ts';
 
-/** Runs statements as root in a session that ends at once. */
+/** Runs statements as root in a new session, and then closes the session. */
 export async function asRoot(member: TestMember, sql: string): Promise<void> {
   using connection = await member.connectAsRoot();
   await connection.query(sql);
 }
 
-/** The first value of a query on each member, in the order of their names. */
+/**
+ * Runs a query on each member, and returns the first value of each result, in the order of
+ * `members`.
+ */
 export const valueOnEach = (members: readonly TestMember[], sql: string): Promise<unknown[]> =>
   Promise.all(
     members.map(async (member) => {

@@ -12,7 +12,8 @@ import { EDGE_NODES_PATH, membersOf, type EdgeNode, type VrrpMember } from './me
 const NODES_EVERY_MS = 2000;
 const NODES_DEADLINE_MS = 10_000;
 /**
- * A node that loses its edge label stays a VRRP peer for this long, to hand over the virtual IP.
+ * How long a node stays a VRRP peer after losing its edge label (which marks nodes that run nginx).
+ * This gives the node time to hand over the virtual IP.
  */
 const DEPARTURE_MS = 30_000;
 
@@ -26,8 +27,9 @@ const CLOCK: Clock = {
 };
 
 /**
- * Follows the edge nodes, and the edge pods of this node, until the process exits. While the API
- * server is unavailable the last known state applies, so a takeover does not depend on it.
+ * Watches the edge nodes (those that run nginx) and this node's nginx pods, until the process
+ * exits. While the Kubernetes API server is unavailable, the last known state is used, so the
+ * virtual IP can still fail over.
  */
 export class Discovery {
   readonly edges = new LocalEdges();
@@ -43,7 +45,10 @@ export class Discovery {
     this.#log = log;
   }
 
-  /** This node's VRRP settings. @throws ConfigError when it is not an edge node */
+  /**
+   * This node's VRRP settings.
+   * @throws ConfigError if this node is not an edge node (a node labeled to run nginx)
+   */
   get own(): VrrpMember {
     if (this.#own !== undefined) return this.#own;
     const label = `${EDGE_NODE_LABEL.key}=${EDGE_NODE_LABEL.value}`;
@@ -101,7 +106,7 @@ export class Discovery {
     this.#report('label', this.#own?.problem);
   }
 
-  /** Logs a problem once for as long as it lasts. */
+  /** Logs a problem when it first appears or changes, and not again while it persists. */
   #report(subject: string, problem: string | undefined): void {
     if (problem !== undefined && problem !== this.#problems.get(subject)) this.#log(problem);
     this.#problems.set(subject, problem);

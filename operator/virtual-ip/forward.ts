@@ -8,11 +8,12 @@ type Forwarding = Pick<AgentSettings, 'routerId' | 'address' | 'ports'>;
 const PRIORITY = -110;
 
 /**
- * An nftables script that atomically replaces the DNAT from the virtual IP to an edge pod.
+ * Returns an nftables script that atomically replaces the DNAT rules from the virtual IP to an edge
+ * (nginx) pod. Established connections are unaffected, because conntrack handles them.
  *
- * kube-proxy's NodePort rules match only while the node has the address, and in nftables mode not
- * at all. Established connections depend on conntrack, not on this table.
- * @param pod the edge pod's IP address; undefined removes the table
+ * kube-proxy's NodePort rules cannot do this job. They match the virtual IP only while the node
+ * holds it, and never in kube-proxy's nftables mode.
+ * @param pod the edge pod's IP address; undefined removes the nftables table
  */
 function forwardRules({ routerId, address, ports }: Forwarding, pod: string | undefined): string {
   const table = `ip holdfast_forward_${routerId}`;
@@ -21,7 +22,8 @@ function forwardRules({ routerId, address, ports }: Forwarding, pod: string | un
   const rules = ports.map(
     ({ port, target }) => `    ip daddr ${address} tcp dport ${port} dnat to ${pod}:${target}\n`,
   );
-  // `prerouting` handles traffic from other hosts, and `output` that of clients on the node itself.
+  // `prerouting` handles traffic from other hosts, and `output` handles traffic from the node
+  // itself.
   const chains = ['prerouting', 'output'].map(
     (hook) =>
       `  chain ${hook} {\n    type nat hook ${hook} priority ${PRIORITY};\n${rules.join('')}  }\n`,
@@ -33,8 +35,8 @@ function forwardRules({ routerId, address, ports }: Forwarding, pod: string | un
 export class Forwarder {
   readonly #forwarding: Forwarding;
   /**
-   * The IP address of the pod that traffic is forwarded to. Null (unknown) until the first update,
-   * since a killed agent leaves its nftables rules behind.
+   * The IP address of the pod that traffic is forwarded to. Null means unknown: until the first
+   * update, nftables may still have the rules of a previous process that was killed.
    */
   #pod: string | undefined | null = null;
   #updating: Promise<void> | undefined;
@@ -49,7 +51,8 @@ export class Forwarder {
   }
 
   /**
-   * Starts an update, unless one is running. Call it repeatedly.
+   * Starts pointing the DNAT rules at `pod`. Does nothing while another update is running, so the
+   * caller must call this method repeatedly.
    * @throws Problem when an earlier update has failed
    */
   forwardTo(pod: string | undefined): void {

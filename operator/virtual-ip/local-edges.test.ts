@@ -9,7 +9,7 @@ const pod = (name: string, podIP: string, ready = 'True', phase = 'Running') => 
 });
 const only = (ip: string) => (url: string) => url === `http://${ip}:8081/healthz`;
 
-test('in a rollout, traffic moves to the new nginx pod only once it is ready and the old one fails its health check', () => {
+test('in a rollout, traffic stays on the old nginx pod until that pod fails its health check and the new pod is ready', () => {
   const edges = new LocalEdges();
   edges.update([pod('new', '10.0.0.2', 'False'), pod('old', '10.0.0.1')]);
   assert.equal(edges.choose(only('10.0.0.2'))?.name, 'old');

@@ -1,7 +1,7 @@
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../common/kubernetes-client/api.ts';
 
-/** An edge pod of this node. */
+/** An edge (nginx) pod on this node. */
 export interface Edge {
   readonly name: string;
   readonly ip: string;
@@ -11,7 +11,7 @@ export interface Edge {
 const isReady = ({ status }: Pod): boolean =>
   status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
 
-/** The edge pods of this node, and the one that gets new connections. */
+/** Tracks the edge (nginx) pods of this node, and chooses the pod that gets new connections. */
 export class LocalEdges {
   #edges: readonly Edge[] = [];
   #target: Edge | undefined;
@@ -21,8 +21,8 @@ export class LocalEdges {
   }
 
   /**
-   * Adds each pod once it has been ready. After that, the agent's own probes determine its health,
-   * because they are faster than the readiness probe.
+   * Updates the list of nginx pods. A pod is added when it first becomes ready. From then on, this
+   * process probes the pod's health directly, which is faster than the Kubernetes readiness probe.
    */
   update(pods: readonly Pod[]): void {
     this.#edges = pods.flatMap((pod) => {
@@ -37,9 +37,10 @@ export class LocalEdges {
   }
 
   /**
-   * Chooses the nginx pod that gets new connections. Keeps the previous choice until another pod is
-   * healthy, since a draining pod must serve until the virtual IP has moved. A pod that has exited
-   * is never chosen: another pod may get its IP.
+   * Chooses the nginx pod that gets new connections. The current pod is replaced only if it is
+   * unhealthy and another pod is healthy, because a draining pod must keep serving until the
+   * virtual IP has moved. A pod that has exited is never chosen, because Kubernetes can reuse its
+   * IP address.
    */
   choose(isHealthy: (url: string) => boolean): Edge | undefined {
     const previous = this.#edges.filter((edge) => edge === this.#target);

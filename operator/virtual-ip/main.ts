@@ -53,8 +53,9 @@ async function main(config: AgentConfig): Promise<void> {
       serve: false,
       realtime: true,
       healthUrls: forwarder.isForwarding ? discovery.edges.all.map((one) => one.healthUrl) : [],
-      // Probe the agent on each peer node, because network policies block access to its nginx pods.
-      // `outlivesServer` is set because connections to those pods survive a restart of that agent.
+      // Probe each peer node's keepalived agent, because network policies block access to the
+      // peer's nginx pods. `outlivesServer` says that client connections can outlive the probed
+      // process: restarting the agent does not close connections to nginx.
       peers: discovery.peers.map(({ address }) => ({
         address,
         healthUrl: `http://${address}:${config.statusPort}/healthz`,

@@ -42,12 +42,12 @@ const choose = (address: string, configured = '') =>
     [{ node: 'b', address: '192.0.2.2', priority: 150 }],
   );
 
-test("chooses the interface with the node's address, or the configured one", () => {
+test("the virtual IP uses the configured network interface, or by default the interface that has the node's address", () => {
   assert.equal(choose('192.0.2.200'), 'ens5');
   assert.equal(choose('203.0.113.200', 'ens5'), 'ens5');
 });
 
-test('refuses a virtual IP that belongs to a node or is outside its subnet, and an interface that is not up', () => {
+test("refuses a virtual IP that is a node's own address or is outside the node's subnet, and an interface that is not up", () => {
   assert.throws(() => choose('192.0.2.1'), /belongs to the node a/);
   assert.throws(() => choose('192.0.2.2', 'ens5'), /belongs to the node b/);
   assert.throws(() => choose('192.0.3.200'), /outside the subnet of the node a \(192.0.2.1\/24/);

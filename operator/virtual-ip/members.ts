@@ -61,8 +61,9 @@ export function membersOf(
 }
 
 /**
- * The configured network interface, or else the one with the node's address.
- * @throws ConfigError when the virtual IP cannot work there
+ * Returns the network interface for the virtual IP: the configured interface, or else the one that
+ * has the node's address.
+ * @throws ConfigError if the virtual IP cannot be used on this node
  */
 export function interfaceFor(
   interfaces: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, 'address' | 'cidr'>[]>,

@@ -37,8 +37,8 @@ export function checkOperator(operator: OperatorView | null): readonly Finding[]
     ...judgeSeries(members),
     ...members.flatMap(({ name, blockers = [], problem }) => [
       ...blockers
-        // Skips a write blocker, such as a held lock, that the cluster's finding above already
-        // mentions.
+        // Skip a write blocker, such as a held lock, if the message about the cluster's health
+        // (`cause`) already mentions it.
         .filter((blocker) => !cause.includes(blocker.reason))
         .map((blocker) => warning('mysql', sentence(`${name}: ${blocker.reason}`), blocker.remedy)),
       ...(typeof problem === 'string'

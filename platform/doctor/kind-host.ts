@@ -32,7 +32,10 @@ function confinesMysqld(): boolean {
 const limit = (name: keyof typeof INOTIFY): number =>
   Number(readFileSync(`/proc/sys/fs/inotify/${name}`, 'utf8'));
 
-/** @returns undefined on systems other than Linux, where kind runs in a virtual machine */
+/**
+ * Inspects the machine that runs kind.
+ * @returns undefined on systems other than Linux, because kind runs in a virtual machine there
+ */
 export async function observeKindHost(): Promise<KindHost | undefined> {
   if (process.platform !== 'linux') return undefined;
   return {

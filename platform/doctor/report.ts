@@ -18,7 +18,8 @@ const COLORS = { ok: 'green', warning: 'yellow', error: 'red', unknown: 'red' } 
 const RESULT_WIDTH = 'warning'.length;
 
 /**
- * Formats the report for a terminal. Messages can come from logs and events, so they are escaped.
+ * Formats the report for a terminal. Messages are escaped, because they can contain text from logs
+ * and events.
  */
 export function reportLines({ subject, findings }: Report): readonly string[] {
   const width = Math.max(...findings.map(({ check }) => check.length));

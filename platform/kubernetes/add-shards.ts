@@ -17,9 +17,9 @@ const APPLY_MS = 600_000;
 type Manifest = Pick<V1Deployment, 'kind' | 'metadata' | 'spec'>;
 
 /**
- * Applies the manifest changes for a higher `mysql.shards`. This creates namespaces, so the CLI
- * does it instead of the reconciler. New pods wait for the shards' Secrets, while the old pods keep
- * serving.
+ * Creates the Kubernetes objects of new shards, and updates the Deployments that connect to the
+ * shards. Runs in the CLI, because the maintenance reconciler cannot create the shards' namespaces.
+ * The Deployments' old pods keep serving while their new pods wait for the shards' Secrets.
  * @throws Problem
  */
 export async function applyShards(
@@ -48,8 +48,8 @@ export async function applyShards(
 }
 
 /**
- * The last applied settings, but with the images that are running now, because `upgrade-mysql`
- * changes the MySQL image.
+ * Returns the settings of the last applied manifests, with the image names taken from the running
+ * workloads. The recorded MySQL image may be obsolete, because `upgrade-mysql` replaces the image.
  */
 async function installedSettings(kube: Kube, shards: number): Promise<Settings> {
   const recorded = await kube.find('configMaps', SETTINGS_CONFIG_MAP);
@@ -72,8 +72,9 @@ async function installedSettings(kube: Kube, shards: number): Promise<Settings> 
 }
 
 /**
- * Creates objects with server-side apply, so that `kubectl apply --prune` of older manifests does
- * not delete them. It runs kubectl, so that the user's next apply has the same field manager.
+ * Creates Kubernetes objects with server-side apply. Unlike objects from a client-side apply, these
+ * objects survive a later `kubectl apply --prune` of manifests that omit them. Runs kubectl instead
+ * of calling the API, so that the field manager is the same as in the user's next apply.
  */
 async function create(items: readonly unknown[]): Promise<void> {
   const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
@@ -104,8 +105,8 @@ function changesOf(before: V1Container | undefined, after: V1Container): readonl
 }
 
 /**
- * A strategic merge patch with the container changes from `before` to `after`. It preserves the
- * user's other edits.
+ * Builds a strategic merge patch with only the container fields that differ between `before` and
+ * `after`. The patch thus preserves a user's manual edits to other fields.
  */
 function additionsTo(before: Manifest, after: Manifest): object {
   const lists = (['containers', 'initContainers'] as const).flatMap((key) => {

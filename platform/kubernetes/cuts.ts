@@ -13,9 +13,9 @@ const WAIT = { timeoutMs: 20_000, everyMs: 100 };
 const LONGEST_S = 600;
 
 /**
- * A script that drops all packets of a pod until it gets SIGTERM, using the node's own binaries. It
- * finds a process of the pod by its termination log, which every container mounts from the pod's
- * directory on the node.
+ * Returns a script that drops all packets of a pod, using the node's own binaries. SIGTERM ends the
+ * partition. To enter the pod's network namespace, the script needs one of the pod's processes. It
+ * finds one by the mount of /dev/termination-log, whose source path contains the pod's UID.
  */
 const scriptFor = (uid: string): string => `
 mount='${uid}/containers/[^ ]* /dev/termination-log '
@@ -33,8 +33,8 @@ wait
 each -D`;
 
 /**
- * The privileged helper pod that isolates another pod on its node from the network, for as long as
- * the helper runs.
+ * Returns a privileged helper pod that runs on the victim pod's node. The victim is cut off from
+ * the network for as long as the helper runs.
  */
 const cutterOf = (name: string, { node, image, uid }: Victim): V1Pod => ({
   apiVersion: 'v1',
@@ -101,7 +101,10 @@ export class Cuts {
     return this.#cut.has(metadata.uid);
   }
 
-  /** @throws Error if the pod could not be isolated */
+  /**
+   * Isolates a pod from the network.
+   * @throws Error if the pod could not be isolated
+   */
   async cut(pod: Pod, signal: AbortSignal): Promise<void> {
     const name = nameFor(pod);
     const cutter = cutterOf(name, victimIn(pod));

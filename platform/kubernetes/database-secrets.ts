@@ -12,10 +12,14 @@ import {
   type Secret,
 } from '../../maintenance/databases/secret.ts';
 
-/** The annotation on a Secret that lists the namespaces with a copy of it, separated by commas. */
+/**
+ * The annotation on an original Secret. Its value is a comma-separated list of the namespaces that
+ * have a copy.
+ */
 const COPIES = 'holdfast/copies';
 /**
- * The annotation on a copied Secret that names the namespace of the installation that updates it.
+ * The annotation on a copy of a Secret. Its value is the namespace of the installation that keeps
+ * the copy up to date.
  */
 const COPY_OF = 'holdfast/copy-of';
 
@@ -41,9 +45,10 @@ const copiesOf = (secret: Secret | undefined): readonly string[] =>
 /**
  * Stores the credentials of an installation's databases in Secrets.
  * @param shard the shard that holds the databases
- * @param copies if set, a write also creates a copy in the namespace `to` and updates the existing
- * copies, except those that were deleted or that another installation has taken over. Only the CLI
- * sets it, because it requires permissions in other namespaces.
+ * @param copies if set, a write also copies the Secret to the namespace `to`, and updates the
+ * existing copies. Copies that were deleted, or that another installation has taken over, are
+ * skipped. Only the CLI sets this parameter, because copying requires permissions in other
+ * namespaces.
  */
 export function secretStore(
   kube: Kube,
@@ -62,8 +67,9 @@ export function secretStore(
       const key = keyOf(credentials);
       const found = await getSecret(kube, key);
       const namespaces = [...new Set([...copiesOf(found), ...added])];
-      // Records the target namespaces on the original Secret before copying it, so that a password
-      // rotation cannot miss a copy.
+      // A password rotation finds the Secret's copies through an annotation that lists their
+      // namespaces. Write that annotation before making the copies, so that no copy is ever
+      // unlisted.
       const listed = namespaces.length === 0 ? {} : { [COPIES]: namespaces.join(',') };
       const annotations = { ...listed, ...shardAnnotations(shard) };
       await putSecret(kube, found, updatedSecret(found, credentials, address, annotations));

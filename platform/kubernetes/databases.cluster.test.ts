@@ -16,8 +16,9 @@ import { slowTest } from '../../testing/tiers.ts';
 import { secretValues } from './objects.ts';
 
 /*
- * Tests declared databases with three namespaces: an installation with the gateway, a restore of it
- * without the gateway, and an application.
+ * Tests the databases that are declared in the settings. Uses three namespaces: one for an
+ * installation with the gateway, one for a restored copy without the gateway, and one for an
+ * application.
  */
 
 const LIMIT = { timeout: 900_000 };
@@ -135,8 +136,8 @@ slowTest(
     await holdfast(old, 'database', 'rotate', 'shop', '--discard-old');
     assert.deepEqual([await read(url), await read(newest)], [DENIED, ROWS]);
 
-    // This lock blocks the reconciler after it has created a new Secret, but before it creates the
-    // database.
+    // The backup lock blocks DDL, so the reconciler pauses between creating a new Secret and
+    // creating the database.
     old.start('mysql', '-e', 'LOCK INSTANCE FOR BACKUP; DO SLEEP(900)');
     const holder = () =>
       old.query("SELECT id FROM performance_schema.processlist WHERE info = 'DO SLEEP(900)'");

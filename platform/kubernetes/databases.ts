@@ -22,8 +22,8 @@ import { secretValues } from './objects.ts';
 const PRIMARY = `${LABELS.component}=${WORKLOADS.mysql},${LABELS.role}=primary`;
 
 /**
- * The CLI's access to the databases on one shard. It logs in with the operator's account, because
- * root can only use the Unix socket.
+ * Gives the CLI access to the databases on one shard. The CLI logs in with the operator's account,
+ * because root can connect only through the Unix socket.
  * @param copyTo a namespace that gets a copy of each Secret that is written
  */
 export function kubernetesDatabases(

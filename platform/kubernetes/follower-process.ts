@@ -1,7 +1,7 @@
 /*
- * The follower process, which copies an external MySQL server's data and changes during a migration
- * (migrate/). The maintenance reconciler starts it, and passes its parameters on standard input. It
- * rereads the cluster's password for each connection.
+ * The follower process copies an external MySQL server's data and changes during an online
+ * migration (migrate/). The maintenance reconciler starts the follower, and passes the parameters
+ * on standard input. The follower rereads the cluster's password for each connection.
  */
 import { json } from 'node:stream/consumers';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
@@ -12,7 +12,7 @@ import type { Assignment } from '../../migrate/state.ts';
 import { inClusterDatabases } from './installation/databases.ts';
 
 const assignment = (await json(process.stdin)) as Assignment;
-// Loads the Kubernetes client library now, so that this does not count against the first
+// Load the Kubernetes client library now, so that the loading time does not count against the first
 // connection's timeout.
 library();
 const kube = new Kube(process.env['POD_NAMESPACE'] ?? '');

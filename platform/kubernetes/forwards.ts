@@ -30,8 +30,9 @@ export class Forwards {
   async to(pod: Named, port: number): Promise<number> {
     const key = `${pod.metadata.name}:${port}`;
     if (!this.#ports.has(key)) {
-      // Checks access first, because a client would see a refusal only as a closed connection.
-      // Status 400 means that access is allowed, and only the WebSocket upgrade is missing.
+      // First check that port forwarding is permitted, because a client of the local port would see
+      // a denial only as a closed connection. This check is a plain HTTP request without a
+      // WebSocket upgrade, so status 400 means that forwarding is permitted.
       const path = `${this.#kube.paths.pods(pod.metadata.name)}/portforward`;
       await this.#kube
         .call({ verb: 'create', path }, { signal: this.#closed.signal, timeoutMs: 10_000 })

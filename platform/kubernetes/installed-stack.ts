@@ -51,8 +51,8 @@ export async function findStack(kube: Kube, signal: AbortSignal): Promise<Access
 }
 
 /**
- * The view of an installation that the dashboard and the drills poll, with the user's RBAC
- * permissions.
+ * Reads the state of an installation on Kubernetes for the dashboard and the drills. Requests use
+ * the user's RBAC permissions.
  */
 export class InstalledStack {
   readonly kube: Kube;
@@ -69,7 +69,10 @@ export class InstalledStack {
     this.forwards.close();
   }
 
-  /** A password of the stack's Secret. @param name a value of USERS, or `redis` */
+  /**
+   * Returns a password from the installation's Secret.
+   * @param name a MySQL user name from USERS, or `redis`
+   */
   password(name: string): string {
     const password = this.#access.passwords[name];
     if (password !== undefined) return password;
@@ -126,7 +129,10 @@ export class InstalledStack {
     );
   }
 
-  /** @throws Error if no pod has this name */
+  /**
+   * Fetches a pod by name.
+   * @throws Error if no pod has this name
+   */
   pod(name: string, signal: AbortSignal): Promise<Pod> {
     return this.kube.get('pods', name, polling(signal));
   }
@@ -143,11 +149,15 @@ export class InstalledStack {
         throw new Error(`The operator pod ${pod.metadata.name} is a standby, not the leader.`);
       return { pod, status };
     });
-    // Does not wait for the other operators, because one on a lost node never responds.
+    // Return as soon as the active operator responds, because an operator on a lost node never
+    // responds.
     return await Promise.any(acting).catch(() => null);
   }
 
-  /** @throws Error when the operator does not respond in time */
+  /**
+   * Fetches `/status` from an operator pod.
+   * @throws Error when the operator does not respond in time
+   */
   async statusOf(pod: Pod, signal: AbortSignal): Promise<OperatorView> {
     const url = `http://127.0.0.1:${await this.forwards.to(pod, PORTS.operator)}/status`;
     const response = await fetch(url, { signal: withTimeout(STATUS_TIMEOUT_MS, signal) });

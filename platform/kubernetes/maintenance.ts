@@ -51,8 +51,8 @@ export const pendingUpgrade = async (namespace: string): Promise<Upgrade | undef
   upgradeIn(await membersIn(new Kube(namespace)));
 
 /**
- * Finds a MySQL image's version and any obstacles to the upgrade, by running it in a pod without
- * data. The reconciler may not create pods, so the CLI does this.
+ * Runs a MySQL image in a pod without data, to find the image's version and any obstacles to the
+ * upgrade. This runs in the CLI, because the maintenance reconciler is not allowed to create pods.
  */
 export async function inspectRelease(
   namespace: string,

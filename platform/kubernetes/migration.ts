@@ -10,7 +10,7 @@ import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { loginStore } from './installation/stores.ts';
 
-/* The CLI's side of a migration. It runs with the user's RBAC permissions. */
+/* The part of an online migration that runs in the CLI, with the user's RBAC permissions. */
 
 /**
  * Creates a NetworkPolicy that lets the maintenance pod reach the MySQL server being migrated. The
@@ -18,11 +18,12 @@ import { loginStore } from './installation/stores.ts';
  */
 async function allowSource(kube: Kube, sourcePort: number): Promise<void> {
   const existing = await kube.find('networkPolicies', WORKLOADS.maintenance);
-  // If the pod has no NetworkPolicy yet, adding this one would block all its other connections.
+  // Do nothing if the maintenance pod has no NetworkPolicy. Adding a first policy would block all
+  // the pod's other outgoing connections.
   if (existing?.spec.podSelector === undefined) return;
   const { name, uid } = (await kube.get('secrets', MIGRATION_SECRET)).metadata;
-  // Also allows MySQL's default port: if the source is behind a Service, policies see the pod's
-  // port.
+  // Also allow MySQL's default port. If the source is behind a Service, a NetworkPolicy matches the
+  // port of the source's pod, not the port of the Service.
   const ports = [...new Set([sourcePort, PORTS.mysql])].map((port) => ({ port }));
   await kube.create('networkPolicies', {
     metadata: {

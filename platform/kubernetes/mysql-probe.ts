@@ -63,7 +63,7 @@ export async function probeImage(
   members: V1StatefulSet,
   image: string,
 ): Promise<{ readonly version: string; readonly problems: readonly string[] }> {
-  // Deletes old probe pods that a killed command left behind. A recent pod may belong to a
+  // Delete probe pods that a killed command left behind. Keep recent pods, which may belong to a
   // concurrent command.
   for (const { metadata } of await kube.list('pods', PROBE_LABEL)) {
     const ageMs = Date.now() - new Date(metadata.creationTimestamp ?? 0).getTime();
@@ -85,7 +85,10 @@ export async function probeImage(
   }
 }
 
-/** @returns why the pod's container cannot run, or '' when it has run */
+/**
+ * Waits for the probe pod to finish.
+ * @returns why the pod's container cannot run, or '' when it has run
+ */
 async function ended(kube: Kube, pod: string): Promise<string> {
   const wait = { what: `The pod ${pod}`, timeoutMs: TIMEOUT_MS, everyMs: 500 };
   return await until(wait, async () => {

@@ -17,7 +17,7 @@ const NODES = [
   node('c'),
 ];
 
-test('usable nodes are schedulable, and allowed by the tolerations and the node selector', () => {
+test("a node is usable only if it is schedulable and the pod's tolerations and node selector allow it", () => {
   const taints = [{ key: 'dedicated', value: 'database', effect: 'NoSchedule' }];
   const nodes = [...NODES, node('d', EDGE, { taints }), node('e', EDGE, { unschedulable: true })];
   const usable = (value: string, nodeSelector = {}) =>

@@ -21,20 +21,28 @@ async function victim(t: TestContext, word: string): Promise<ChildProcess> {
 const sh = (script: string): string =>
   execFileSync('sh', ['-c', script], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 
-test('a server is found by the first word of its command line only', LIMIT, async (t) => {
-  const child = await victim(t, 'holdfast-test-found');
-  assert.equal(sh(findScript('holdfast-test-fou*')).trim(), String(child.pid));
-  assert.throws(() => sh(findScript('holdfast-test-nobody')), /No such process runs here\./);
-});
+test(
+  'findScript finds a process by matching only the first word of its command line',
+  LIMIT,
+  async (t) => {
+    const child = await victim(t, 'holdfast-test-found');
+    assert.equal(sh(findScript('holdfast-test-fou*')).trim(), String(child.pid));
+    assert.throws(() => sh(findScript('holdfast-test-nobody')), /No such process runs here\./);
+  },
+);
 
-test('the kill scripts kill a server immediately or after a delay', LIMIT, async (t) => {
-  const now = await victim(t, 'holdfast-test-now');
-  const later = await victim(t, 'holdfast-test-later');
-  const ended = [now, later].map((child) => once(child, 'exit'));
-  sh(killScript('holdfast-test-now'));
-  assert.deepEqual(await ended[0], [null, 'SIGKILL']);
-  sh(delayedKillScript('holdfast-test-later', 1));
-  await sleep(100);
-  assert.equal(later.exitCode ?? later.signalCode, null);
-  assert.deepEqual(await ended[1], [null, 'SIGKILL']);
-});
+test(
+  'killScript kills a process immediately, and delayedKillScript only after the given delay',
+  LIMIT,
+  async (t) => {
+    const now = await victim(t, 'holdfast-test-now');
+    const later = await victim(t, 'holdfast-test-later');
+    const ended = [now, later].map((child) => once(child, 'exit'));
+    sh(killScript('holdfast-test-now'));
+    assert.deepEqual(await ended[0], [null, 'SIGKILL']);
+    sh(delayedKillScript('holdfast-test-later', 1));
+    await sleep(100);
+    assert.equal(later.exitCode ?? later.signalCode, null);
+    assert.deepEqual(await ended[1], [null, 'SIGKILL']);
+  },
+);

@@ -55,8 +55,8 @@ export async function signalServer(
 export const killScript = (pattern: string): string => signalScript(pattern, 'KILL');
 
 /**
- * A script that kills the matching processes after a delay. It returns immediately, because kubectl
- * may have lost its connection by then.
+ * A script that kills the matching processes after a delay. The script returns immediately and
+ * leaves the kill to a background job, because kubectl may lose its connection during the delay.
  */
 export const delayedKillScript = (pattern: string, afterS: number): string =>
   `${find(pattern)}(sleep ${afterS}; kill -9 $found) </dev/null >/dev/null 2>&1 &`;

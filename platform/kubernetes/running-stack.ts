@@ -88,9 +88,10 @@ async function logs(
 }
 
 /**
- * Runs the pod's own client as root over the socket. At max_connections MySQL has one spare
- * connection for all administrators. If that is taken, the migration account uses the admin port,
- * which has no limit but cannot be reached as root@localhost.
+ * A script that runs the pod's `mysql` client as root over the Unix socket. At max_connections,
+ * MySQL has only one spare connection for all administrators. If that connection is taken, the
+ * script uses the admin port, which has no connection limit. There it logs in with the migration
+ * account, because root@localhost cannot reach that port.
  */
 const CLIENT = `export MYSQL_PWD="$(cat ${PASSWORDS_PATH}/${SECRET.root})"
   root='mysql -uroot -S /run/mysqld/mysqld.sock -D ${DATABASE}'
@@ -133,8 +134,8 @@ async function backupStatus(
 const READ_PROBLEM = 'cat /run/mysqld/problem';
 const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
 /**
- * A script for an HTTP GET in bash. A second Node.js process would count against the container's
- * memory limit.
+ * Builds a bash script that sends an HTTP GET. It avoids Node.js, because a second Node.js process
+ * would count against the container's memory limit.
  */
 const httpGet = (
   port: number,
@@ -170,8 +171,8 @@ async function migrationStatus(kube: Kube, pods: readonly Pod[]): Promise<Status
   const [response] = (await outputs(kube, own, WORKLOADS.maintenance, script)).values();
   const body = response?.split('\r\n\r\n')[1];
   if (body !== undefined) return (JSON.parse(body) as Pick<StatusView, 'migration'>).migration;
-  // The maintenance pod did not respond, so the migration's Secret tells whether a migration
-  // exists. Errors are ignored, because the user may lack permission to read Secrets.
+  // The maintenance pod did not respond, so read the migration's Secret to find out whether a
+  // migration exists. Ignore errors, because the user may lack permission to read Secrets.
   const logins = await loginStore(kube)
     .read()
     .catch(() => undefined);

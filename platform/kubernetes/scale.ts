@@ -41,7 +41,8 @@ export async function scale(
   report: (step: string) => void,
 ): Promise<void> {
   const store = kubernetesRecord(kube.namespace);
-  // This read fails early if the installation has no reconciler.
+  // Read the maintenance record only to fail early if the installation has no maintenance
+  // reconciler.
   await store.read();
   await checkCounts(kube, counts);
   await requestCounts(store, counts, report);

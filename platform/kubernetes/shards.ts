@@ -51,7 +51,10 @@ const healthOf = (status: StatusView | Error): ReturnType<typeof shardHealth> =>
   return status instanceof NotRunningError ? stopped : { ...stopped, problems: [status.message] };
 };
 
-/** @param statuses the status of each shard's namespace, or the error from reading it */
+/**
+ * Summarizes the health of each shard, and whether the shard is fully added.
+ * @param statuses the status of each shard's namespace, or the error from reading that status
+ */
 export async function shardViews(
   kube: Kube,
   statuses: readonly (StatusView | Error)[],
@@ -63,8 +66,8 @@ export async function shardViews(
   }));
   return statuses.map((status, shard) => {
     const { problems, ...health } = healthOf(status);
-    // `pending` says what adding the shards is waiting for, and names the shard concerned. To avoid
-    // repeating it, it is attached to only one shard's status.
+    // While shards are being added, `pending` says what the operation is waiting for. Add the
+    // message to only one shard's problems, so that the user sees it once.
     const own = shard === Math.min(joined, count - 1) && pending !== '' ? [pending] : [];
     const namespace = shardNamespace(kube.namespace, shard);
     return { shard, namespace, joined: shard < joined, ...health, problems: [...problems, ...own] };

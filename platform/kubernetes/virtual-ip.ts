@@ -20,8 +20,8 @@ import { isOver, podsOf, type Pod } from './objects.ts';
 /** The `virtualIp` field of the status on Kubernetes. */
 export interface VirtualIpOnNodes extends VirtualIpView {
   /**
-   * The nodes that can hold the virtual IP, by descending VRRP priority. `name` is the node's nginx
-   * pod, or the node's own name if it has none.
+   * The nodes that can hold the virtual IP, by descending VRRP priority. `name` is the name of the
+   * node's nginx pod, or the node's name if the node runs no nginx pod.
    */
   readonly nodes: readonly (VirtualIpView['nodes'][number] & { readonly node: string })[];
 }
@@ -41,7 +41,7 @@ async function keepalivedPods(kube: Kube, signal?: AbortSignal): Promise<readonl
 }
 
 /**
- * Fetches the status of the agent that runs keepalived in a pod. Returns null if it does not
+ * Fetches the status of the agent that runs keepalived in a pod. Returns null if the agent does not
  * respond.
  */
 function queryAgent(

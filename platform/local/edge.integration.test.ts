@@ -46,7 +46,7 @@ test('holdfast start rejects an expired certificate before it starts any process
   assert.equal(existsSync(pathsIn(local.dataDir).process('mysql-0')), false);
 });
 
-slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) => {
+slowTest('a local stack serves HTTPS and requires API tokens', { timeout: 230_000 }, async (t) => {
   const { local, httpsPort, write, writePair } = await prepare();
   t.after(local.kill);
   const { url } = await local.start();
@@ -72,15 +72,16 @@ slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) 
   await t.test('no request fails while the HTTPS certificate is replaced under load', async () => {
     t.diagnostic(`${await replaceCertificateUnderLoad(stack)} requests, none failed`);
   });
-  await t.test('missing, wrong and revoked tokens get 401, also for cached responses', () =>
-    refuseBadTokens(stack),
+  await t.test(
+    'a request with a missing, wrong or revoked API token gets 401, even if the response is cached',
+    () => refuseBadTokens(stack),
   );
   await t.test('the health check endpoints need no API token', async () => {
     for (const path of ['/healthz', '/readyz', '/startupz'])
       assert.equal((await ask(url, path)).status, 200, path);
   });
   await t.test(
-    'after a reload disables authentication, a write through DNS rebinding is still rejected',
+    'the API rejects a write from a DNS rebinding attack after holdfast reload has turned authentication off',
     async () => {
       await local.output('reload', ...set('api.auth=none', 'api.tokensFile=null'));
       const post = async (headers: Record<string, string>) =>

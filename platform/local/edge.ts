@@ -43,8 +43,8 @@ function tokenProblems(file: string): readonly string[] {
 }
 
 /**
- * Checks that the HTTPS port is free. nginx binds with SO_REUSEPORT, so it would not notice another
- * stack on it.
+ * Checks that the HTTPS port is free. nginx binds with SO_REUSEPORT, so nginx itself would not
+ * notice that another stack uses the port.
  */
 async function checkPort(port: number): Promise<void> {
   const server = await hold(port, 'edge.tls.port');

@@ -11,7 +11,7 @@ export function localCluster(dataDir: string): Cluster {
   const paths = pathsIn(dataDir);
   const asRoot = async (name: string, input: string, signal: AbortSignal): Promise<string> => {
     const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
-    // The socket path is relative, because it is limited to about 100 bytes.
+    // Use a relative path, because the path of a Unix socket is limited to about 100 bytes.
     const options = ['--no-defaults', '--user=root', '--socket=./mysqld.sock', ...CLIENT_OPTIONS];
     const env = { ...mysql.env, MYSQL_PWD: readSecrets(paths.secrets).mysql.root };
     const cwd = paths.process(name);

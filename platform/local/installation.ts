@@ -93,8 +93,8 @@ async function asRoot(host: Host, sql: string, timeout: number): Promise<readonl
 }
 
 async function restart({ supervisor, parts, signal }: Host, { name }: Unit): Promise<void> {
-  // Also searches the currently supervised processes, because a failed `holdfast reload` may have
-  // left one running that the settings do not define.
+  // Also search the currently supervised processes. After a failed `holdfast reload`, a process may
+  // be running although the settings do not define it.
   const spec = [...stackSpecs(parts()), ...supervisor.specs].find((one) => one.name === name);
   if (spec === undefined) return;
   await supervisor.replace(spec);

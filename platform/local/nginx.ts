@@ -8,13 +8,17 @@ import { argvOf, type Program } from '../../common/system/run.ts';
 import { nginxConf } from '../../servers/nginx/conf.ts';
 import type { NginxSettings } from '../../servers/nginx/settings.ts';
 
-/** When root starts nginx, its worker must be root, too: another user may not read the directory. */
+/**
+ * Makes the nginx worker run as root if this process does, because another user might be unable to
+ * read nginx's directory.
+ */
 export const workerUser = (): { readonly user?: string } =>
   process.getuid?.() === 0 ? { user: 'root' } : {};
 
 /**
- * Matches the marker file that makes nginx close keep-alive connections. Each generated
- * configuration uses a new name, so that a reload drains only the old worker.
+ * Matches the name of the marker file whose existence makes nginx close keep-alive connections.
+ * Each generated nginx configuration uses a new file name. During a reload, the marker therefore
+ * affects only the worker with the old configuration.
  */
 const DRAIN_FILE = /draining-[0-9a-f]{16}/;
 
@@ -46,10 +50,10 @@ export function prepareNginx(nginx: Program, settings: NginxSettings): readonly 
 }
 
 /**
- * Makes a running nginx close each connection after its next response, and waits for that. On
- * SIGHUP and SIGQUIT nginx closes idle keep-alive connections, which fails any request that is sent
- * at that moment. After the drain, only clients that were idle throughout still have such a
- * connection.
+ * Makes a running nginx close each connection after the next response, and gives clients time to
+ * get that response. Call this before SIGHUP or SIGQUIT. On those signals nginx closes idle
+ * keep-alive connections, which fails any request sent at that moment. After the drain, only
+ * clients that stayed idle still have a keep-alive connection.
  */
 export async function drainNginx(directory: string): Promise<void> {
   try {

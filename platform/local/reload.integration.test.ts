@@ -46,7 +46,8 @@ test('holdfast reload rejects an invalid configuration without restarting any pr
 test('if a member fails to start with reloaded MySQL options, it is rolled back to the old options', async () => {
   const primary = (await stack.status()).operator?.primary ?? '';
   const running = await pids();
-  // This value passes validation, because mysqld only resolves the time zone when it really starts.
+  // This invalid time zone passes validation but makes the start fail, because mysqld resolves the
+  // time zone only at startup.
   write('mysql.config.default_time_zone: "+99:00"');
   const { code, stderr } = await holdfast('reload');
   assert.match(stderr, /mysql-\d exited with the new settings. It was rolled back/);

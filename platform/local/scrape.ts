@@ -21,8 +21,8 @@ function localProcesses(settings: Settings, shard: number): Record<Component, Pr
 }
 
 /**
- * The entry of `scrape_configs` for a stack on the same machine.
- * @param name the `namespace` label that distinguishes it from other installations
+ * Returns the Prometheus `scrape_configs` entry for a stack on the same machine.
+ * @param name the `namespace` label that distinguishes this stack from other installations
  */
 export const localScrapeConfig = (settings: Settings, name: string): object => ({
   ...jobHeader(name),

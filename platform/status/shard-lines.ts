@@ -15,7 +15,7 @@ function shardLine(view: ShardView): string {
   return situation === 'healthy' && problems.length === 0 ? text : styleText('red', text);
 }
 
-/** A line for each shard; none when there is only one. */
+/** Returns one status line per shard, or no lines if there is only one shard. */
 export function shardLines(shards: readonly ShardView[] | undefined): readonly string[] {
   if (shards === undefined) return [];
   const resume = `To complete the new shards, run npx holdfast scale shards=${shards.length}.`;

@@ -116,7 +116,7 @@ test("the status shows the API address, the operator's last decision, processes,
   ]);
 });
 
-test('with backups, shows the recovery window and the age of the last verified backup', () => {
+test('with backups enabled, the status shows the restorable period and the age of the last verified backup', () => {
   const backup = {
     repository: '/backups',
     copiedAt: null,
@@ -145,12 +145,12 @@ test('with backups, shows the recovery window and the age of the last verified b
   assert.equal(linesOf({ ...STATUS, backup: null })[2], 'backup: not responding');
 });
 
-test('a multi-line event is truncated to one line', () => {
+test('the status shows only the first line of a multi-line event message', () => {
   const events = [{ at: '2026-01-01T10:00:01.000Z', text: 'Refused.\nerror: a\nerror: b' }];
   assert.equal(linesOf({ ...STATUS, events }).at(-1), 'hh:mm:ss  Refused. …');
 });
 
-test('the member details can be hidden, and the number of events limited', () => {
+test('the status output can omit member details and show only the most recent events', () => {
   assert.deepEqual(linesOf(STATUS, { members: 'hidden', events: 1 }).slice(4), [
     'mysql-1  primary  running  100  18000  -    -        -       0',
     '',
@@ -158,7 +158,7 @@ test('the member details can be hidden, and the number of events limited', () =>
   ]);
 });
 
-test('the status shows why the operator refuses to fail over, the suggested fix, and that it is paused', () => {
+test('the status shows why the operator refuses to fail over, the suggested fix, and that the operator is paused', () => {
   const decision = {
     kind: 'refuse',
     situation: 'no-primary',
@@ -217,7 +217,7 @@ test("shows a member's missing and errant transactions, and its repair progress"
   ]);
 });
 
-test("without a primary, compares a member's GTID set with the union of all members' sets", () => {
+test('when there is no primary, the status shows which transactions each member lacks compared with all other members', () => {
   const members = [
     member('mysql-0', { executed: `${UUID}:1-20`, missing: null }),
     member('mysql-2', { executed: `${UUID}:1-18,${OTHER}:1`, missing: null }),
@@ -276,7 +276,7 @@ const PROCESSES = [
   }),
 ];
 
-test('the table has a line for each process, red when it does not run', (context) => {
+test('the status table has one line per process, and shows processes that are not running in red', (context) => {
   const { FORCE_COLOR } = process.env;
   context.after(() => {
     if (FORCE_COLOR === undefined) delete process.env['FORCE_COLOR'];

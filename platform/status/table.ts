@@ -16,8 +16,8 @@ const HEADINGS = [
   'RESTARTS',
 ] as const;
 /**
- * Display names for the roles whose JSON value is a verb. Programs depend on the JSON values, so
- * only the table renames them.
+ * Maps the role names that are verbs in the JSON status to the names that the status table shows.
+ * The JSON keeps the verbs, because programs depend on them.
  */
 const ROLE_NAMES: Readonly<Record<string, string>> = {
   acts: 'active',
@@ -48,8 +48,9 @@ export function errantCount({ errant, missing }: MemberView): number | undefined
 }
 
 /**
- * The ERRANT column: a member's number of errant transactions, and whether the operator has marked
- * it as errant. The mark is shown too, because the number is unknown while there is no primary.
+ * The ERRANT column. It shows how many transactions a member has that the primary never had. It
+ * also shows `marked` if the operator has flagged the member for such transactions, because they
+ * cannot be counted while there is no primary.
  */
 function errantCell(member: MemberView): number | string | undefined {
   const many = errantCount(member);

@@ -13,8 +13,8 @@ export interface GatewayAddress {
   readonly port: number;
   readonly readPort: number;
   /**
-   * The path of the CA certificate that holdfast generated for the gateway. Only status responses
-   * include it, and not if `gateway.tls` supplies a certificate.
+   * The path of the CA certificate that holdfast generated for the gateway. Set only in status
+   * responses. Undefined if `gateway.tls` supplies the certificate.
    */
   readonly caFile?: string | undefined;
 }
@@ -37,8 +37,8 @@ export interface ShardView {
   readonly primary: string | null;
   readonly members: readonly Pick<MemberView, 'name' | 'role' | 'lagSeconds'>[];
   /**
-   * Processes that are not running, a failing backup and, on Kubernetes, pending steps of adding
-   * the shard.
+   * The shard's problems: processes that are not running, and a failing backup. On Kubernetes, also
+   * any unfinished steps of adding the shard.
    */
   readonly problems: readonly string[];
   /** The shard's large tables without a primary key. Undefined if there are none. */
@@ -51,7 +51,7 @@ export interface StackStatus {
   readonly url: string;
   /** True if the stack runs without the API, nginx and Redis. Otherwise omitted. */
   readonly databaseOnly?: true;
-  /** Undefined without a gateway. */
+  /** The gateway's address. Undefined if the stack has no gateway. */
   readonly gateway?: GatewayAddress;
   /** The shards that flow control is throttling. Undefined if there are none. */
   readonly throttling?: readonly Throttling[];
@@ -68,11 +68,11 @@ export interface StackStatus {
   readonly operator: OperatorView | null;
   /** Null while the backup process does not respond, and undefined if backups are off. */
   readonly backup?: BackupView | null;
-  /** Undefined without a virtual IP. */
+  /** The state of the virtual IP. Undefined if none is configured. */
   readonly virtualIp?: VirtualIpView;
   /**
-   * A summary of every shard, including shard 0, which the other fields describe. Undefined if
-   * there is only one.
+   * A summary of every shard, including shard 0. The other fields of this status describe only
+   * shard 0. Undefined if there is only one shard.
    */
   readonly shards?: readonly ShardView[];
   /** The maintenance operation that is in progress, or the last one if it has failed. */
@@ -111,7 +111,7 @@ export interface StatusView
         | 'throttling'
       >
     > {
-  /** Set only on Kubernetes. */
+  /** The installation's namespace. Set only on Kubernetes. */
   readonly namespace?: string;
   /** Warnings about members that share a node or a zone. Set only on Kubernetes. */
   readonly warnings?: readonly PlacementWarning[];

@@ -18,7 +18,7 @@ function processesIn(directory: string): readonly string[] {
 }
 
 test(
-  'Ctrl-C stops all started processes, and prints the results of the completed cases',
+  'Ctrl-C during holdfast bench stops all processes that the benchmark started, and prints the results of the completed cases',
   {
     timeout: 150_000,
   },
@@ -40,7 +40,9 @@ test(
     const limit = 'static response cached by nginx: [\\d,]+ +([\\d.]+) ';
     const row = new RegExp(`^page-cached +${figures} +${limit}`, 'm');
     const [, rate = '', ratio] = row.exec(stdout) ?? [];
-    // Require only a tenth of the target ratio, enough to show that nginx serves from its cache.
+    // `ratio` is the throughput of cached API responses divided by that of a static nginx response.
+    // Require only a tenth of the ratio that the benchmark aims for. Even that low ratio shows that
+    // nginx serves from its cache.
     assert.ok(Number(rate.replace(',', '')) > 100 && Number(ratio) > 0.09, stdout);
     assert.doesNotMatch(stdout, /page-redis/);
     assert.deepEqual([processesIn(temporary), readdirSync(temporary)], [[], []]);

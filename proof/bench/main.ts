@@ -136,8 +136,9 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
 }
 
 /**
- * Filters out the cases that do not support `--production`.
- * @throws UsageError if such a case was named explicitly, not through `all` or a suite
+ * Filters out the benchmark cases that do not support `--production`.
+ * @throws UsageError if the user requested such a case by name, rather than through `all` or a
+ * suite
  */
 function forProduction(cases: readonly Case[], names: readonly string[]): readonly Case[] {
   for (const { name, notInProduction } of cases) {

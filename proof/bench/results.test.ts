@@ -25,7 +25,7 @@ test('formats numbers with at least three significant digits', () => {
   ]);
 });
 
-test('the table rows of a case show the measurements, and whether each target is met', () => {
+test("a benchmark's result table shows the measurements, and whether each performance target is met", () => {
   const limit = { what: 'hello', values: [100_000, 100_000], target: ['≥', 0.9] } as const;
   const rows = [
     { ...rowOf('page', 'requests/s', [90_000, 92_469], limit), p99Ms: 1.234 },
@@ -48,7 +48,7 @@ test('the table rows of a case show the measurements, and whether each target is
   assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.']]);
 });
 
-test('shows the ratio of medians and the median per-round ratio, without rounding that makes a missed target appear met', () => {
+test('a benchmark result shows the ratio of medians and the median of per-round ratios, with enough digits to reveal a narrowly missed goal', () => {
   const limit = { what: 'static', values: [10_000, 9000, 20_000], target: ['≥', 0.85] } as const;
   const rows = [rowOf('GET', 'requests/s', [8498, 9700, 12_000], limit)];
   assert.deepEqual(rowsOf({ name: 'case', rows })[0]?.slice(3), [

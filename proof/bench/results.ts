@@ -122,8 +122,9 @@ function cellsOf(row: Row): readonly string[] {
 }
 
 /**
- * Formats the ratio with enough digits to agree with the verdict. For example, 0.8498 misses a
- * target of 0.85, so it is not rounded to 0.85.
+ * Formats a benchmark's ratio to its baseline, and whether the ratio meets the target. Uses enough
+ * digits that rounding cannot make a miss look like a pass, or the reverse. For example, 0.8498
+ * misses a target of 0.85, so it is not rounded to 0.85.
  */
 function pairedRatioCells({ ratio = NaN, target }: Row): readonly [ratio: string, goal: string] {
   if (target === undefined) return [ratio.toFixed(2), ''];

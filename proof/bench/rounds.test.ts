@@ -9,7 +9,7 @@ const result = (perSecond: number, failed = 0): LoadResult => ({
   failed,
 });
 
-test('warms up each side of a comparison, then runs it once per round, reversing the order every round', async () => {
+test('a benchmark warms up each variant, runs each variant once per round, and reverses the order every round', async () => {
   const loads: string[] = [];
   const subject = (what: string) => {
     const run = (seconds: number) => Promise.resolve(result(loads.push(`${what} ${seconds}`)));
@@ -27,7 +27,7 @@ test('warms up each side of a comparison, then runs it once per round, reversing
   );
 });
 
-test('a result row summarizes all runs, and has the ratio to the baseline', () => {
+test('a row of the benchmark report shows the median and range of all runs, and the ratio to the baseline', () => {
   const limit = {
     what: 'hello',
     results: [result(100), result(100), result(100)],

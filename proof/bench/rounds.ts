@@ -23,13 +23,14 @@ export interface BenchContext {
 export interface Case {
   readonly name: string;
   /**
-   * The suite name, which selects several cases at once. Servers of cases outside the suite are
-   * stopped before it runs.
+   * The suite (a named group of benchmark cases) to which this case belongs. Selecting the suite's
+   * name runs all its cases. Before a suite runs, the servers of cases outside the suite are
+   * stopped.
    */
   readonly suite?: string;
   /**
-   * The reason why the case does not support `--production`. A case that does support it must start
-   * its stacks with `startStack`.
+   * Set only if this benchmark case cannot run with `--production`, and gives the reason. A case
+   * that leaves this field unset must start its stacks with `startStack`.
    */
   readonly notInProduction?: string;
   /** A one-line description of the measurement and its baseline. */
@@ -37,7 +38,7 @@ export interface Case {
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;
 }
 
-/** One side of a comparison. The runs of a case's subjects alternate. */
+/** One side of a benchmark comparison. The subjects of a case are measured in turns. */
 export interface Subject {
   readonly what: string;
   readonly run: (seconds: number, signal: AbortSignal) => Promise<LoadResult>;
@@ -70,8 +71,9 @@ const warmUpFor = (seconds: number): number => Math.min(8, 2 * seconds);
 type Results<C> = { readonly [K in keyof C]: readonly LoadResult[] };
 
 /**
- * Measures each subject once in every round. Every other round has the reverse order.
- * @returns the results of each subject
+ * Runs `pairs` benchmark rounds. Each round calls `measure` once for each of `subjects`.
+ * Even-numbered rounds go through `subjects` in reverse order.
+ * @returns for each subject, one result per round
  */
 export async function inRounds<S extends { readonly what: string }, R>(
   subjects: readonly S[],

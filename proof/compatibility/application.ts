@@ -6,15 +6,14 @@ import { REQUEST_MS } from '../drills/gateway/journal.ts';
 import type { Context } from './row.ts';
 
 /*
- * An application reads what `holdfast database url` has printed from DATABASE_URL. Its last
- * argument is `version`, `migrate` or `serve`. With `serve`, it reads requests from its input,
- * one on each line, with tabs between the fields:
- *
- *   WORKER create NAME       creates a row in `items` with the value 1, and reads it back
- *   WORKER update ID         adds 1 to the value
- *   WORKER transaction NAME  does both; in between, prints `WORKER open` and waits for HOLD_MS
- *
- * It responds with `WORKER ok ID VALUE` or `WORKER error MESSAGE`, and retries nothing.
+ * The protocol of the test applications. An application reads DATABASE_URL, which holds the output
+ * of `holdfast database url`. The application's last argument is `version`, `migrate` or `serve`.
+ * With `serve`, it reads one request per line from standard input, with tabs between the fields:
+ * - `WORKER create NAME` creates a row in `items` with the value 1, and reads the row back.
+ * - `WORKER update ID` adds 1 to the value.
+ * - `WORKER transaction NAME` does both. In between, it prints `WORKER open` and waits for HOLD_MS.
+ * The application responds with `WORKER ok ID VALUE` or `WORKER error MESSAGE`, and retries
+ * nothing.
  */
 
 export const HOLD_MS = 400;

@@ -11,6 +11,6 @@ test('skips a client whose toolchain is missing, and prints what to install', as
   });
 });
 
-test('lists the valid client names when given an unknown name', async () => {
+test('the compatibility runner lists the valid client names when given an unknown name', async () => {
   await assert.rejects(run([...MAIN, 'cobol']), { output: /choices are rails, laravel/ });
 });

@@ -67,7 +67,8 @@ async function install(rows: readonly Row[]): Promise<readonly Trial[]> {
 }
 
 async function run(trials: readonly Trial[]): Promise<void> {
-  // The kills come last, to show that sessions still recover after a reload and a password change.
+  // Inject the kill faults last, to show that sessions can still fail over after a reload and a
+  // password change.
   const faults = FAULTS.toReversed().flatMap((kind) =>
     Array.from({ length: counts[kind] }, () => kind),
   );

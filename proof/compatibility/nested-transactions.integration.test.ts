@@ -21,9 +21,9 @@ const DRIVER_OPTIONS = {
 };
 const ALL = 'ok: 12356';
 /**
- * Matches the result of an aborted transaction that committed nothing. The error is a deadlock
- * (1213), or Spring's failed rollback to a savepoint after the deadlock (1305), as on a stock
- * server.
+ * Matches the output of a worker whose transaction was aborted and committed nothing. The worker
+ * reports a deadlock (error 1213). Spring may report error 1305 instead, because its rollback to a
+ * savepoint fails after a deadlock, as it does on a stock server.
  */
 const NOTHING = /^error (1213|1305): $/;
 
@@ -39,7 +39,11 @@ interface Target {
   readonly options: string;
 }
 
-/** @returns each worker's statements and result. The result includes the committed steps. */
+/**
+ * Runs the workers to completion.
+ * @returns each worker's statements and result. The result includes the steps that the worker
+ * committed.
+ */
 async function runWorkers<T extends Worker>(
   { launch, port, options }: Target,
   workers: readonly T[],
@@ -76,8 +80,9 @@ async function runWorkers<T extends Worker>(
 }
 
 /**
- * Plans two workers that pause for the fault before each statement. A run against a stock server
- * shows which statements the frameworks send.
+ * Records the statements that each framework sends to a plain MySQL server, and plans two workers
+ * per statement. Both workers pause before that statement until the fault is injected. For one of
+ * the two, the test changes the rows that its transaction reads during the pause.
  */
 async function planWorkers(stock: Target) {
   const controls = await runWorkers(
@@ -115,12 +120,13 @@ test(
 
     for (const [title, options] of Object.entries(DRIVER_OPTIONS)) {
       const workers = await planWorkers({ launch, options, port: stock.port });
-      // These rows change a result that their workers have already read, so the gateway's replay of
-      // those transactions gets a different result.
+      // One row per selected worker, to insert into the `visit` table just before the fault. If the
+      // worker has already read that table, the gateway's replay sees the extra row, and must abort
+      // the transaction.
       const visits = workers.flatMap(({ isVisited }, id) => (isVisited ? [`(${id})`] : []));
       for (const [name, inject] of Object.entries(faults))
         await t.test(
-          `${title}: transactions stay atomic when a ${name} occurs before any of ${visits.length} statements`,
+          `${title}: transactions stay atomic through a primary ${name}, tested before each of ${visits.length} statements`,
           async () => {
             const ended = await runWorkers(
               { launch, options, port: bed.port },

@@ -11,14 +11,14 @@ const PASSED: Result = {
   totals: { writes: 9, lost: 0, duplicated: 0 },
 };
 
-test('shows a dash instead of an error count for a fault that the client was not tested with', () => {
+test('the compatibility page shows a dash instead of an error count if a client was not tested with a fault', () => {
   assert.equal(
     tableOf([PASSED]).split('\n')[2],
     '| Knex | yes | same | 0 | – | – | – | 0 / 0 of 9 | `--for knex` | 3.3.0 |',
   );
 });
 
-test('marks a client as failed for any difference from stock MySQL, error, lost write or duplicated write', () => {
+test('the compatibility page marks a client as failed if its test had an error, a lost or duplicated write, or a result that differs from stock MySQL', () => {
   const changes: readonly Partial<Result>[] = [
     { comparison: 'differs' },
     { errors: { start: 1 } },

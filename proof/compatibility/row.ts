@@ -50,7 +50,10 @@ export interface Workload extends AsyncDisposable {
 export interface Client {
   /** The versions of the client and its driver, as reported by the installed programs. */
   readonly version: string;
-  /** Runs first, on holdfast and on a stock server. @returns text that must be equal on both */
+  /**
+   * Runs before the faults, once on holdfast and once on a stock server.
+   * @returns text that must be equal for both runs
+   */
   readonly compare?: (database: Database) => Promise<string>;
   /** Starts the workload that runs during the faults. Called only for holdfast. */
   readonly start?: (database: Database, holdfast: Holdfast) => Promise<Workload>;
@@ -72,8 +75,9 @@ export interface Row {
   /** Environment variables for `holdfast start`. Clients with equal settings share a stack. */
   readonly settings?: Readonly<Record<string, string>>;
   /**
-   * Creates an account to use instead of the one from `holdfast database create`. Its grants are
-   * copied to the stock server.
+   * Creates the account with which the tested client logs in, instead of the account from `holdfast
+   * database create`. The new account's grants are copied to the stock MySQL server that serves as
+   * the reference.
    */
   readonly account?: (owner: Account, holdfast: Holdfast) => Promise<Account>;
   readonly install: (context: Context) => Promise<Client>;

@@ -21,8 +21,8 @@ export async function connect({
 }
 
 /**
- * Returns all table definitions as the account sees them, and the rows of `tags`, the table whose
- * primary key the migrations change.
+ * Returns the definitions of all tables that the account can see. Also returns the rows of the
+ * table `tags`, because the test application's schema migrations change that table's primary key.
  */
 export async function schemaOf(account: Account): Promise<string> {
   using sql = await connect(account);

@@ -12,7 +12,10 @@ export type Concurrency = 'pool' | 'processes';
 const WORKERS = ['plain', 'first', 'second'] as const;
 type Worker = (typeof WORKERS)[number];
 
-/** One worker creates and updates rows in separate requests. Two others do it in transactions. */
+/**
+ * A workload with three workers that create and update rows. One worker uses a separate request for
+ * each step, and the other two use transactions.
+ */
 export class ItemWorkload implements Workload {
   readonly errors: string[] = [];
   readonly #database: Database;
@@ -33,7 +36,9 @@ export class ItemWorkload implements Workload {
     return this.#applications.values().some((one) => one.hasOpenTransaction);
   }
 
-  /** Waits until each worker has finished its current round and another. */
+  /**
+   * Waits until each worker has finished its current round of requests, and one more full round.
+   */
   async settle(): Promise<void> {
     const { signal } = this.#database;
     for (const [worker, round] of new Map(this.#rounds))

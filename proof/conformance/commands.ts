@@ -30,8 +30,8 @@ const LOCK_RETRY_MS = 100;
 export const keyOf = (number: number, member: number): string => `k${number}-${member}`;
 
 /**
- * The keys that other members may write later. Inserting them on this member first makes its
- * applier fail with a duplicate key.
+ * Returns the row keys that the test may later insert on the other members. If `member` already has
+ * these keys, replicating such an insert to `member` fails with a duplicate key error.
  */
 const keysOfOthers = (member: number): readonly string[] =>
   [0, 1, 2]

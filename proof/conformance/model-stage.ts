@@ -89,8 +89,8 @@ export class ModelStage implements Stage {
   finish<T>(task: () => Promise<T>): T {
     const { timeline } = this.#world;
     const state: { result?: { readonly value: T } | { readonly error: unknown } } = {};
-    // Start the task inside a timeline step, which also runs its already settled promises'
-    // callbacks.
+    // Start the task from a simulated timer instead of calling it directly. After each timer,
+    // `timeline.step()` runs pending promise callbacks, which the task needs in order to advance.
     timeline.after(
       0,
       () =>

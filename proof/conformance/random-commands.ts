@@ -39,8 +39,8 @@ export const KINDS: Readonly<Record<'good' | 'bad', readonly Kind[]>> = {
 };
 
 /**
- * Fixed opening commands that put the cluster into a damaged state, for sequences run with `--bad`.
- * The seed selects one opening, round-robin.
+ * Lists of commands that put the cluster into a damaged state. With `--bad`, each random sequence
+ * begins with one of these lists. Consecutive seeds use the lists in turn.
  */
 const BEGINNINGS: readonly (readonly Command[])[] = [
   [
@@ -144,11 +144,11 @@ function makesSense(command: Command, views: readonly View[]): boolean {
   if (kind === 'start-receiver' || kind === 'start-replica')
     return view.closed && view.source.startsWith('mysql-') && view.source !== name;
   if (kind === 'change-source') return !view.isSource;
-  // Do not promote a wiped member, recognized by its missing epoch row, because it also lacks the
-  // table that the test writes to.
+  // Do not promote a wiped member, because it lacks the table that the test writes to. A missing
+  // epoch row identifies such a member.
   if (kind === 'promote') return view.hasRow && !view.isReceiving && !view.hasBacklog;
-  // Clone only into a read-only member without replicas, from a donor with no commit awaiting
-  // acknowledgment. Otherwise CLONE fails or hangs.
+  // The recipient must be read-only and have no replicas, and the donor must have no commit
+  // awaiting acknowledgment. Otherwise CLONE fails or hangs.
   if (kind === 'clone') return view.closed && !isFollowed && views[command.of]?.waiting === 0;
   // Purging rotates the binary log, which is impossible while a commit waits for a replica's
   // acknowledgment.

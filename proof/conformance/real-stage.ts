@@ -23,8 +23,9 @@ export interface RealStage extends Stage {
 export async function startRealStage(): Promise<RealStage> {
   const cluster = await startCluster();
   const { members, passwords } = cluster;
-  // Clearing `peers` disables rewinds. Otherwise a killed primary would wait at restart for the
-  // operator's rewind command, and no operator runs here.
+  // Clear `peers` to disable rewinds (dropping a failed primary's unacknowledged commits).
+  // Otherwise, a restarted primary would wait for the operator's rewind command, and no operator
+  // runs here.
   for (const member of members) member.peers = undefined;
   const login = { user: USERS.operator, password: passwords.operator };
   const serviceLogin = { user: USERS.service, password: passwords.service };

@@ -19,7 +19,10 @@ export interface Sequence {
   readonly seed: number;
   /** The number of commands. */
   readonly count: number;
-  /** `bad` also wipes members, purges binary logs and breaks appliers. */
+  /**
+   * Which commands are generated. With `bad`, the commands also wipe members, purge binary logs and
+   * break appliers.
+   */
   readonly states: 'good' | 'bad';
 }
 
@@ -76,8 +79,8 @@ async function compare(real: RealStage, { seed, count, states }: Sequence): Prom
     lines.push(`${String(number).padStart(3)}  ${describeCommand(command)}: ${seen}`);
     views = await modelViewer.look();
     difference = await untilSame(views, realViewer);
-    // A timeout on real MySQL is not a difference if the states match afterward: on a busy machine,
-    // a command can succeed late.
+    // On a busy machine, a command can time out on real MySQL and still succeed. So ignore the
+    // timeout if the real members end up in the same state as the model.
     const isLate = seen === 'no response' && expected === 'ok' && difference === undefined;
     if (expected !== seen && !isLate)
       difference =

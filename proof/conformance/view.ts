@@ -43,8 +43,9 @@ const DOWN: View = {
 };
 
 /**
- * Reads the members' state in a comparable form: server UUIDs become stable names, and GTIDs are
- * renumbered from the start of the sequence.
+ * Reads the members' state in a form in which real and simulated members can be compared. Server
+ * UUIDs become stable names, and GTIDs are renumbered from the start of the test's command
+ * sequence.
  */
 export class Viewer {
   readonly #stage: Stage;
@@ -57,7 +58,10 @@ export class Viewer {
     this.#stage = stage;
   }
 
-  /** Records the current GTIDs as the baseline, which later views exclude. */
+  /**
+   * Records the current GTIDs as the baseline. Later snapshots of a member's state omit these
+   * GTIDs.
+   */
   async begin(): Promise<void> {
     const all = await Promise.all([0, 1, 2].map((index) => this.#stage.status(index)));
     this.#before = union(...all.map((raw) => parseGtidSet(raw?.executed ?? '')));

@@ -22,7 +22,7 @@ const SEEN: Observation = {
   differences: [],
 };
 
-test('a run within all limits has no violations', () => {
+test('a drill run that stays within all of its limits has no violations', () => {
   assert.deepEqual(judge(BOUNDS, SEEN), {
     figures: {
       requests: 4,
@@ -49,7 +49,7 @@ test('a run within all limits has no violations', () => {
   });
 });
 
-test('reports a violation for each limit that is exceeded', () => {
+test('a drill run gets one violation for each limit that the run exceeds', () => {
   const seen: Observation = {
     ...SEEN,
     requests: requestsOf(...WRITES.slice(0, 2), failed(100, 3200)),
@@ -74,7 +74,7 @@ test('reports a violation for each limit that is exceeded', () => {
   ]);
 });
 
-test('a run without an acknowledged write is invalid', () => {
+test('a drill run is invalid if no write was acknowledged', () => {
   const { complaints } = judge(
     { ...BOUNDS, longestWriteGapMs: null },
     { ...SEEN, requests: requestsOf() },
@@ -82,7 +82,7 @@ test('a run without an acknowledged write is invalid', () => {
   assert.deepEqual(complaints, ['No write was acknowledged, so this run is invalid.']);
 });
 
-test('a drill can tolerate no failed requests, only failures on the nginx that it broke, or all failures', () => {
+test("a drill's failure policy determines which requests may fail: none, those on the failed nginx, or all", () => {
   const broken = { fromMs: 500, untilMs: 500, ports: new Set([5001]) };
   const onBroken = failed(500, 510, connection(5001, 100));
   const elsewhere = failed(500, 510, connection(5002, 100));
@@ -102,7 +102,7 @@ test('a drill can tolerate no failed requests, only failures on the nginx that i
   ]);
 });
 
-test('reports a violation when the median write gap or outage of several runs exceeds its limit', () => {
+test('a repeated drill fails if the median write downtime or the median outage of its runs exceeds the limit', () => {
   const runs = [100, 250, 260, 270, 120].map((longestWriteGapMs) => {
     const verdict = judge(BOUNDS, SEEN);
     const figures = { ...verdict.figures, longestWriteGapMs };
@@ -125,7 +125,7 @@ test('--slack multiplies every timing limit of a drill, but does not change whic
   });
 });
 
-test('relaxed timing limits allow a longer lock wait, but wrong data found by the clients still fails the drill', () => {
+test("relaxing a drill's time limits allows a longer wait for locked rows, but the drill still fails if its clients find wrong data", () => {
   const bounds = { ...BOUNDS, lockedMs: 10_000 };
   const findings = [{ evidence: [], complaints: ['Counter 1 is wrong.'] }];
   const seen = { ...SEEN, damage: { ...SEEN.damage, lockedMs: 12_000 }, findings };

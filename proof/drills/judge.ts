@@ -19,7 +19,7 @@ export interface Observation {
   readonly file: string;
   /** The time until the stack was healthy again, or null if the wait timed out. */
   readonly healMs: number | null;
-  /** The health problems that remained when the wait timed out. */
+  /** The health problems that remained when the wait for a healthy stack timed out. */
   readonly unhealthy: readonly string[];
   /** How members differ from the primary at the end. */
   readonly differences: readonly string[];
@@ -33,7 +33,7 @@ export interface Verdict extends Counts {
   /** The number of reads that were checked against the preceding writes. */
   readonly comparedReads: number;
   readonly healMs: number | null;
-  /** See {@link Damage.outageMs}. */
+  /** The duration of the outage, as defined by {@link Damage.outageMs}. */
   readonly outageMs?: number;
   /** The actions and observations, one sentence each. */
   readonly evidence: readonly string[];

@@ -16,49 +16,55 @@ const START_MS = 120_000;
 
 const LIMIT = { timeout: 170_000 };
 
-test('drills run on a temporary stack, which Ctrl-C stops', LIMIT, async (t) => {
-  const directory = temporaryDirectory('holdfast-drill-test-');
-  const options = ['--no-time-limits', '--json', '--out', directory];
-  const { child, ended } = startCli(['drill', 'koa-kill', 'operator-kill', ...options]);
-  t.after(() => child.kill('SIGTERM'));
-  let printed = '';
-  child.stderr?.on('data', (text: string) => {
-    printed += text;
-  });
-  const untilPrinted = async (pattern: RegExp): Promise<string> => {
-    const isSettled = (): boolean => pattern.test(printed) || child.exitCode !== null;
-    await waitFor(String(pattern), isSettled, START_MS);
-    assert.equal(child.exitCode, null, printed);
-    return pattern.exec(printed)?.[1] ?? '';
-  };
+test(
+  'holdfast drill starts a temporary stack, and stops that stack on Ctrl-C',
+  LIMIT,
+  async (t) => {
+    const directory = temporaryDirectory('holdfast-drill-test-');
+    const options = ['--no-time-limits', '--json', '--out', directory];
+    const { child, ended } = startCli(['drill', 'koa-kill', 'operator-kill', ...options]);
+    t.after(() => child.kill('SIGTERM'));
+    let printed = '';
+    child.stderr?.on('data', (text: string) => {
+      printed += text;
+    });
+    const untilPrinted = async (pattern: RegExp): Promise<string> => {
+      const isSettled = (): boolean => pattern.test(printed) || child.exitCode !== null;
+      await waitFor(String(pattern), isSettled, START_MS);
+      assert.equal(child.exitCode, null, printed);
+      return pattern.exec(printed)?.[1] ?? '';
+    };
 
-  const visitor = await Visitor.at(await untilPrinted(/Dashboard: (http:\S+)/));
-  const seen = await visitor.heard('fault', () => true, START_MS);
-  assert.deepEqual([seen.part, seen.fault], ['web-0', 'kill']);
-  visitor.leave();
-  assert.equal(await untilPrinted(/koa-kill, run 1: (passed|FAILED)/), 'passed', printed);
-  await untilPrinted(/operator-kill, run 1 of 1/);
-  const dataDir = await untilPrinted(/Starting a stack in (\S+)/);
-  const record = readRecord(join(dataDir, 'supervisor.json'));
-  assert.ok(record !== undefined && isAlive(record.supervisor), printed);
-  child.kill('SIGINT');
-  const { code, stdout } = await ended;
-  assert.equal(code, 1, printed);
-  assert.deepEqual([record.supervisor, ...record.processes].filter(isAlive), []);
-  assert.equal(existsSync(dataDir), false, printed);
+    const visitor = await Visitor.at(await untilPrinted(/Dashboard: (http:\S+)/));
+    const seen = await visitor.heard('fault', () => true, START_MS);
+    assert.deepEqual([seen.part, seen.fault], ['web-0', 'kill']);
+    visitor.leave();
+    assert.equal(await untilPrinted(/koa-kill, run 1: (passed|FAILED)/), 'passed', printed);
+    await untilPrinted(/operator-kill, run 1 of 1/);
+    const dataDir = await untilPrinted(/Starting a stack in (\S+)/);
+    const record = readRecord(join(dataDir, 'supervisor.json'));
+    assert.ok(record !== undefined && isAlive(record.supervisor), printed);
+    child.kill('SIGINT');
+    const { code, stdout } = await ended;
+    assert.equal(code, 1, printed);
+    assert.deepEqual([record.supervisor, ...record.processes].filter(isAlive), []);
+    assert.equal(existsSync(dataDir), false, printed);
 
-  const { outcomes, complaints } = JSON.parse(stdout) as {
-    readonly outcomes: readonly Outcome[];
-    readonly complaints: readonly string[];
-  };
-  assert.deepEqual(complaints, ['The drill was interrupted.']);
-  const [outcome] = outcomes;
-  assert.ok(outcome?.kind === 'judged', printed);
-  const { evidence, figures, comparedReads } = outcome.verdict;
-  assert.deepEqual([outcome.drill, figures.failed], ['koa-kill', 0], printed);
-  assert.match(evidence.join('\n'), /^\d+ ms: web-0 was restarted with pid \d+\.$/m);
-  assert.ok(figures.acknowledgedWrites > 0 && comparedReads > 0, printed);
-  const [, history = ''] = /npx holdfast dashboard (\S+)/.exec(printed) ?? [];
-  assert.deepEqual(checkHistory(readFileSync(history, 'utf8')).wrong, [], printed);
-  assert.ok(readRecording(history).some((news) => news.kind === 'fault' && news.part === 'web-0'));
-});
+    const { outcomes, complaints } = JSON.parse(stdout) as {
+      readonly outcomes: readonly Outcome[];
+      readonly complaints: readonly string[];
+    };
+    assert.deepEqual(complaints, ['The drill was interrupted.']);
+    const [outcome] = outcomes;
+    assert.ok(outcome?.kind === 'judged', printed);
+    const { evidence, figures, comparedReads } = outcome.verdict;
+    assert.deepEqual([outcome.drill, figures.failed], ['koa-kill', 0], printed);
+    assert.match(evidence.join('\n'), /^\d+ ms: web-0 was restarted with pid \d+\.$/m);
+    assert.ok(figures.acknowledgedWrites > 0 && comparedReads > 0, printed);
+    const [, history = ''] = /npx holdfast dashboard (\S+)/.exec(printed) ?? [];
+    assert.deepEqual(checkHistory(readFileSync(history, 'utf8')).wrong, [], printed);
+    assert.ok(
+      readRecording(history).some((news) => news.kind === 'fault' && news.part === 'web-0'),
+    );
+  },
+);

@@ -68,7 +68,10 @@ export async function drill(options: DrillOptions, names: readonly string[]): Pr
 interface Results {
   readonly passed: boolean;
   readonly outcomes: readonly Outcome[];
-  /** Violations that belong to no single run, such as an exceeded median. One sentence each. */
+  /**
+   * One sentence for each failed check that covers several drill runs, such as a limit on the
+   * median of all runs.
+   */
   readonly complaints: readonly string[];
 }
 
@@ -94,7 +97,10 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
   );
 }
 
-/** Serves a live dashboard while `run` is in progress. Ctrl-C aborts the run and closes it. */
+/**
+ * Serves a live dashboard while `run` is in progress. Ctrl-C aborts the run and closes the
+ * dashboard.
+ */
 async function withDashboard<T>(outDir: string, run: (common: Common) => Promise<T>): Promise<T> {
   makeOutDir(outDir, Problem);
   const recording = new Recording();
@@ -143,7 +149,7 @@ function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): r
   return [];
 }
 
-/** Runs a drill once, prints its result, and removes its rows. */
+/** Runs a drill once, prints the result, and deletes the rows that the drill wrote. */
 export async function runOne<S extends DrillContext>(
   scenario: Scenario<S>,
   run: number,

@@ -11,7 +11,7 @@ import { SCENARIOS } from './scenarios.ts';
 const ROOT = join(import.meta.dirname, '../..');
 const OPTIONS = { namespace: 'holdfast', url: 'http://127.0.0.1:8000,http://127.0.0.1:8001' };
 
-test('drills run in the order in which they are named', () => {
+test('drills run in the order in which the command line lists them', () => {
   const names = ['koa-kill', 'mysql-primary-kill'];
   assert.deepEqual(
     chosen(names, SCENARIOS, 'drill').map(({ name }) => name),
@@ -30,7 +30,7 @@ test('drills run in the order in which they are named', () => {
   });
 });
 
-test("parses the cluster's URLs from --url, and its node commands from the environment", () => {
+test('a Kubernetes drill takes its URLs from --url, and the commands that kill and start nodes from environment variables', () => {
   const urls = ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'];
   assert.deepEqual(clusterIn(OPTIONS, {}), { namespace: 'holdfast', urls, commands: {} });
   const { commands } = clusterIn(OPTIONS, {
@@ -78,7 +78,7 @@ test('an invalid command line exits with code 2', async () => {
   });
 });
 
-test('an --out directory that cannot be created is reported before any fault', async () => {
+test('if the --out directory cannot be created, a drill reports the error before injecting any fault', async () => {
   const out = join(process.execPath, 'reports');
   const { code, stderr } = await runCli(['drill', 'koa-kill', '--out', out]);
   assert.equal(code, 1);

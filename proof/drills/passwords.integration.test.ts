@@ -70,7 +70,8 @@ slowTest(
       const checkpoint = { completed: (await completed()).filter((one) => one !== step) };
       writeJson(paths.operation, { ...(await record()), checkpoint });
       started = own.start(t.signal);
-      // Ignore a failed start, because the next kill may come before its health check passes.
+      // Ignore a failed start, because the test may kill the supervisor again before the stack is
+      // healthy.
       started.catch(() => undefined);
     }
     await started;
@@ -79,7 +80,7 @@ slowTest(
 );
 
 slowTest(
-  'a password rotation blocks other maintenance operations, but eventually allows a reload while it waits for a paused operator',
+  'a password rotation blocks other maintenance operations, but holdfast reload is eventually allowed if the rotation is stalled by a paused operator',
   OPTIONS,
   async (t) => {
     const { stack, holdfast, requestUntil, finished } = await install(t);

@@ -49,7 +49,7 @@ koa-kill|5123|0|2|0|114 ms (114 ms)|1.18 s (1.18 s)|12 ms (12 ms)|4.32 s (4.32 s
   );
 });
 
-test('formats a single drill as a list', () => {
+test('formats the results of a single drill with one measurement per line', () => {
   assert.equal(
     table([PASSED]),
     `

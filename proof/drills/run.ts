@@ -184,7 +184,10 @@ async function strike<S extends DrillContext>(
   }
 }
 
-/** Waits for recovery. A timeout is returned for the verdict instead of being thrown. */
+/**
+ * Waits for the stack to recover. On a timeout, returns what is still unhealthy instead of
+ * throwing, so that the drill can report it.
+ */
 async function healed(
   { stack, now, signal }: DrillContext,
   { lastMs }: Damage,

@@ -158,25 +158,30 @@ test(
   },
 );
 
-slowTest('a database is created although the supervisor is killed', LIMIT, async () => {
-  await use();
-  {
-    // The backup lock blocks the operation at its first DDL statement.
-    await using root = await stage.stack.root(await primaryOf(stage.stack, signal));
-    await root.query('LOCK INSTANCE FOR BACKUP');
-    await killOnceRecorded('database', 'create', 'blog');
-    const blocked = "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%backup lock'";
-    const isBlocked = async () => (await root.query<RowDataPacket[]>(blocked))[0].length > 0;
-    await waitFor('the step', isBlocked, 120_000);
-    signalProcess((await stage.stack.status()).pid, 'SIGKILL');
-  }
-  assert.equal((await record())?.outcome, null);
-  await restart();
-  assert.equal(await outcome(), 'done');
-  const uri = (await holdfast('database', 'url', 'blog')).trim();
-  await using sql = await createConnection({ uri, allowPublicKeyRetrieval: true });
-  await sql.query('CREATE TABLE post (id INT PRIMARY KEY)');
-});
+slowTest(
+  'a database is still created if the supervisor is killed and restarted during the operation',
+  LIMIT,
+  async () => {
+    await use();
+    {
+      // Hold the backup lock, so that `database create` blocks at its first DDL statement.
+      await using root = await stage.stack.root(await primaryOf(stage.stack, signal));
+      await root.query('LOCK INSTANCE FOR BACKUP');
+      await killOnceRecorded('database', 'create', 'blog');
+      const blocked =
+        "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%backup lock'";
+      const isBlocked = async () => (await root.query<RowDataPacket[]>(blocked))[0].length > 0;
+      await waitFor('the step', isBlocked, 120_000);
+      signalProcess((await stage.stack.status()).pid, 'SIGKILL');
+    }
+    assert.equal((await record())?.outcome, null);
+    await restart();
+    assert.equal(await outcome(), 'done');
+    const uri = (await holdfast('database', 'url', 'blog')).trim();
+    await using sql = await createConnection({ uri, allowPublicKeyRetrieval: true });
+    await sql.query('CREATE TABLE post (id INT PRIMARY KEY)');
+  },
+);
 
 slowTest('scaling finishes although the supervisor is killed at each step', LIMIT, async () => {
   await use();
@@ -251,7 +256,7 @@ slowTest(
 );
 
 slowTest(
-  'repeating a scale command repairs a Sentinel quorum that an interrupted command left wrong',
+  'rerunning holdfast scale with an unchanged Sentinel count corrects a wrong quorum setting on a Sentinel',
   LIMIT,
   async () => {
     await use();
@@ -299,8 +304,9 @@ test(
       const primaries = await Promise.all(
         clients.map(({ topology }) => topology.waitForPrimary(signal)),
       );
-      // Wait until the clients have counted each other to size their pools. Each counts every two
-      // seconds, or every six while it has no primary.
+      // Wait until each client has counted the clients that share its account, and has shrunk its
+      // connection pools to its share of max_connections. A client recounts every two seconds, or
+      // every six seconds while it finds no primary.
       await sleep(3000);
       const statements = primaries
         .flatMap(({ pool, writes }) => [pool, writes])
@@ -370,7 +376,9 @@ for (const cache of ['double', 'sharded'] as const)
           );
         }
         await scale('redis=2');
-        // Keep the load running while keys map back to servers that still hold stale responses.
+        // After the scale-down, some cache keys return to the Redis server that had them before the
+        // scale-up, and that still has their old responses. Keep the load running to check that no
+        // stale response is served.
         await sleep(2000);
       });
       assert.equal(await countsNow(), 'web=3 edge=2 redis=2');

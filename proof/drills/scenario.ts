@@ -67,8 +67,9 @@ export interface Bounds {
   /** The limit for the median of {@link Damage.outageMs} over several runs. */
   readonly medianOutageMs?: number;
   /**
-   * The maximum number of aborted transactions. It is relaxed along with the timing limits, because
-   * the gateway aborts a transaction whose replay after a failover takes too long.
+   * The maximum number of aborted transactions. A run that relaxes the time limits relaxes this
+   * limit too. A slow machine causes more aborts, because the gateway aborts a transaction whose
+   * replay after a failover takes too long.
    */
   readonly aborts?: number;
   /** The limit for {@link Damage.lockedMs}. */

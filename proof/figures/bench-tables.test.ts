@@ -51,14 +51,14 @@ test("throughput and CPU time are rendered as separate tables, without the bench
   ]);
 });
 
-test('the "list" table shows the lowest and highest run, but not the benchmark\'s pass threshold', () => {
+test('a benchmark table in the "list" layout shows the lowest and highest result, but not the pass threshold', () => {
   assert.deepEqual(tableOf('list pause'), [
     '| measurement | result | lowest | highest |',
     '| pause | 200 ms | 100 ms | 400 ms |',
   ]);
 });
 
-test('the "list" table shows a measurement only once if it is also the baseline of another', () => {
+test('a benchmark table in the "list" layout shows a measurement only once, even if it is also the baseline of another measurement', () => {
   assert.deepEqual(tableOf('list reads'), [
     '| measurement | result |',
     '| gateway | 150 transactions/s |',
@@ -66,7 +66,7 @@ test('the "list" table shows a measurement only once if it is also the baseline 
   ]);
 });
 
-test('a case with two database sizes is split into durations, memory and other results', () => {
+test('a benchmark with two database sizes gets separate tables for durations, memory and other results', () => {
   assert.deepEqual(tableOf('durations large'), [
     '| duration | with 0.1 GB | with 1 GB |',
     '| restore | 5.00 s | 14.0 s |',

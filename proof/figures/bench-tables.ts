@@ -15,8 +15,8 @@ const DATA_SIZE = /(?:^|, )([\d.]+ [MG]B)$/;
 const comparesSizes = ({ beside }: Row): boolean => DATA_SIZE.test(beside?.what ?? '');
 
 /**
- * A table layout with one line per result or baseline, except for the results of {@link bySize}.
- * Columns that are always empty are omitted.
+ * Builds a table with one line per benchmark result or baseline. Omits empty columns, and the
+ * results that compare database sizes, which {@link bySize} shows.
  */
 function list(cases: readonly MeasuredCase[]): Table {
   const rows = cases.flatMap((one) => one.rows);

@@ -58,7 +58,7 @@ test('the generated tables replace the text between the marker comments', () => 
   );
 });
 
-test('measuring a drill again replaces its result, separately for each platform', () => {
+test('a new drill result replaces only the earlier result for the same drill and platform', () => {
   const again = [
     { ...KOA, commit: 'def5678' },
     { ...KOA, target: 'kubernetes' },

@@ -8,7 +8,10 @@ const WAIT_SECONDS = 60;
 const busyMs = (): number =>
   cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 
-/** Waits for a second in which the CPUs are idle. @throws Problem */
+/**
+ * Waits until the CPUs have been idle for one second.
+ * @throws Problem if the machine is still busy after `WAIT_SECONDS`
+ */
 export async function untilIdle(say: (text: string) => void, signal: AbortSignal): Promise<void> {
   for (let second = 1; second <= WAIT_SECONDS; second += 1) {
     const before = busyMs();

@@ -63,7 +63,10 @@ export const hardware = (): string =>
 const git = (...args: string[]): string =>
   execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
 
-/** @throws UsageError outside a git checkout, where results cannot be recorded */
+/**
+ * Returns the current date, commit and hardware, to record with a measurement.
+ * @throws UsageError outside a git checkout, where results cannot be recorded
+ */
 export function circumstancesNow(): Circumstances {
   if (!existsSync(join(ROOT, '.git'))) {
     throw new UsageError(

@@ -8,13 +8,13 @@ import { readFigures } from './record.ts';
 import { DOCUMENTS } from './writer.ts';
 
 for (const [name, update] of Object.entries(DOCUMENTS)) {
-  test(`the figures of ${name} match measurements.json`, (t) => {
+  test(`the measured numbers quoted in ${name} match measurements.json`, (t) => {
     const path = join(ROOT, name);
     const text = update(readFileSync(path, 'utf8'), readFigures());
     t.assert.fileSnapshot(text, path, { serializers: [(x: string) => x] });
   });
 }
 
-test('npm run figures regenerates every recorded result', () => {
+test('measurements.json contains only results that "npm run figures" can measure again', () => {
   assert.deepEqual(readFigures(), onlyPlanned(readFigures()));
 });

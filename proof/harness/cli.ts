@@ -22,7 +22,7 @@ export interface Ended {
 /** A running CLI command. */
 export interface RunningCli {
   readonly child: ChildProcess;
-  /** Its standard output so far. */
+  /** Returns the command's standard output so far. */
   readonly output: () => string;
   readonly ended: Promise<Ended>;
 }

@@ -25,7 +25,10 @@ export interface TestCluster {
   readonly mark: string;
   /** Starts an operator in this process. */
   readonly operate: (name?: string) => Operator;
-  /** The notices that the platform reports to operators, by member name. Default: no notice. */
+  /**
+   * What the test platform tells operators about each member, by name: whether the member is about
+   * to stop, or awaits a rollout. Default: neither.
+   */
   readonly notices: Map<string, MemberNotice>;
   readonly member: (name: string) => TestMember;
   /** Aborted when the cluster is stopped. */

@@ -32,7 +32,8 @@ export const SHOP = {
 export const gatewayOf = ({ threadId }: Connection): number => indexOf(threadId);
 
 /**
- * Reconnects until it reaches gateway `index`. The gateways share a port, so the kernel chooses.
+ * Reconnects until a connection reaches gateway `index`. The gateways share a port, so the kernel
+ * decides which gateway accepts each connection.
  */
 export async function connectThrough(index: number, connect: () => Promise<Connection>) {
   for (;;) {

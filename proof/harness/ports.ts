@@ -22,9 +22,9 @@ async function isFree(port: number): Promise<boolean> {
 }
 
 /**
- * Reserves 100 consecutive loopback ports, of which all but the last can be used. This process
- * listens on the last port as a lock until it exits. Otherwise another test could take the port of
- * a server that is briefly down, and clients would connect to the wrong server.
+ * Reserves 100 consecutive loopback ports, of which all but the last can be used. As a lock, this
+ * process listens on the last port for the rest of its life. Without the lock, another test could
+ * take the port of a server that is briefly down, and clients would connect to the wrong server.
  * @returns the first port
  */
 export const reservePorts = (): Promise<number> => reserveBlocks(1);
@@ -50,7 +50,10 @@ export async function reserveBlocks(count: number): Promise<number> {
   );
 }
 
-/** @returns the server on the block's last port; undefined when any of its ports is taken */
+/**
+ * Reserves a block of ports by listening on its last port.
+ * @returns the listening server, or undefined if any port of the block is taken
+ */
 async function reserveBlock(first: number): Promise<Server | undefined> {
   const held = await hold(first + SIZE - 1);
   if (held === undefined) return undefined;

@@ -23,8 +23,8 @@ export interface Guardian {
 }
 
 /**
- * Reads lines of `+PGID` (register) and `-PGID` (unregister), and cleans up when stdin closes. That
- * happens even if the test process is killed.
+ * The cleanup script. It reads lines of `+PGID` (register a process group) and `-PGID`
+ * (unregister), and cleans up when stdin closes. stdin closes even if the test process is killed.
  */
 const SCRIPT = `
 groups=' '

@@ -24,9 +24,9 @@ const ACKNOWLEDGERS = `SELECT VARIABLE_VALUE FROM performance_schema.global_stat
   WHERE VARIABLE_NAME = 'Rpl_semi_sync_source_clients'`;
 
 /**
- * Waits until a semisynchronous replica is connected to the primary. MySQL never requests an
- * acknowledgment for a commit that was in flight when the replica connected, so that commit would
- * hang until the next write.
+ * Waits until a semisynchronous replica is connected to the primary. Call this before writing. If a
+ * commit is already in flight when the replica connects, MySQL never requests its acknowledgment,
+ * and the commit hangs until the next write.
  */
 export const acknowledged = (primary: Connection): Promise<void> =>
   waitFor(

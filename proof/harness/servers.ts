@@ -82,8 +82,9 @@ export class TestMember {
   readonly directory: MemberDirectory;
   readonly dataDir: string;
   /**
-   * How to connect to the other members at startup. If undefined, this member never truncates
-   * unreplicated transactions from its binary log after a crash.
+   * How this member reaches the other members at startup. After a crash, the member uses them to
+   * find out which unreplicated transactions to truncate from its binary log. If undefined, nothing
+   * is truncated.
    */
   peers: Peers | undefined;
   readonly #server: ServerProcess;
@@ -123,8 +124,9 @@ export class TestMember {
   }
 
   /**
-   * The messages logged while the data directory was prepared for the last start, and whether they
-   * show a re-seed. After a CLONE, mysqld starts twice, and both starts are included.
+   * The messages logged while setting up the data directory before mysqld last started, and whether
+   * those messages show a re-seed. After a CLONE, mysqld starts twice, so the messages cover both
+   * starts.
    */
   get prepared(): { readonly events: readonly string[]; readonly reseeded: boolean } {
     const events = this.#events;

@@ -1,11 +1,14 @@
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
 
-/** A connection that `using` destroys. The driver's `await using` would hang on a frozen server. */
+/**
+ * A connection that is destroyed at the end of a `using` scope. The driver's own `await using`
+ * closes gracefully, which would hang on a frozen server.
+ */
 export type SqlSession = Connection & Disposable;
 
 /**
- * Opens a disposable MySQL connection. If the server dies while it is idle, the next statement
- * fails instead of the process crashing on an `error` event.
+ * Opens a disposable MySQL connection. If the server dies while the connection is idle, the next
+ * statement fails. The `error` event is handled, so it does not crash this process.
  */
 export async function connectSql(options: ConnectionOptions): Promise<SqlSession> {
   const connection = await createConnection(options);

@@ -15,8 +15,9 @@ interface StockSettings {
 }
 
 /**
- * Creates the data directory of a stock server. Unless the options rule it out, it is copied from a
- * cached template, because the initialization takes several times as long as a start.
+ * Creates the data directory of a stock MySQL server by copying a cached template, because `mysqld
+ * --initialize` takes several times as long as a start. The template is not used if an option
+ * affects the initialization.
  */
 export async function createStockData(directory: string, settings: StockSettings): Promise<void> {
   if (settings.options.some((one) => AFFECTS_DATA.test(one))) await initialize(directory, settings);

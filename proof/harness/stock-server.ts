@@ -17,13 +17,16 @@ export type Series = '8.0' | '8.4' | '9.7';
 const VARIABLES = { '8.0': 'MYSQL_80_DIR', '8.4': 'MYSQL_84_DIR' };
 
 /**
- * Returns a reason to skip a test if the directory of this MySQL release series is not configured,
- * or else false.
+ * Returns a reason to skip a test if no installation directory is configured for this MySQL release
+ * series. Otherwise returns false.
  */
 export const skipWithout = (series: Series): string | false =>
   series !== '9.7' && !process.env[VARIABLES[series]] && `needs the setting ${VARIABLES[series]}`;
 
-/** @throws Error if the program belongs to another series */
+/**
+ * Finds the mysqld of a MySQL release series.
+ * @throws Error if the mysqld found belongs to another series
+ */
 async function mysqldOf(series: Series | 'any'): Promise<Program> {
   const { mysqld: installed } = await testPrograms();
   if (series === 'any') return installed;
@@ -94,7 +97,10 @@ export async function startPlainServer({
   const log = join(guardian.directory, 'mysqld.log');
   const process = new ServerProcess(guardian, log);
   const connect = () => connectSql({ socketPath, user: 'root', multipleStatements: true });
-  /** Runs statements as root, in a new session. @returns the rows, or for several a list of results */
+  /**
+   * Runs statements as root, in a new session.
+   * @returns the rows of a single statement, or a list of results for several statements
+   */
   async function sql<Row = Record<string, unknown>>(statements: string): Promise<Row[]> {
     using root = await connect();
     return (await root.query(statements))[0] as Row[];

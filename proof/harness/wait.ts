@@ -13,7 +13,7 @@ export const SLOW = { timeoutMs: 180_000, everyMs: 200 } as const;
 
 /**
  * Shorthand for {@link until}, with defaults for tests.
- * @param what for the error, such as `mysql-0 to serve`
+ * @param what describes the awaited condition in the timeout error, such as `mysql-0 to serve`
  * @param timeout the timeout in milliseconds, or options. Default: 20 seconds.
  * @throws TimeoutError with the last error as its cause
  */

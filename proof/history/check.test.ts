@@ -75,7 +75,7 @@ test('a write without a response may or may not apply, and overlapping writes ap
   assert.deepEqual(wrongIn([create([0, null], A1)], [[9, 'a', 1]]), []);
 });
 
-test('a delete without a response can explain a missing row, but a rejected delete cannot', () => {
+test('accepts a missing row if its delete got no response, but reports the row as lost if the delete was rejected', () => {
   assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], []), []);
   assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], [A1]), []);
   for (const status of [404, 412]) {
@@ -101,7 +101,7 @@ test('duplicated: reports a row or ID that appears twice in the final table, in 
   );
 });
 
-test('invented: reports a value that no client wrote, whose write was rejected, or that was read before it was sent', () => {
+test('invented: reports a value that was never written, came from a rejected write, or was read before its write was sent', () => {
   const found = (operations: Parameters<typeof wrongIn>[0], final: readonly Shown[]) =>
     wrongIn(operations, final).filter((text) => text.startsWith('invented'));
   const stranger = ['invented: Id 9 is in the final table, but no client wrote it.'];
@@ -180,7 +180,7 @@ test('a response that the API marks as possibly stale with X-Freshness is exempt
   }
 });
 
-test("own write: a read with a write's read-your-writes cookie must see that write and all earlier ones", () => {
+test('own write: a read that sends the cookie returned by a write must see that write and all earlier writes', () => {
   const written = [
     create([0, 10], A1, { position: [1, 5] }),
     replace([20, 30], A2, { position: [1, 6] }),
@@ -261,7 +261,7 @@ test('detects a retried write that is applied again and overwrites a later write
   ]);
 });
 
-test('an attempt without a response and its successful retry count as one write', () => {
+test('a write that got no response and its successful retry count as one write in the history', () => {
   const attempts = [
     CREATED,
     replace([20, null], A2, { key: 'k' }),
@@ -299,7 +299,7 @@ test('not linearizable: reports a 412 for a matching If-Match, and a 404 for an 
   assert.deepEqual(wrongIn([created, remove([20, 30], 7), notFound], []), []);
 });
 
-test('each kind of violation counts toward exactly one total in the report', () => {
+test('the history report counts each kind of consistency violation in exactly one of its totals', () => {
   assert.deepEqual(
     countsOf([
       'lost',

@@ -15,15 +15,15 @@ export type Action = 'create' | 'replace' | 'delete' | 'read' | 'page';
 export type Outcome = 'ok' | 'fail' | 'unknown';
 
 /**
- * A test row in a response or in the table. Its name is its `address` column without the prefix
- * that marks this test run's rows, or null if it lacks that prefix.
+ * A test row in a response or in the table. `name` is the `address` column without the prefix that
+ * marks this test run's rows, or null if the address lacks that prefix.
  */
 export type Shown = readonly [id: number, name: string | null, value: number];
 
 /** The header line of a history file. */
 interface Head {
   readonly type: 'head';
-  /** The prefix of the `address` column in all rows of this history. */
+  /** The prefix of the `address` column that identifies the rows written by this test run. */
   readonly marker: string;
 }
 
@@ -59,7 +59,7 @@ export interface Invocation {
   readonly limit?: number;
 }
 
-/** A request has ended. If this line is missing, its outcome is unknown. */
+/** Records the end of a request. A request without such an entry has an unknown outcome. */
 export interface End {
   readonly type: Outcome;
   readonly op: number;
@@ -81,7 +81,7 @@ export interface End {
   readonly fresh?: string;
 }
 
-/** The last line: all rows of this history on the primary. */
+/** The last line of a history file. It lists the test run's rows as read from the primary. */
 export interface Final {
   readonly type: 'final';
   readonly time: number;

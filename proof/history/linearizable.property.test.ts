@@ -72,7 +72,7 @@ test('the linearizability search agrees with brute force', () => {
   assert.ok(counts.explained > 100 && counts.unexplained > 100, JSON.stringify(counts));
 });
 
-test('returns undecided when the search reaches its step limit', () => {
+test('the linearizability search returns undecided when it reaches its step limit', () => {
   const change: Timed = {
     input: { action: 'change', value: 2, expects: null, result: null },
     startMs: 0,
@@ -103,7 +103,7 @@ const step: fc.Arbitrary<Step> = fc.record({
   hasResponse: fc.boolean(),
 });
 
-/** Builds the history of a linearizable row on which one step takes effect every 10 ms. */
+/** Builds a linearizable history of one row, in which the steps take effect 10 ms apart. */
 function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: readonly Shown[] } {
   let state: State = 1;
   const operations = [create([0, 5], [7, 'a', 1])];
@@ -123,11 +123,14 @@ function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: r
   return { operations, final: typeof state === 'number' ? [[7, 'a', state]] : [] };
 }
 
-/** Removes deletes and missing responses, which could otherwise explain an injected anomaly. */
+/**
+ * Removes the deletes from the steps, and gives every request a response. A delete or a request
+ * with an unknown outcome could make the anomaly that a test injects look like valid behavior.
+ */
 const certain = (steps: readonly Step[]): readonly Step[] =>
   steps.filter(({ kind }) => kind !== 'delete').map((one) => ({ ...one, hasResponse: true }));
 
-test('every history of a linearizable row passes all checks', () => {
+test('the history checker finds no violation in any linearizable history of a row', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const { operations, final } = seenOf(steps);
@@ -137,7 +140,7 @@ test('every history of a linearizable row passes all checks', () => {
   );
 });
 
-test("always detects the loss of a row's last acknowledged write", () => {
+test("the history checker always detects the loss of a row's last acknowledged write", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));
@@ -148,7 +151,7 @@ test("always detects the loss of a row's last acknowledged write", () => {
   );
 });
 
-test('always detects a read that misses an acknowledged write', () => {
+test('the history checker always detects a read that misses an acknowledged write', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));

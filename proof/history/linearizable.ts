@@ -28,7 +28,8 @@ export interface Timed {
   readonly input: Input;
   readonly startMs: number;
   /**
-   * Infinity if the outcome is unknown: the operation may take effect at any later time, or never.
+   * When the operation ended. Infinity if its outcome is unknown, since it may then take effect at
+   * any later time, or never.
    */
   readonly endMs: number;
 }
@@ -51,9 +52,9 @@ export function apply(state: State, input: Input): State | undefined {
 const STEP_LIMIT = 100_000;
 
 /**
- * Searches for a serial order of one row's operations.
- * @returns undefined if there is one, `undecided` at the step limit, and otherwise the first
- * operation whose response no order explains
+ * Searches for a serial order of one row's operations that is consistent with every response.
+ * @returns undefined if such an order exists, or `undecided` if the search reaches its step limit.
+ * Otherwise, returns the first operation whose response fits no order.
  */
 export function unexplainedIn(
   operations: readonly Timed[],
@@ -148,12 +149,16 @@ function operationsByRow({
   return rows;
 }
 
-/** Converts a write for the search. Returns null if it reveals nothing about the row's state. */
+/**
+ * Converts a write into an input for the linearizability search. Returns null if the write reveals
+ * nothing about the row's state.
+ */
 function inputOf(write: Write, etags: Operations['etags']): Input | null {
   const { isCreation, row, value, ifMatch, outcome, status } = write;
   if (isCreation) return outcome === 'fail' || value === null ? null : { action: 'create', value };
   const expects = ifMatch === null ? null : (etags.get(etagOf(row, ifMatch)) ?? null);
-  // No response shows which value this ETag represents, so the rejection cannot be checked.
+  // Skip a rejected conditional write if no recorded response links its If-Match ETag to a row
+  // value. Without the value, the checker cannot tell whether the rejection was correct.
   if (ifMatch !== null && expects === null && outcome === 'fail') return null;
   const change = { action: 'change', value, expects } as const;
   if (outcome !== 'fail') return { ...change, result: outcome === 'ok' ? 'done' : null };

@@ -1,7 +1,7 @@
 /*
- * Checks a recorded history of HTTP requests for consistency violations. `notes.ts` records it in
- * the format of `entry.ts`. `check.ts` then verifies the final table (`rows.ts`), every read
- * (`reads.ts`), and each row's linearizability (`linearizable.ts`).
+ * Checks a recorded history of HTTP requests for consistency violations. `notes.ts` records the
+ * history in the format that `entry.ts` defines. `check.ts` then verifies the final table
+ * (`rows.ts`), every read (`reads.ts`), and each row's linearizability (`linearizable.ts`).
  */
 
 import { readFileSync } from 'node:fs';

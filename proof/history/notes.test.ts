@@ -14,7 +14,7 @@ const whole = (status: number, text = '', headers: object = {}): LoadResponse =>
   connection: CONNECTION,
 });
 
-test('records a request with all its parameters', () => {
+test('the drill history records each HTTP request with all its parameters', () => {
   const noted = (request: LoadRequest) => {
     const { type, op, process, time, ...rest } = invocationOf('drill', STAMP, request);
     assert.deepEqual({ type, op, process, time }, { type: 'invoke', ...STAMP });
@@ -85,7 +85,7 @@ test('records a read without a response as failed, and a 404 as a successful emp
   assert.deepEqual(end(whole(503, '{}')), { type: 'fail', ...STAMP, status: 503 });
 });
 
-test('records a page with its rows, next cursor and X-Freshness header', () => {
+test('the drill history records a list response with its rows, next-page cursor and X-Freshness header', () => {
   const rows = [
     { id: 7, address: 'drill 12', land_size: 3 },
     { id: 8, address: 'drill 2', land_size: 4 },

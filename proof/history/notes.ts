@@ -92,13 +92,13 @@ function writtenIn(marker: string, body: unknown): Pick<Invocation, 'row' | 'val
 }
 
 /**
- * Whether a row's `address` column starts with the prefix that marks a test run's rows. The space
- * keeps the prefix `a 1` from matching `a 12`.
+ * Whether a row's `address` column starts with `marker`, which identifies a test run's rows. A
+ * space must follow, so that the marker `a 1` does not match `a 12`.
  */
 export const isMarked = (marker: string, address: string): boolean =>
   address.startsWith(`${marker} `);
 
-/** Extracts a row's name from its address. Returns null for rows of other workloads. */
+/** Extracts a row's name from its `address` column. Returns null for rows of other workloads. */
 const nameIn = (marker: string, address: unknown): string | null =>
   typeof address === 'string' && isMarked(marker, address)
     ? address.slice(marker.length + 1)

@@ -26,12 +26,15 @@ export interface Read {
   readonly name: string;
   readonly startMs: number;
   readonly endMs: number;
-  /** The name of the row that was requested by ID, or null for a page. */
+  /**
+   * The name of the row that was requested by ID, or null if the request was for a page of rows.
+   */
   readonly row: string | null;
   /** The returned rows, in order. Empty if nothing was found. */
   readonly shown: readonly Shown[];
   /**
-   * The `X-Freshness` header, which allows a stale response. Null if the response must be fresh.
+   * The `X-Freshness` header, which marks the response as possibly stale. Null if the header is
+   * absent, in which case the response must be fresh.
    */
   readonly fresh: string | null;
   /** The write position in the request's read-your-writes cookie. */
@@ -51,7 +54,10 @@ interface PageRequest {
   readonly next: string | null;
 }
 
-/** A history as logical reads and writes, which is the input of all checks. */
+/**
+ * A request history, combined into logical reads and writes. All consistency checks take this as
+ * input.
+ */
 export interface Operations {
   readonly marker: string;
   readonly writes: readonly Write[];
@@ -131,7 +137,9 @@ class Names {
   }
 }
 
-/** Whether an attempt got a response with a definite outcome. False if it was never sent. */
+/**
+ * Whether an attempt got a response with a definite outcome. False if the request was never sent.
+ */
 const hasResponse = ({ end }: Attempt): boolean =>
   end !== undefined && (end.type === 'ok' || (end.type === 'fail' && end.status !== undefined));
 
@@ -154,7 +162,8 @@ function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
       outcome: response?.type ?? (neverSent ? 'fail' : 'unknown'),
       status: response?.status ?? null,
       startMs: Math.min(...attempts.map(({ invocation }) => invocation.time)),
-      // All responses for one key refer to the same write, so it finished before the earliest one.
+      // All responses for one idempotency key describe the same write, so the write had finished by
+      // the time of the earliest response.
       endMs: Math.min(...responded.map(({ end }) => end?.time ?? Infinity)),
       position: response?.position ?? null,
     },

@@ -25,8 +25,8 @@ export function checkReads(
 function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
   const { name, shown, startMs, endMs, fresh } = read;
   const value = shown.find(([, other]) => other === row.row)?.[2] ?? null;
-  // Skip responses with an `X-Freshness` header, by which the API declares that they may be
-  // arbitrarily stale.
+  // Skip a response with an `X-Freshness` header, which means that the response may be arbitrarily
+  // stale.
   if (fresh !== null || (value === null && row.mayBeMissing(endMs))) return [];
   const showed = value === null ? 'did not return the row' : `returned value ${value}`;
   const due = row.doneBefore(startMs - (read.newest ? 0 : MAY_LAG_MS));
@@ -43,7 +43,10 @@ function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
   return [{ kind: 'own write', text }];
 }
 
-/** Returns the writes that a read must see: the one in its cookie, and all earlier ones. */
+/**
+ * Returns the writes that a read must see under read-your-writes consistency: all acknowledged
+ * writes up to the replication position in the client's cookie.
+ */
 function ownWrites({ seen }: Read, row: RowWrites): readonly Write[] {
   if (seen === null) return [];
   return row
@@ -112,9 +115,10 @@ class List {
   }
 
   /**
-   * Returns the rows that sort between a page's first and last row. The range extends further only
-   * for the first and last page of the list. Omits rows that did not exist at the time, which are
-   * nearly all rows in a long history.
+   * Returns the rows that one page of a paginated list should contain: the rows that sort between
+   * the page's boundaries. The first page has no lower boundary, and the last page has no upper
+   * boundary. Omits rows that might not have existed at the time of the read, which in a long
+   * history is nearly all rows.
    */
   belongingOn({ page, shown, endMs }: Read): readonly RowWrites[] {
     if (page === null) return [];
@@ -124,7 +128,8 @@ class List {
     const from = page.start === 0 ? '' : (previous ?? ours[0]);
     const to = shown.length < page.limit ? '~' : ours.at(-1);
     if (from === undefined || to === undefined) return [];
-    // Sort keys are not unique, so rows that tie with a boundary may be on an adjacent page.
+    // Exclude rows whose sort key equals a page boundary. Sort keys are not unique, so such rows
+    // may be on an adjacent page.
     return this.#between(from, to).filter(
       (row) => !row.mayBeMissing(endMs) && row.sold !== previous && row.sold !== to,
     );

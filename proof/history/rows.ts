@@ -25,8 +25,8 @@ export class RowWrites {
   }
 
   /**
-   * Whether a read at this time may omit the row, because its creation was not acknowledged yet or
-   * its deletion was.
+   * Whether a read at `readMs` may omit the row: either the insert was not yet acknowledged, or the
+   * deletion was already acknowledged.
    */
   mayBeMissing(readMs: number): boolean {
     return this.#createdMs >= readMs || this.#deletedMs < readMs;
@@ -115,8 +115,9 @@ function checkRow(row: RowWrites, standing: readonly Shown[]): readonly Wrong[] 
 }
 
 /**
- * Finds unacknowledged writes that a read returned but the final table lacks. Such a write may be
- * lost only if no client has seen it. A deposed primary can expose such writes.
+ * Finds unacknowledged writes that a read returned but that are missing from the final table. These
+ * are violations, because a write must not be lost once a client has seen it. Reading from a
+ * replaced primary can cause them.
  */
 function vanished(
   reads: readonly Read[],

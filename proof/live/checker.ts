@@ -15,13 +15,14 @@ import { Primaries, TIMEOUT_MS } from './shards.ts';
 
 /*
  * Verifies each round of the dashboard's test load: compares the primaries' rows with the
- * acknowledged writes, checks the history, and deletes the rows. Runs in its own thread so that it
- * never delays the clients.
+ * acknowledged writes, checks the recorded responses for consistency, and deletes the test rows.
+ * The checker runs in its own thread, so that it never delays the test clients.
  */
 
 /**
- * How long to wait after a suspected violation before checking whether the primary has changed. It
- * spans several of the operator's polls.
+ * Rows read from a replaced primary can look like a consistency violation. So before reporting a
+ * violation, the checker waits this long and checks that the primary is unchanged. The wait gives
+ * the operator several polls to report a failover.
  */
 const KNOWN_MS = 1000;
 /** Test rows older than this are leftovers from an interrupted load, and are deleted. */

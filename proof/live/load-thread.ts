@@ -16,7 +16,9 @@ import { Traffic } from './traffic.ts';
 /** The interval between reports to the dashboard's server. */
 const EVERY_MS = 100;
 /**
- * Every nth report includes the check results. While idle, only every `IDLE_EVERY`th one is sent.
+ * Intervals, counted in reports to the dashboard. `VERDICT_EVERY` is how often a report includes
+ * the results of the consistency check. `IDLE_EVERY` is how often a report is actually sent while
+ * the test clients are idle.
  */
 const VERDICT_EVERY = 2;
 const IDLE_EVERY = 10;

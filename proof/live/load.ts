@@ -20,20 +20,25 @@ const LOADS: Readonly<Record<Exclude<Load, 'off'>, LoadOptions>> = {
   heavy: { ...DRILL_LOAD, writers: 48, readers: 48, readPauseMs: 30 },
 };
 
-/** The number of writing clients at a load level, which is also the maximum of waiting writes. */
+/**
+ * The number of writing clients at a load level. At most this many writes can be pending at once.
+ */
 export const writersOf = (load: Load): number =>
   load === 'off' ? 0 : LOADS[load].writers + LOADS[load].contenders;
 
 /**
- * How long the test clients write one batch of rows (a round) before it is verified. Short rounds
- * are cheap to check, and reveal errors promptly.
+ * The duration of a round, in which the test clients write one batch of rows. The rows are verified
+ * after each round, so short rounds keep the check cheap and reveal errors promptly.
  */
 const ROUND_MS = 8000;
 
 /** The prefix of the `address` column in all test rows, so that users can recognize them. */
 export const MARKER_PREFIX = 'holdfast page';
 
-/** Decodes the start time (Unix ms) of a row's round from the marker in its address. */
+/**
+ * Decodes a test row's `address` column to get the time (Unix ms) at which the row's round of
+ * writes began.
+ */
 export const beganAt = (address: string): number =>
   Number.parseInt(address.slice(MARKER_PREFIX.length + 1), 36);
 

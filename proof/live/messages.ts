@@ -1,9 +1,15 @@
 import type { Verdict } from '../../dashboard/protocol.ts';
 import type { Entry } from '../history/entry.ts';
 
-/** Asks the checker to verify the history of a round. All its requests have finished. */
+/**
+ * Asks the checker thread to verify the request history of one round of test traffic. All requests
+ * of the round have finished.
+ */
 export interface CheckOrder {
-  /** The prefix of the `address` column in the round's rows. */
+  /**
+   * The prefix of the `address` column that identifies the rows written in this round of test
+   * traffic.
+   */
   readonly marker: string;
   readonly entries: readonly Entry[];
 }
@@ -15,7 +21,7 @@ export type CheckReport =
       readonly found: Findings;
       /** Descriptions of this round's violations. */
       readonly wrong: readonly string[];
-      /** The file in which the round's history is saved if it has violations. */
+      /** The file in which the round's request history is saved if the checker found violations. */
       readonly file: string;
     }
   /** The checker has deleted a round's rows. */

@@ -27,7 +27,8 @@ export class Primaries {
   }
 
   /**
-   * Runs `act` on a shard's primary. Retries while there is no primary, or if it fails meanwhile.
+   * Runs `act` on a shard's primary. Retries while there is no primary, or if the primary fails
+   * meanwhile.
    */
   async on<T>(shard: number, act: (sql: Connection, known: Known) => Promise<T>): Promise<T> {
     for (;;) {
@@ -53,10 +54,11 @@ export class Primaries {
   }
 
   /**
-   * Returns the shards that may hold rows of a finished round. A shard receives rows only once
-   * `shard_routing` on shard 0 lists it, so the result includes shards that the dashboard has not
-   * discovered yet, and excludes those still being prepared. The row IDs in responses cover the
-   * case that a routing change was undone.
+   * Returns the shards on which the workload may have written rows. A shard receives rows only once
+   * it is listed in the `shard_routing` table on shard 0, so this method reads that table. The
+   * dashboard's own shard list could lack a new shard, or include one that is still being set up.
+   * Also includes the shard of each row ID in `entries`, in case that shard was later removed from
+   * the table.
    */
   async inUse(entries: readonly Entry[] = []): Promise<readonly number[]> {
     const length = entries

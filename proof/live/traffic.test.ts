@@ -22,7 +22,7 @@ function traffic(): {
   };
 }
 
-test('counts a slow write as waiting from its start, not from when it became slow', () => {
+test('the traffic statistics count a slow write as waiting from the time it was sent', () => {
   const { traffic: counted, at, write } = traffic();
   const responded = counted.sent();
   at(1200);
@@ -35,7 +35,7 @@ test('counts a slow write as waiting from its start, not from when it became slo
   assert.equal(next.join(' '), '10 10 10 10 10 10 01 00 00 00');
 });
 
-test('the longest write pause includes an ongoing pause, but not time with the load off', () => {
+test('the longest pause between successful writes includes a pause that has not ended, but excludes time when the test load was off', () => {
   const { traffic: counted, at, write } = traffic();
   assert.equal(counted.counts().longestPauseMs, null);
   write(1000, 1010);
@@ -49,7 +49,7 @@ test('the longest write pause includes an ongoing pause, but not time with the l
   assert.equal(counted.counts().longestPauseMs, 40);
 });
 
-test("a request that fails on a killed nginx's connection is an expected loss, and any other failure counts as an error", () => {
+test('requests that fail because their nginx was killed are counted separately from other failed requests', () => {
   const { traffic: counted, write } = traffic();
   const on = (localPort: number): Ended['connection'] => ({
     id: localPort,
@@ -66,7 +66,7 @@ test("a request that fails on a killed nginx's connection is an expected loss, a
   assert.equal(counted.failures().length, 2);
 });
 
-test("requests that fail on a frozen nginx's connections are expected losses until that nginx is killed, however late", () => {
+test('a failed request is not counted as an error while the nginx that it was sent to is frozen', () => {
   const { traffic: counted, write } = traffic();
   const frozen = { fromMs: 1000, untilMs: Infinity, ports: new Set([50_001]) };
   const connection = { id: 1, openedMs: 0, localPort: 50_001, address: '' };
@@ -79,7 +79,7 @@ test("requests that fail on a frozen nginx's connections are expected losses unt
   assert.deepEqual([failed, endedWithEdge], [1, 1]);
 });
 
-test('reports each failure once, even if earlier ones are later attributed to an nginx fault', () => {
+test('failures() returns each failed request once, even after an earlier failure is reclassified as caused by a killed nginx', () => {
   const { traffic: counted, write } = traffic();
   const connection = { id: 1, openedMs: 0, localPort: 50_001, address: '' };
   write(990, 1001, { failure: 'ECONNRESET', connection });

@@ -15,7 +15,11 @@ export type Ended = Omit<TimedRequest, 'worker'>;
 /** A write that takes at least this long counts as waiting, for example for a new primary. */
 const HELD_MS = 50;
 
-/** Each interval is reported with this delay, because only then are its waiting writes known. */
+/**
+ * How long to wait before reporting the traffic statistics of a time interval. The statistics count
+ * the writes that take at least HELD_MS, and a write that starts late in the interval reaches that
+ * duration only afterward.
+ */
 const LATE_MS = HELD_MS + MOMENT_MS;
 
 type Tally = { -readonly [Key in keyof Moment]: Moment[Key] };
@@ -68,7 +72,10 @@ export class Traffic {
     };
   }
 
-  /** Returns a traffic event with the intervals finalized since the last call, if there are any. */
+  /**
+   * Returns a dashboard event with the traffic statistics of the intervals completed since the last
+   * call, or undefined if there are none.
+   */
   news(): Extract<DashboardEvent, { kind: 'traffic' }> | undefined {
     const { fromMs, moments } = this.take();
     if (moments.length === 0) return undefined;
@@ -137,8 +144,9 @@ export class Traffic {
   }
 
   /**
-   * Describes the requests that failed since the last call, except those lost with an nginx. A
-   * failure can still be reported if the nginx fault becomes known only later.
+   * Describes the requests that failed since the last call. Omits requests whose nginx is known to
+   * have failed, because those failures are expected. Until an nginx fault is registered, its
+   * failed requests are reported like any others.
    */
   failures(): readonly string[] {
     const unreported = this.#unexcused().filter((one) => !this.#toldFailures.has(one));
@@ -161,7 +169,10 @@ export class Traffic {
     this.#lastAcknowledgedMs = Math.max(atMs, last ?? 0);
   }
 
-  /** Returns an interval's counters. A late result is counted in the first unreported interval. */
+  /**
+   * Returns the counters of the reporting interval that contains `ms`. If that interval was already
+   * reported, returns the counters of the first unreported interval.
+   */
   #tallyAt(ms: number): Tally {
     const moment = Math.max(this.#next, Math.floor(ms / MOMENT_MS));
     const tally = this.#tallies.get(moment) ?? newTally();

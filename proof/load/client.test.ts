@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Addresses } from './client.ts';
 
-test('the load client tries a failed server address last for ten seconds, and then prefers it again', () => {
+test('the load client gives a failed server address the lowest priority for ten seconds, and then prefers that address again', () => {
   let nowMs = 0;
   const addresses = new Addresses(['a', 'b'], () => nowMs);
   assert.deepEqual(addresses.inOrder(), ['a', 'b']);

@@ -36,8 +36,8 @@ export interface Registry {
 }
 
 /**
- * The connect timeout while other addresses remain to be tried. The kernel retransmits a lost SYN
- * after one second.
+ * How long a client waits for a TCP connection before trying the next address, if there is one. The
+ * value matches the kernel's one-second delay before retransmitting a lost SYN.
  */
 export const CONNECT_MS = 1000;
 
@@ -68,8 +68,8 @@ export class Addresses {
 }
 
 /**
- * A client with one keep-alive connection and one request at a time. It never repeats a request.
- * As long as it has no connection, it tries every address once.
+ * An HTTP client with one keep-alive connection and one request at a time. If it cannot connect, it
+ * tries each of the other addresses once. It never repeats a request that was already sent.
  */
 export class Client {
   readonly #addresses: Addresses;

@@ -124,7 +124,7 @@ for (const [does, faults, run, found] of MISTAKES) {
 }
 
 test(
-  'a reset connection counts as one failed request, whose row may still exist',
+  'a POST whose connection is reset counts as one failed request, and is no consistency violation if its row was inserted anyway',
   LIMIT,
   async () => {
     const { requests, verdict, service } = await loaded({ hangUp: isRow(5) }, CREATING);
@@ -153,7 +153,7 @@ test('every request fails when the service is down', LIMIT, async () => {
 });
 
 test(
-  'load clients spread over two servers, and stopping one fails only the requests on its connections',
+  "load clients spread over two servers, and stopping one server fails only the requests on that server's connections",
   LIMIT,
   async () => {
     const there = await MemoryService.start();
@@ -180,7 +180,8 @@ test(
 test('a client tries the next address when a connection attempt hangs', LIMIT, async (t) => {
   const there = await MemoryService.start();
   const { url } = there;
-  // A listener that accepts nothing drops each SYN once two connections fill its backlog.
+  // Make connection attempts hang: start a listener that never accepts, and fill its backlog with
+  // two connections. The kernel then drops every further SYN.
   const listen = `net.createServer().listen(0, '127.0.0.1', 1, function () {
     fs.writeSync(1, String(this.address().port));
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${LIMIT.timeout});

@@ -20,7 +20,8 @@ export interface LoadOptions {
   readonly writePauseMs: number;
   readonly readPauseMs: number;
   /**
-   * The request timeout. It exceeds all of the service's timeouts, so that its errors arrive first.
+   * The request timeout. It exceeds all of the service's timeouts, so that a client receives the
+   * service's error response instead of timing out.
    */
   readonly timeoutMs: number;
 }
@@ -59,7 +60,10 @@ export const slowed = (load: LoadOptions, factor: number): LoadOptions => ({
 interface LoadContext {
   /** The service's addresses. Clients are distributed evenly across them. */
   readonly urls: readonly string[];
-  /** Sent as a bearer token. It is not passed to {@link notes}. */
+  /**
+   * The bearer token to send with each request. The token is not recorded in the history ({@link
+   * notes}).
+   */
   readonly token?: string;
   /** The prefix of the `address` column in this load's rows. */
   readonly marker: string;

@@ -4,7 +4,7 @@ import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import { figuresOf, isOnBroken } from './requests.ts';
 import { connection, failed, request, requestsOf } from './testing.ts';
 
-test('a failed request is attributed to a killed nginx only if it used that nginx and failed within three seconds', () => {
+test('a failed request is attributed to a killed nginx only if the request used that nginx and failed within three seconds of the kill', () => {
   const broken: EdgeFault = { fromMs: 1000, untilMs: 1000, ports: new Set([5001]) };
   const isExcused = (port: number, openedMs: number, endedMs: number): boolean =>
     isOnBroken(failed(endedMs - 10, endedMs, connection(port, openedMs)), broken);
@@ -23,7 +23,7 @@ test("a failed request on a frozen nginx's connection is attributed to the freez
   assert.equal(isOnBroken(request, { ...frozen, untilMs: 8000 }), false);
 });
 
-test("if a failed nginx's client ports are unknown, failed requests are attributed to it by server address", () => {
+test("if a failed nginx's connections are unknown, a failed request is attributed to that nginx by the request's destination address", () => {
   const ours = 'http://127.0.0.1:8000';
   const broken: EdgeFault = {
     fromMs: 1000,

@@ -49,14 +49,16 @@ export function isOnBroken(
 ): boolean {
   if (endedMs < fromMs) return false;
   if (addresses !== undefined) {
-    // A failed machine does not close its connections, so clients wait until their timeout.
+    // A failed machine does not close its connections, so a request to it ends only at the client's
+    // timeout. Attribute such a request to the fault, even if the request ended long after the
+    // fault did.
     const isOpen = connection !== null && connection.openedMs <= untilMs && startedMs <= untilMs;
     return isOpen && addresses.has(connection.address);
   }
   if (endedMs > untilMs + NOTICED_MS) return false;
   const port = connection?.localPort ?? null;
-  // Connections opened during the fault count too, because the kernel keeps assigning some to a
-  // frozen nginx.
+  // Also blame the nginx fault for failures on connections opened after the fault began, because
+  // the kernel keeps assigning some new connections to a frozen nginx.
   const isNew = connection !== null && connection.openedMs >= fromMs;
   return port === null || ports === null || ports.has(port) || isNew;
 }
@@ -105,8 +107,8 @@ export function figuresOf(requests: Requests, broken?: EdgeFault): Figures {
 }
 
 /**
- * Finds the longest gap between timestamps, from the first one to the end of the load. Without
- * timestamps, the whole load is one gap.
+ * Finds the longest gap between consecutive times in `timesMs`, including the gap from the last
+ * time to the end of the load test. If `timesMs` is empty, the whole test counts as one gap.
  */
 function longestGap(
   timesMs: readonly number[],

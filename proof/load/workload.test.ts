@@ -52,7 +52,7 @@ test('only one writer at a time updates a row, and the row is not updated again 
   assert.equal(sent(load.write()), 'POST /api/property');
 });
 
-test("a reader sends the last write's cookie, and does not request a deleted row", () => {
+test("the workload's reads send the read-your-writes cookie of the last write, and never request a deleted row", () => {
   const { load, dice } = workload();
   load.onResponse(
     'writer-0',
@@ -69,7 +69,7 @@ test("a reader sends the last write's cookie, and does not request a deleted row
   assert.equal(sent(load.read()), 'GET /api/property?start=0&limit=1');
 });
 
-test('a client that writes contended rows sends a write up to three times with the same idempotency key if it gets no response', () => {
+test('if a write to a contended row gets no response, the workload makes up to three attempts with the same idempotency key', () => {
   const { load } = workload();
   const write = load.contend('contender-0');
   for (const isRepeated of [true, true, false]) {

@@ -32,14 +32,15 @@ interface Memory {
 
 /** The number of most recent rows from which writers and readers choose. */
 const RECENT_ROWS = 256;
-/** The number of rows that the contenders compete for at any time. */
+/** The number of rows that the competing clients (contenders) write at any one time. */
 const CONTENDED_ROWS = 4;
 /** The maximum number of attempts for a write whose outcome is unknown. */
 const MOST_SENT = 3;
 
 /**
- * The base values of the sort key, `sold_time`. Each new row gets an earlier time, so that the
- * first page keeps changing. Contended rows sort before all others.
+ * The starting values of `sold_time`, by which the API sorts its list. Each new row gets an earlier
+ * time than the last, so that the list's first page keeps changing. The rows that several clients
+ * compete to write (`contended`) sort first.
  */
 const SOLD_MS = { recent: Date.UTC(1975, 0, 1), contended: Date.UTC(1935, 0, 1) } as const;
 
@@ -47,9 +48,10 @@ const SOLD_MS = { recent: Date.UTC(1975, 0, 1), contended: Date.UTC(1935, 0, 1) 
 const CONTENDED = [404, 412] as const;
 
 /**
- * Chooses the clients' requests. Writers and readers behave like typical clients. Contenders
- * provoke consistency bugs: they write the same few rows, with and without If-Match, and repeat
- * idempotency keys. Every written value is unique, so a value in a response identifies its write.
+ * Chooses the requests for three kinds of test client. Writers and readers behave like typical
+ * clients. Contenders try to expose consistency bugs: they all write the same few rows, with and
+ * without If-Match, and reuse idempotency keys. Every written value is unique, so any value in a
+ * response can be traced to one write.
  */
 export class Workload {
   readonly #marker: string;
@@ -91,7 +93,8 @@ export class Workload {
   }
 
   /**
-   * Chooses a contender's request: a retry, a conflicting write, or a read that may expose a bug.
+   * Chooses the next request for a client that competes for the same rows as others: a retry, a
+   * conflicting write, or a read that may expose a bug.
    */
   contend(worker: string): Move {
     const memory = this.#memoryOf(worker);
@@ -198,7 +201,10 @@ export class Workload {
     return this.#cookie === null ? {} : { cookie: this.#cookie };
   }
 
-  /** Adds an idempotency key with probability `share`. nginx generates one for other requests. */
+  /**
+   * Returns an idempotency key header with probability `share`. nginx generates a key for requests
+   * that have none.
+   */
   #key(share: number): Readonly<Record<string, string>> {
     this.#values += 1;
     return this.#random() < share

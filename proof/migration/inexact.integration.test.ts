@@ -60,7 +60,7 @@ async function findings(source: PlainServer, wayBack = false): Promise<string> {
 
 async function definitions(t: TestContext, source: PlainServer): Promise<void> {
   await t.test(
-    'when the copy has rounded a FLOAT default, running the suggested ALTER TABLE on the source corrects the copy',
+    "if a migration has rounded a FLOAT column's default, verification suggests an ALTER TABLE for the source, which also corrects the default on the cluster",
     async () => {
       await using run = await migration(source, cluster, FLOAT_DEFAULT);
       await run.copy();
@@ -74,14 +74,17 @@ async function definitions(t: TestContext, source: PlainServer): Promise<void> {
 
   await source.sql('CREATE DATABASE other');
   for (const [sql, message] of REFUSED)
-    await t.test(`migrate check and migrate verify refuse a source with ${sql}`, async () => {
-      await using run = await migration(source, cluster, EXACT);
-      await run.copy();
-      assert.deepEqual(await run.differences(), []);
-      await source.sql(`USE shop; ${sql}`);
-      await assert.rejects(run.differences(), { name: 'Refused', message });
-      assert.match(await findings(source), message);
-    });
+    await t.test(
+      `migrate check and migrate verify refuse a source on which this SQL has run: ${sql}`,
+      async () => {
+        await using run = await migration(source, cluster, EXACT);
+        await run.copy();
+        assert.deepEqual(await run.differences(), []);
+        await source.sql(`USE shop; ${sql}`);
+        await assert.rejects(run.differences(), { name: 'Refused', message });
+        assert.match(await findings(source), message);
+      },
+    );
 }
 
 async function stopwords(t: TestContext, source: PlainServer): Promise<void> {
@@ -93,7 +96,7 @@ async function stopwords(t: TestContext, source: PlainServer): Promise<void> {
     innodb_ft_user_stopword_table: "'shop/t'",
   }))
     await t.test(
-      `refuses a source whose ${name} differs from the cluster's only if it has a FULLTEXT index`,
+      `a difference in ${name} between source and cluster blocks the migration only if the source has a FULLTEXT index`,
       async (t) => {
         t.after(() => source.sql(`SET GLOBAL ${name} = DEFAULT`));
         await using _ = await migration(source, cluster, `${seed}; SET GLOBAL ${name} = ${value}`);
@@ -147,7 +150,7 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     await catchUp(direction, run.signal);
   }
   for (const user of ['app', 'newcomer', 'stand_in', 'root@localhost'])
-    await t.test(`replicates a view with the definer ${user}`, () =>
+    await t.test(`a migration replicates a view whose definer is ${user}`, () =>
       apply(`CREATE OR REPLACE DEFINER = ${user} VIEW v AS SELECT 1`),
     );
   for (const sql of [
@@ -156,15 +159,18 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     "ALTER DEFINER = 'admin'@'%' EVENT e DO DO 2",
     String.raw`ALTER DEFINER = 'ad\min' EVENT e DO DO 3`,
   ])
-    await t.test(`the migration stops replicating because of the definer in ${sql}`, async () => {
-      using root = await cluster.connect();
-      const before = await contentOf(root, 'shop');
-      await assert.rejects(apply(sql), { name: 'Broken', message: /its definer/ });
-      assert.deepEqual(await contentOf(root, 'shop'), before);
-    });
+    await t.test(
+      `a migration stops replicating at DDL whose definer may be an unrelated account of the cluster: ${sql}`,
+      async () => {
+        using root = await cluster.connect();
+        const before = await contentOf(root, 'shop');
+        await assert.rejects(apply(sql), { name: 'Broken', message: /its definer/ });
+        assert.deepEqual(await contentOf(root, 'shop'), before);
+      },
+    );
 }
 
-test('verification detects an XA transaction that was prepared before the copy', async () => {
+test("a migration's verification detects an XA transaction that was left in the PREPARED state on the source before the data was copied", async () => {
   await using source = await startPlainServer();
   await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   await source.sql("XA START 'x'; INSERT INTO shop.t VALUES (1); XA END 'x'; XA PREPARE 'x'");
@@ -174,7 +180,7 @@ test('verification detects an XA transaction that was prepared before the copy',
   assert.deepEqual(await run.differences(), ['rows of table `shop`.`t`']);
 });
 
-test('refuses an index on JSON_VALUE with RETURNING DATETIME', async () => {
+test('refuses to migrate an index on JSON_VALUE with RETURNING DATETIME', async () => {
   await using source = await startPlainServer();
   const index = (type: string) => `((JSON_VALUE(j, '$.at' RETURNING ${type})))`;
   await using _ = await migration(
@@ -185,12 +191,12 @@ test('refuses an index on JSON_VALUE with RETURNING DATETIME', async () => {
       VALUES (JSON_VALUE('{"at": "2020-01-01 10:00:00+11:00"}', '$.at' RETURNING DATETIME))`,
   );
   assert.deepEqual((await findings(source)).match(/index `\w+`/g), ['index `i`']);
-  // Show why the index is refused: the value of that expression depends on the writing session's
-  // time zone.
+  // Demonstrate why the index is refused: the result of the JSON_VALUE expression depends on the
+  // time zone of the session that wrote the row.
   assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 1 }]);
 });
 
-test('verification refuses an enabled event on a source whose event scheduler is off, because the cluster would start running it', async () => {
+test('verification fails if the source has an enabled scheduled event but its event scheduler is off, because the cluster would run the event', async () => {
   await using source = await startPlainServer({ options: ['--event-scheduler=OFF'] });
   await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   await run.copy();

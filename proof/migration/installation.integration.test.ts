@@ -34,7 +34,7 @@ async function assertFollows(): Promise<void> {
   await bed.untilEqual();
 }
 
-test('the status and metrics show a migration, and listings hide its internal database and account', async (t) => {
+test("the status and metrics show a running migration, but database list and account list omit the migration's internal database and account", async (t) => {
   await bed.grant();
   assert.equal(await metrics(), '');
   await assert.rejects(stack.processNamed('follower'));
@@ -59,7 +59,7 @@ test('the migration process keeps replicating, without a restart, through a relo
   assert.equal((await stack.processNamed('follower')).pid, pid);
 });
 
-test('the status and metrics show when the migration process is frozen, and the supervisor restarts it when it is killed', async () => {
+test('the status and metrics report a frozen migration process, and the supervisor restarts a killed migration process', async () => {
   stack.signal('follower', 'SIGSTOP');
   await stack.until('a missing report', ({ migration }) => migration === null);
   assert.equal(await metrics(), 'waiting 1');

@@ -38,7 +38,7 @@ test("a migration keeps replicating and can cut over when the cluster's primary 
 });
 
 test(
-  "after restoring a backup taken during a migration, the migration stays stopped even with the source's credentials, and canceling it keeps the data",
+  'restoring a backup taken during an online migration does not resume the migration, even with the source\'s credentials, and "migrate cancel" keeps the data',
   { timeout: 400_000 },
   async (t) => {
     await using source = await startPlainServer();
@@ -60,8 +60,8 @@ test(
       t.after(restored.kill);
       const places = ['--data', restored.dataDir, '--of', stack.dataDir];
       await stdoutOf(startCli(['restore', ...places, ...target], BACKUPS));
-      // Give the restored stack the source's stored credentials, because on Kubernetes their Secret
-      // can outlive the data volumes.
+      // Copy the credentials for the migration's source server into the restored stack. This
+      // imitates Kubernetes, where the Secret with those credentials can outlive the data volumes.
       copyFileSync(pathsIn(stack.dataDir).migration, pathsIn(restored.dataDir).migration);
       await restored.start(...STACK_OPTIONS);
       const { migration } = await restored.until('a report', (status) => Boolean(status.migration));

@@ -35,7 +35,7 @@ async function assertReplicaIsFenced(name: string): Promise<string> {
   await rig.follow();
 
   // Simulate an aborted cutover: the replica receives READ ONLY = 1, but disconnects before the
-  // source reverts it.
+  // source sets READ ONLY = 0 again.
   const setFence = (value: number) =>
     source.sql(rig.databases.map((one) => `ALTER DATABASE ${one} READ ONLY = ${value}`).join(';'));
   await setFence(1);
@@ -66,7 +66,8 @@ async function assertWritesAreReported(name: string): Promise<void> {
   await using rig = await Rig.create(servers, name, true);
   const reported = async (step: 'verify' | 'finish') =>
     (await rig.step(step)).match(/^failed.*|(?<=changed )\S+ on the \w+|unreadable/g);
-  // The ALTER EVENT that a cutover runs must not count as unverified DDL or as a stray write.
+  // Create a scheduled event, so that the cutover runs an ALTER EVENT. Verification must not report
+  // that statement as unverified DDL or as a direct write to the destination.
   await rig.write('source', `CREATE EVENT ${name}_a.e ON SCHEDULE AT '2037-01-01' DO DO 1`);
   await rig.follow();
   await rig.write('source', `CREATE VIEW ${name}_b.v AS SELECT id FROM ${name}_b.t`);
@@ -86,10 +87,10 @@ async function assertWritesAreReported(name: string): Promise<void> {
   ]);
 }
 
-test('a cutover fails if a disconnected, lagging or filtered replica of the source has not made the databases read-only', async (t) =>
+test('a cutover fails if the READ ONLY change does not reach a replica of the source because of a disconnect, lag or a replication filter', async (t) =>
   t.diagnostic(await assertReplicaIsFenced('behind')));
 
-test("verification reports a direct write to the migration's destination, even if a replicated change has overwritten it", () =>
+test("verification reports a direct write to the migration's destination, even if replication has since overwritten the row", () =>
   assertWritesAreReported('stray'));
 
 test('a cutover is refused if the source has become a replica, because replicated writes would bypass its read-only setting', async (t) => {
@@ -102,14 +103,14 @@ test('a cutover is refused if the source has become a replica, because replicate
   assert.match(await rig.step('cutover', IGNORED), /^failed: .*would pass the fence/);
 });
 
-test("makes the source's databases read-only again if its address points to a writable server after the cutover", async () => {
+test("if the source's address is redirected to a writable replica after a cutover, the migration makes that replica's databases read-only", async () => {
   await using rig = await Rig.create(servers, 'later');
   await rig.follow();
   await replicate();
   await replica.sql('STOP REPLICA');
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
-  // Also revoke the global SELECT privilege, because without --way-back (reverse replication) the
-  // migration's account cannot read the holdfast_follow database.
+  // Also revoke the global SELECT privilege, to mimic an account that was set up without --way-back
+  // (reverse replication). Such an account cannot read the holdfast_follow database.
   await replica.sql('DELETE FROM later_b.t; REVOKE SELECT ON *.* FROM mover');
   try {
     rig.links.source.target = replica.port;
@@ -122,7 +123,7 @@ test("makes the source's databases read-only again if its address points to a wr
   }
 });
 
-test("after a cutover, the cluster is not made read-only when the source's address is redirected to it and the source's credentials work there", async (t) => {
+test("if the old server's address is redirected to the cluster after a cutover, the migration does not make the cluster read-only", async (t) => {
   await using rig = await Rig.create(servers, 'moved', true);
   await rig.follow();
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
@@ -137,7 +138,7 @@ test("after a cutover, the cluster is not made read-only when the source's addre
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test("after a cutover, kills the application's open sessions on a replica that is promoted to replace the source", async () => {
+test("if the source fails over to its replica after a cutover, the migration kills the application's open sessions on that replica", async () => {
   await using rig = await Rig.create(servers, 'pooled', true);
   await rig.follow();
   await replicate();
@@ -153,7 +154,7 @@ test("after a cutover, kills the application's open sessions on a replica that i
   await waitFor('the disconnect', () => assert.rejects(write()).then(() => true), 30_000, 250);
 });
 
-test('refuses proxy users, and stored objects in other databases that could write to migrated tables', async (t) => {
+test('a migration is refused if a proxy user, or a view or stored program in another database, could write to the migrated tables', async (t) => {
   await using rig = await Rig.create(servers, 'lent', true);
   const objects = `CREATE DATABASE other; USE other; CREATE TABLE t (id INT PRIMARY KEY);
     CREATE PROCEDURE direct() BEGIN DO 'it''s', '#'; DELETE FROM lent_a.t; END;
@@ -230,7 +231,7 @@ test('migrate back kills an application session that is inside a procedure defin
   assert.equal(await rig.ids('cluster'), '1 2');
 });
 
-test('migrate check does not mistake an application session for root while it runs a procedure whose definer is root', async () => {
+test('migrate check does not report an application session as root just because the session runs a procedure defined by root', async () => {
   await using rig = await Rig.create(servers, 'calling', true);
   await source.sql("CREATE PROCEDURE calling_a.p() DO GET_LOCK('gate', 300)");
   using gate = await source.connect();
@@ -248,7 +249,7 @@ test('migrate check does not mistake an application session for root while it ru
   await call;
 });
 
-test('refuses stored objects in the system schemas that write to migrated tables', async (t) => {
+test('a migration refuses stored objects that are in a system schema and write to migrated tables', async (t) => {
   await using rig = await Rig.create(servers, 'purged', true);
   const drop = 'DROP EVENT IF EXISTS mysql.nightly; DROP PROCEDURE IF EXISTS sys.tidy';
   for (const side of ['source', 'cluster'] as const) {

@@ -23,7 +23,7 @@ for (const [name, change, inFlight] of [
   ['dml', 'DELETE FROM dml_a.t', "BINLOG '"],
   ['ddl', 'TRUNCATE TABLE ddl_a.t', 'TRUNCATE'],
 ] as const) {
-  test(`a migration process that freezes while applying ${name} and resumes after the cutover changes no data`, async (t) => {
+  test(`a migration process that froze while applying ${name} changes no data when it resumes after the cutover`, async (t) => {
     await using rig = await Rig.create(servers, name);
     await rig.follow();
     const { databases } = rig;
@@ -41,8 +41,8 @@ for (const [name, change, inFlight] of [
     await release();
     assert.equal(await rig.ids('cluster'), '2');
 
-    // Simulate a second follower that missed the cutover, while the source has been reused for
-    // other writes. It must not apply them.
+    // Simulate a second migration process (follower) that does not know about the cutover. The
+    // source has since received unrelated writes, which that process must not apply to the cluster.
     await rig.killFollower();
     await source.sql(
       `ALTER DATABASE ${name}_a READ ONLY = 0; ${change}; INSERT INTO ${name}_a.t VALUES (3, 0)`,
@@ -70,7 +70,7 @@ test('a cutover aborts if DDL runs on the source after the verification but befo
   assert.match(await rig.step('cutover'), PROMOTED);
 });
 
-test('a cutover that times out while its deciding commit waits for a replica completes automatically later', async () => {
+test("if a cutover times out while its commit waits for a replica's acknowledgment, the cutover later completes automatically", async () => {
   await using rig = await Rig.create(servers, 'hung');
   await rig.follow();
   await rig.killReconciler();
@@ -96,7 +96,7 @@ test('a cutover that times out while its deciding commit waits for a replica com
   );
 });
 
-test('the statement that would complete a cutover has no effect if it reaches the cluster after the cutover was aborted', async () => {
+test('a delayed statement that commits a cutover has no effect once the cutover has been aborted', async () => {
   await using rig = await Rig.create(servers, 'delayed_decision');
   await rig.follow();
   const decision = rig.links.reconciler.hold(DECISION);
@@ -106,7 +106,7 @@ test('the statement that would complete a cutover has no effect if it reaches th
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('a cutover does not mistake the delayed READ ONLY statement of an earlier, aborted cutover for its own', async () => {
+test('a cutover waits for its own READ ONLY statement to replicate, and is not misled by the READ ONLY statement of an earlier, aborted cutover', async () => {
   await using rig = await Rig.create(servers, 'marker');
   await rig.follow();
   for (const id of [2, 3]) {
@@ -126,7 +126,7 @@ test('a cutover does not mistake the delayed READ ONLY statement of an earlier, 
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('the source ends up read-only when a reconciler that froze while aborting a cutover resumes after its successor has completed one', async () => {
+test('the source server stays read-only after a cutover, even if a delayed READ ONLY = 0 arrives from an earlier, aborted cutover', async () => {
   await using rig = await Rig.create(servers, 'sleeper');
   await rig.follow();
   using reader = await rig.logIn('source');
@@ -158,7 +158,7 @@ test('if the reconciler dies during a cutover, its successor makes the source wr
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('migrate back is aborted if interrupted before it records the switch to the source, and completed if interrupted afterward', async () => {
+test('an interrupted `migrate back` completes if the decision to return to the source server was already stored, and aborts otherwise', async () => {
   await using rig = await Rig.create(servers, 'back', true);
   await rig.follow();
   assert.match(await rig.step('cutover'), PROMOTED);
@@ -179,7 +179,7 @@ test('migrate back is aborted if interrupted before it records the switch to the
   assert.equal(await rig.ids('source'), '1 2');
 });
 
-test('if the source fails over to a writable replica, an uncommitted cutover aborts, and a committed one makes the new source read-only', async () => {
+test("a failover of the migration's source server aborts an uncommitted cutover; if the cutover is committed, the new source server is made read-only", async () => {
   await using replica = await startPlainServer({ options: [NO_TLS, '--server-id=3'] });
   await using rig = await Rig.create(servers, 'failover');
   await replica.sql(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_SSL = 0,

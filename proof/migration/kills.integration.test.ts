@@ -30,8 +30,8 @@ interface Phase {
   readonly name: string;
   readonly hold: Hold;
   /**
-   * Whether the source or the cluster must accept writes once the migration has recovered from a
-   * kill in this phase.
+   * Which server (the source or the cluster) must accept writes once the migration has recovered
+   * from a kill in this phase.
    */
   readonly side: Side;
   /** The side that accepts writes if the kill aborts the cutover. Unset if no abort is allowed. */
@@ -59,9 +59,9 @@ async function killAt(bed: TestBed, hold: Hold, victim: string): Promise<Running
 }
 
 /**
- * Waits until the migration has resumed without any further command.
- * @returns the writable side. It is read from the stored phase, because the status can still show
- * the phase before a cutover.
+ * Waits until the migration has resumed by itself.
+ * @returns which server accepts writes: the source or the cluster. This is read from the
+ * migration's row in MySQL, because the status output may not show a recent cutover yet.
  */
 async function untilResumed(): Promise<Side> {
   const { migration } = await stack.until('the migration to resume', (now) => {
@@ -114,7 +114,7 @@ for (const victim of Object.keys(KILLS)) {
   );
 }
 
-test('Ctrl-C reports that the migration continues, and repeating the command reattaches to it', async () => {
+test('after Ctrl-C, migrate start says that the migration continues, and running the command again resumes waiting for that migration', async () => {
   await using bed = await TestBed.create(stack, source, 'interrupted');
   await source.sql(`USE ${bed.database}; ${GATE}`);
   await bed.grant();

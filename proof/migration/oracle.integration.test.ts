@@ -31,7 +31,8 @@ const ROUNDS = 4;
 const SCRIPTS_PER_ROUND = 20;
 
 /**
- * The scripts that must stop the migration, with the error. All others must end with equal data.
+ * Maps each script that must stop the migration to its expected error. After any other script, the
+ * source and the cluster must have equal data.
  */
 const STOPS: Readonly<Record<string, RegExp>> = {
   'follow a new AUTO_INCREMENT key': /ALTER TABLE t.*number the rows.*its own order/,
@@ -56,7 +57,7 @@ const asOperator = clusterServer(async () => ({
 
 /** Runs a script. @returns the errors of its steps */
 async function run(port: number, database: string, script: Script): Promise<readonly string[]> {
-  // Create the schema with the application's account, so that it is the definer of the stored
+  // Create the schema with the application's account, which then is the DEFINER of the stored
   // programs, as in a real application.
   using owner = await connectSql({
     host: '127.0.0.1',
@@ -76,8 +77,8 @@ async function run(port: number, database: string, script: Script): Promise<read
 }
 
 /**
- * Asserts that both the primary and a replica match the source. The replica shows that the
- * follower's changes reached the primary's binary log correctly.
+ * Asserts that both the primary and a replica match the source. A matching replica proves that the
+ * migrated changes were written correctly to the primary's binary log.
  */
 async function assertEqual(source: PlainServer, databases: readonly string[]): Promise<void> {
   using origin = await source.connect();
@@ -138,7 +139,8 @@ async function migrate(
     }
     await transfer();
     await assertEqual(source, databases);
-    // Verification must also pass, because a false positive would prevent the cutover.
+    // The migration's own verification must also find no difference, because a falsely reported
+    // difference would prevent a cutover.
     assert.deepEqual(
       (await verify({ ...direction, destination: asOperator }, { signal, report() {} }))
         .differences,
@@ -161,7 +163,7 @@ function generated(round: number): readonly Script[] {
 }
 
 test(
-  "replicates writes made through the gateway back to MySQL 8.0, skipping holdfast's internal statements",
+  "reverse replication to a MySQL 8.0 source applies the writes made through the gateway, and skips holdfast's internal statements",
   { skip: skipWithout('8.0'), timeout: 600_000 },
   async ({ signal }) => {
     await using source = await startPlainServer({ series: '8.0' });
@@ -211,7 +213,7 @@ for (const series of ['8.0', '9.7'] as const)
     },
   );
 
-test('a migration does not repeat DDL if the primary fails after applying it but before the replication position is saved', async ({
+test('a migration does not run a DDL statement twice if the primary fails after applying the statement but before the replication position is saved', async ({
   signal,
 }) => {
   await using source = await startPlainServer();

@@ -10,7 +10,7 @@ import { startStack, TestBed } from './testing/test-bed.ts';
 const stack = await startStack();
 const holdfast = (...args: readonly string[]) => startCli(['--data', stack.dataDir, ...args]);
 
-test('commands such as import and database create can change a database that is being migrated only after the cutover', async () => {
+test('commands such as import and database create cannot change a migrating database until after the cutover', async () => {
   await using source = await startPlainServer();
   await using bed = await TestBed.create(stack, source, 'shop');
   await source.sql('ALTER USER shop REQUIRE SSL');

@@ -60,7 +60,7 @@ async function assertRefused(reason: RegExp, ...args: readonly string[]): Promis
   assert.deepEqual(await state(), before);
 }
 
-test('refuses a wrong password', () =>
+test('refuses to migrate with a wrong password for the source', () =>
   assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD));
 
 test('refuses a source that is down or frozen', async (t) => {
@@ -71,7 +71,7 @@ test('refuses a source that is down or frozen', async (t) => {
   assert.match((await bed.command('start').ended).stderr, /MIGRATION_REFUSED/);
 });
 
-test('refuses a certificate of another CA, or for another host', async () => {
+test('refuses a source whose certificate is from another CA or for another host', async () => {
   const named = bed.url.replace('127.0.0.1', 'localhost');
   const other = fileWith('other.crt', makeAuthority().certificate);
   await assertRefused(/certificate/, 'start', named, '--ca-file', other);
@@ -90,7 +90,7 @@ test('refuses a cutover without prompting when there is no migration', () =>
   assertRefused(/no migration/i, 'cutover'));
 
 test(
-  'prompts for the password without echoing it',
+  "migrate check prompts for the source's password, and does not echo the input",
   { skip: process.platform !== 'linux' && 'needs Linux' },
   async () => {
     const words = [process.execPath, programPath('cli/main.ts'), '--data', stack.dataDir];
@@ -128,7 +128,7 @@ test(
     );
 
     await t.test(
-      'stores the password in only one file, and shows it in no command line or status',
+      "stores the source's password in only one file, and never shows the password in a command line or the status",
       async () => {
         assert.deepEqual(filesWithPassword(), ['migration.json']);
         const status = await stack.status();
@@ -181,7 +181,7 @@ test(
   },
 );
 
-test('the refused attempts above do not prevent a later migration into shard 1 with verified TLS', async () => {
+test('after several refused attempts, a migration into shard 1 with verified TLS still succeeds', async () => {
   await source.sql('ALTER USER move_shop REQUIRE SSL; UPDATE shop.counter SET n = 0');
   await using writers = bed.startWriters();
   const start = ['start', bed.url.replace('127.0.0.1', 'localhost'), '--ca-file', tls.ca];

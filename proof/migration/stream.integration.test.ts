@@ -21,20 +21,20 @@ for (const [series, gtids] of [
   ['8.4', false],
 ] as const)
   test(
-    `replicates from and to MySQL ${series} ${gtids ? 'with' : 'without'} GTIDs`,
+    `a migration replicates in both directions between a member and a MySQL ${series} server ${gtids ? 'with' : 'without'} GTIDs`,
     { skip: skipWithout(series) },
     async (t) => {
       await using source = await startPlainServer({ series, gtids });
-      await t.test('replicates row changes from the older server', (t) =>
+      await t.test('replicates row changes from the older MySQL server to a member', (t) =>
         rowCases(t, source, member),
       );
-      await t.test('replicates row changes to the older server', (t) =>
+      await t.test('replicates row changes from a member to the older MySQL server', (t) =>
         rowCases(t, member, source),
       );
     },
   );
 
-test('follows a source without GTIDs by binary log file and offset', async (t) => {
+test('if the source server has no GTIDs, a migration replicates by binary log file and offset', async (t) => {
   await using source = await startPlainServer({ gtids: false });
   async function crash(damage: (data: string) => Promise<void>): Promise<void> {
     await source.process.kill('SIGKILL');
@@ -59,7 +59,7 @@ test('follows a source without GTIDs by binary log file and offset', async (t) =
     },
   );
 
-  await t.test('resumes after the source crashes or shuts down', async () => {
+  await t.test('replication resumes after the source crashes or shuts down', async () => {
     using pair = await link(source, member);
     for (const [id, signal] of (['SIGKILL', 'SIGTERM'] as const).entries()) {
       const follower = pair.start();
@@ -73,15 +73,18 @@ test('follows a source without GTIDs by binary log file and offset', async (t) =
     assert.equal(await pair.ids(), '0,1,2');
   });
 
-  await t.test('stops when the source has lost the tail of its binary log', async () => {
-    using pair = await link(source, member);
-    const { file, offset } = (await pair.position()) as FilePosition;
-    await pair.apply(insert(1));
-    await crash((data) => truncate(join(data, file), offset));
-    await assert.rejects(pair.apply(insert(2)), /Broken: .*position > file size/);
-  });
+  await t.test(
+    'replication stops when the source has lost the tail of its binary log',
+    async () => {
+      using pair = await link(source, member);
+      const { file, offset } = (await pair.position()) as FilePosition;
+      await pair.apply(insert(1));
+      await crash((data) => truncate(join(data, file), offset));
+      await assert.rejects(pair.apply(insert(2)), /Broken: .*position > file size/);
+    },
+  );
 
-  await t.test("stops when the source's server UUID has changed", async () => {
+  await t.test("replication stops when the source's server UUID has changed", async () => {
     using pair = await link(source, member);
     await crash((data) => rm(join(data, 'auto.cnf')));
     await source.sql(insert(1));
@@ -89,7 +92,7 @@ test('follows a source without GTIDs by binary log file and offset', async (t) =
     assert.equal(await pair.ids(), undefined);
   });
 
-  await t.test('stops when the required binary logs were purged', async () => {
+  await t.test('replication stops when the required binary logs were purged', async () => {
     using pair = await link(source, member);
     await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
     const { file } = (await pair.position()) as FilePosition;
@@ -97,11 +100,12 @@ test('follows a source without GTIDs by binary log file and offset', async (t) =
   });
 
   await t.test(
-    'stops when the binary log was reset, even if the new log has an event at the same offset',
+    "replication stops if the source's binary log was reset, even if the new log has an event at the saved offset",
     async () => {
       using pair = await link(source, member, 'RESET BINARY LOGS AND GTIDS');
       await pair.apply(insert(1));
-      // Sleep first, because binary log timestamps have a resolution of one second.
+      // Sleep before the reset, so that the new binary log gets a different timestamp. Timestamps
+      // have a resolution of one second.
       const reset = `DO SLEEP(1); RESET BINARY LOGS AND GTIDS; ${insert(2, 3)}`;
       await assert.rejects(pair.apply(reset), /Broken: .*was reset/);
     },

@@ -156,7 +156,10 @@ export class Contention {
   }
 }
 
-/** Moves one unit between accounts by read-modify-write, so a lost lock causes a lost update. */
+/**
+ * Moves one unit between two balances by reading and then writing them. If a row lock is lost in
+ * between, the result is a detectable lost update.
+ */
 async function transfer(connection: Connection): Promise<void> {
   const [row] = await select(connection, 'SELECT balance FROM account WHERE id = 0 FOR UPDATE');
   await connection.query(`UPDATE account SET balance = ${Number(row?.[0]) - 1} WHERE id = 0`);

@@ -50,7 +50,7 @@ test('after an interrupted multi-statement query, the oracle accepts only table 
   assert.equal(await findingAfter(aborted, one), 'silent');
 });
 
-test('the oracle accepts an aborted transaction only if the deadlock error (1213) is returned for a statement whose errors the client cannot ignore', async () => {
+test('the oracle reports a rollback (error 1213) as a violation if a client could miss the error and commit only the remaining statements', async () => {
   const one = 'INSERT INTO t VALUES (1)';
   const two = 'INSERT INTO t VALUES (2)';
   const deadlock: Response = [['error', '1213 #40001Rolled back']];

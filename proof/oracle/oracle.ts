@@ -34,11 +34,14 @@ export class Oracle {
     this.bed = bed;
   }
 
-  /** @param checkout the directory of the holdfast to test, by default this one */
+  /**
+   * Starts the stock server and the cluster.
+   * @param checkout the holdfast source directory to test, by default this repository
+   */
   static async start(checkout = `${import.meta.dirname}/../..`): Promise<Oracle> {
     const [stock, bed] = await Promise.all([
-      // The members use this option too. Without it, MySQL 9.7.4 skips foreign key actions in
-      // REPLACE.
+      // Give the stock server the same foreign key option as the cluster's members. Without the
+      // option, MySQL 9.7.4 skips foreign key actions in REPLACE.
       Stock.start(['--loose-innodb-native-foreign-keys=ON']),
       startBed(checkout),
     ]);
@@ -46,7 +49,10 @@ export class Oracle {
     return new Oracle(stock, bed);
   }
 
-  /** Runs all sessions across one shared fault, and compares each with the stock server. */
+  /**
+   * Runs all sessions through the gateway while one fault is injected, and compares each session's
+   * results with the stock server's.
+   */
   async round(mode: Mode, sessions: readonly ScriptedSession[]): Promise<Round> {
     const { bed, stock } = this;
     const runs = await this.#connect(mode, sessions);
@@ -102,7 +108,8 @@ export class Oracle {
     );
     await settle(this.bed);
     const runs: Run[] = [];
-    // Connect a few at a time, so that only an account's first login needs the slow full
+    // Connect only a few clients at a time, so that most logins happen after MySQL has cached the
+    // account's password. If all clients connected at once, each would need the slow full
     // authentication.
     const queue = lent.entries();
     const connect = async (): Promise<void> => {

@@ -5,7 +5,8 @@ import { hasFault, IDS, TIMINGS, type Mode, type Script, type ScriptedSession } 
 import type { Stock } from './servers/stock.ts';
 
 /**
- * The maximum number of schemas per round. Each round replaces one, so each lasts this many rounds.
+ * The maximum number of schemas per round. Each round replaces one schema, so a schema lasts this
+ * many rounds.
  */
 const SCHEMAS = 16;
 const DOOMED_EVERY = 5;
@@ -15,9 +16,16 @@ export interface RoundPlan {
   /** The round number, starting at 1. */
   readonly round: number;
   readonly mode: Mode;
-  /** The minimum number of sessions. The last script's fault points can exceed it. */
+  /**
+   * The minimum number of sessions. A round may have more, because each script adds several
+   * sessions at once, one per fault point.
+   */
   readonly sessions: number;
-  /** The number of fault points to sample per script (default: all). Fewer allow more scripts. */
+  /**
+   * The maximum number of fault points to test per SQL script (default: all). A fault point is a
+   * moment at which the fault interrupts the script. Each point uses one session, so a lower number
+   * fits more scripts into a round.
+   */
   readonly points?: number;
 }
 

@@ -14,7 +14,8 @@ export class Run {
   readonly responses: Response[] = [];
   #next = 0;
   /**
-   * The index at which a retry restarts: the step after the last response outside a transaction.
+   * The index of the script step that began the current transaction, where a retry starts again. It
+   * is the first step after the server last reported that no transaction was open.
    */
   #restart = 0;
   #retries = 0;

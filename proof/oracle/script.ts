@@ -23,13 +23,19 @@ export interface Script {
   readonly schema: readonly string[];
   /** For each table, in the order of `schema`, a query that resets its rows. */
   readonly rows: readonly string[];
-  /** The start of this script's ID range. Scripts with a lower base use only lower IDs. */
+  /**
+   * The start of this script's range of row IDs. A script with a lower `idBase` never reaches this
+   * range.
+   */
   readonly idBase?: number;
   readonly capabilities: readonly Capability[];
   readonly steps: readonly Step[];
   /** Whether the script uses only features that are guaranteed to survive a failover. */
   readonly isPlain: boolean;
-  /** How the client retries after error 1213. If omitted, it continues after any error. */
+  /**
+   * How the client retries after error 1213. If omitted, the client goes on to its next step after
+   * any error.
+   */
   readonly retry?: (typeof RETRIES)[number] | undefined;
 }
 
@@ -38,7 +44,10 @@ export const MODES = ['kill', 'switchover', 'write-port', 'read-port'] as const;
 export type Mode = (typeof MODES)[number];
 export const hasFault = (mode: Mode): boolean => mode === 'kill' || mode === 'switchover';
 
-/** How far a command has progressed when the fault occurs. An `idle` command is sent afterward. */
+/**
+ * How far the client's command has progressed when the fault occurs. With `idle`, the command is
+ * sent only after the fault. See docs/internals/oracle.md.
+ */
 export const TIMINGS = ['replicated', 'unreplicated', 'unreceived', 'idle'] as const;
 export type Timing = (typeof TIMINGS)[number];
 

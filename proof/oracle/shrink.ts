@@ -10,7 +10,9 @@ const MAX_PASSES = 3;
 function partsOf({ session: { script, at, timing }, finding }: Verdict): readonly Part[] {
   const steps = script.steps.flatMap((step, index) => {
     const statements = step.kind === 'query' ? step.statements : [];
-    // Keep COMMIT and ROLLBACK, or the gateway's guarantee may no longer cover the session.
+    // If the session failed because the gateway wrongly aborted or closed it (`promise`), keep
+    // COMMIT and ROLLBACK. Without those statements, the gateway might be allowed to abort the
+    // shortened session.
     const keepsPlain = finding?.kind === 'promise' && /commit|rollback/i.test(statements.join());
     const isNeeded = keepsPlain || (index === at && timing !== 'idle');
     const inner = statements.length > 1 ? statements.map((_, nth) => `step ${index}.${nth}`) : [];
@@ -53,8 +55,9 @@ interface Candidate {
 }
 
 /**
- * Runs reduced versions of failing sessions through one fault.
- * @returns those that still fail in the same way as their original
+ * Runs shortened versions of failing test sessions together, so that a single injected fault
+ * interrupts them all.
+ * @returns the shortened sessions that still fail in the same way as their originals
  */
 async function stillFailing(
   oracle: Oracle,
@@ -83,8 +86,8 @@ async function stillFailing(
 }
 
 /**
- * Minimizes failing sessions. Each pass runs two rounds: the first finds the parts that can be
- * removed individually, and the second how many of them can be removed together.
+ * Minimizes failing sessions. Each pass first finds the parts of a session that can be removed
+ * individually. It then finds how many of those parts can be removed together.
  */
 export async function shrink(
   oracle: Oracle,

@@ -19,8 +19,8 @@ const has = ({ disk }: ModelMember, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
 
 /**
- * Counts the members whose copy of a transaction is sufficient under the `mysql.durability`
- * setting.
+ * Counts the members that have a transaction on disk. With `mysql.durability: received`, every
+ * member that has received the transaction counts too.
  * @param except a bitmask of members to leave out
  */
 const promisedCopies = ({ holders, receivers }: Transaction, except = 0): number =>
@@ -34,11 +34,12 @@ export class SafetyChecks implements Checks {
   readonly #open = new Set<ModelMember>();
   /** How far each member's binlog has been acknowledged. */
   readonly #keptUntil = new Map<ModelMember, number>();
-  /** The latest epoch whose primary has opened to clients. */
+  /** The latest epoch whose primary has become writable. */
   #newestOpened = 0;
   #newest: ModelMember | undefined;
   /**
-   * The latest primary's server_uuid when it opened. A different UUID means that its data changed.
+   * The server_uuid that the latest primary had when it became writable. A different UUID on that
+   * member later means that the member's data was replaced.
    */
   #newestUuid = '';
   readonly #world: Pick<World, 'timeline' | 'members' | 'addresses'>;
@@ -90,8 +91,9 @@ export class SafetyChecks implements Checks {
         `${member.name} accepts writes, but its epoch row ${epoch} names another member`,
       );
     if (epoch < this.#newestOpened) {
-      // A command that arrived while the member was frozen can open it late. That is as harmless as
-      // an old primary that resumes, provided that no replica acknowledges its writes.
+      // When a frozen member resumes, it can run a delayed operator command and become writable,
+      // although a newer primary exists. This is a violation only if a replica could acknowledge
+      // that member's writes.
       if (!this.#canAcknowledge(member)) return;
       this.broken(
         'epochs only increase',
@@ -114,7 +116,8 @@ export class SafetyChecks implements Checks {
   }
 
   /**
-   * Checks that a new primary has every acknowledged write, and applied no older write after them.
+   * Checks that a new primary has every acknowledged write, and has not applied an old primary's
+   * write out of order.
    */
   #checkData({ name, disk }: ModelMember, epoch: number): void {
     const opened = `${name} becomes writable in epoch ${epoch}`;
@@ -134,8 +137,9 @@ export class SafetyChecks implements Checks {
 
   acknowledged(member: ModelMember, { transaction, index }: HungCommit): void {
     const epoch = member.disk.row?.epoch ?? 0;
-    // An acknowledgment that arrived before the fence may be processed late. That is safe, because
-    // the newer primary then has the transaction.
+    // A replica's acknowledgment can reach the old primary before the fencing, but be processed
+    // only after the failover. This is a violation only if the new primary lacks the acknowledged
+    // transaction.
     const overtaken =
       epoch < this.#newestOpened && this.#newest !== undefined && !has(this.#newest, transaction);
     if (overtaken)
@@ -160,8 +164,9 @@ export class SafetyChecks implements Checks {
   }
 
   /**
-   * Counts a transaction's copies, including one that was just lost. A member can lose its disk
-   * while its acknowledgment is in flight, or right after it was counted as having a copy.
+   * Counts the members that had a transaction when it was acknowledged. A member that lost the
+   * transaction within the last ON_THE_WAY_MS still counts, because its disk may have failed just
+   * after it confirmed having the transaction.
    */
   #copiesWhenAcknowledged(transaction: Transaction, except = 0): number {
     const { lostAt = -Infinity } = transaction;
@@ -185,8 +190,8 @@ export class SafetyChecks implements Checks {
     const { members, addresses } = this.#world;
     const held = members.filter((one) => {
       const { disk } = one;
-      // Count a member that has just lost its disk as fenced: the disk may have held the record of
-      // its fencing, and it can no longer acknowledge writes.
+      // Count a member that has just lost its disk as fenced. The member is down, so it cannot
+      // acknowledge the old primary's writes. Any record that it was fenced was lost with the disk.
       if (this.#world.timeline.now - one.lostDiskAt < ROW_MS && one.mysqld === undefined)
         return true;
       return (
@@ -217,7 +222,10 @@ export class SafetyChecks implements Checks {
     return Math.max(0, ...this.#epochs.keys());
   }
 
-  /** Returns the latest primary, unless it is `member` or has lost the data that it opened with. */
+  /**
+   * Returns the latest primary. Returns undefined if that primary is `member`, or has lost its data
+   * since becoming writable.
+   */
   #newestBeside(member: ModelMember): ModelMember | undefined {
     const newest = this.#newest;
     const isWhole = newest?.cloning === false && newest.disk.uuid === this.#newestUuid;
@@ -227,8 +235,9 @@ export class SafetyChecks implements Checks {
   letIn(member: ModelMember): void {
     const newest = this.#newestBeside(member);
     if (newest === undefined || member.mysqld?.superReadOnly !== true) return;
-    // Ignore epoch rows (the records of promotions): a candidate can replicate one and then fail
-    // before it accepts writes, so a later primary may lack it.
+    // Ignore the transactions that record promotions (epoch rows). A member can fail midway through
+    // its promotion, after its epoch row has reached a replica. The next primary is allowed to lack
+    // that row.
     const strange = [...member.disk.content].find(
       (one) => one.kind !== 'epoch' && !has(newest, one),
     );

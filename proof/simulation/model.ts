@@ -10,9 +10,15 @@ import type { Gtids } from './mysql/gtids.ts';
 import type { Done, ServerSession, Sent, Statement } from './mysql/protocol.ts';
 import type { Row, Transaction } from './mysql/transaction.ts';
 
-/* The interfaces of the simulated components, which depend on each other only through these. */
+/*
+ * The interfaces of the simulated components. The components depend on these interfaces, never
+ * directly on each other.
+ */
 
-/** The member that a line of the history is about, and its code if it is an operator event. */
+/**
+ * Metadata of a line in the simulation's event log: the members concerned and, for an operator
+ * event, the event code.
+ */
 export type About = Partial<Pick<OperatorEvent, 'code' | 'member' | 'members'>>;
 
 /** The complete state of one simulation run. */
@@ -86,8 +92,9 @@ export interface ModelMember {
   /** Whether mysqld runs, frozen or not. */
   readonly isUp: boolean;
   /**
-   * Whether the member is fenced only by its stopped receiver, because changing its source would
-   * delete its relay log. With skip_replica_start, the receiver stays stopped even after a restart.
+   * Whether the operator fenced this member by stopping the receiver thread, without changing the
+   * replication source. Changing the source would delete the relay log. Because of
+   * skip_replica_start, the receiver stays stopped even after a restart.
    */
   readonly standsStill: boolean;
   /**
@@ -121,9 +128,9 @@ export interface ModelMember {
   /** Installs the data that was cloned from a donor. */
   takeCopy(data: Disk): void;
   /**
-   * Purges committed transactions from the binary logs, as the three-day expiry does. Transactions
-   * that no other member has are kept: they are always recent, because they get replicated or saved
-   * within seconds.
+   * Purges committed transactions from the binary logs, as MySQL does after three days.
+   * Transactions that only this member has are kept. A real cluster replicates or saves such
+   * transactions within seconds, long before MySQL would purge them.
    */
   purge(): void;
   /** Purges all committed transactions from the binary logs. */
@@ -169,8 +176,9 @@ export interface Mysqld {
   trace: number;
   stopping: boolean;
   /**
-   * Whether a stale acknowledgment lets commits succeed without a replica. Such commits can be
-   * lost, so the checks ignore them.
+   * Whether this server has received a replica's acknowledgment for a binary log position from
+   * before a GTID reset. MySQL then treats new commits as already acknowledged, and does not wait
+   * for a replica. Those commits can be lost, so the invariant checks ignore them.
    */
   hasStaleAck: boolean;
   /**
@@ -185,10 +193,7 @@ export interface Mysqld {
   readonly lockedKeys: Set<string>;
   /** Sessions whose commit waits for the disk. */
   readonly waitingForDisk: Set<ServerSession>;
-  /**
-   * The CLONE of which this server is the recipient. `givesCopy` is the one of which it is the
-   * donor.
-   */
+  /** The running CLONE into this server. `givesCopy` is the running CLONE from this server. */
   receivesCopy: Copy | undefined;
   givesCopy: Copy | undefined;
   readonly world: World;
@@ -213,15 +218,17 @@ export interface Mysqld {
   /** Completes the waiting commits that have enough acknowledgments, in order. */
   release(): void;
   /**
-   * Calls `done` once `holds` is true. It is reevaluated when a commit ends or a variable changes.
+   * Calls `done` once `holds` returns true. `holds` is called again whenever a commit ends or a
+   * variable changes.
    */
   when(holds: () => boolean, done: () => void): void;
   /** Reevaluates the conditions registered with {@link when}. */
   settleWaiters(): void;
   /**
-   * Shuts down as on SIGTERM or RESTART: refuses new statements, completes the blocked ones, and
-   * exits. The receiver and applier stop first, so transactions that have not reached the binary
-   * log stay in the relay log (verified by the conformance test).
+   * Shuts mysqld down as on SIGTERM or RESTART: refuses new statements, completes the blocked
+   * statements, and exits. The receiver and applier stop first, so transactions that were received
+   * but not applied stay in the relay log. The conformance test verifies this behavior on real
+   * MySQL.
    */
   stop(): void;
   /** Cleans up the connections and clones after the process has exited. */
@@ -243,7 +250,7 @@ export interface Replication {
   /** The number of events between syncs of the relay log to disk (sync_relay_log). */
   syncPeriod: number;
   readonly durability: Durability;
-  /** Since when the receiver has been waiting for the disk. */
+  /** When the receiver started to wait for the disk, if it is waiting. */
   queueingSince: number | undefined;
   readonly applier: Applier;
   /**
@@ -251,14 +258,17 @@ export interface Replication {
    */
   stoppedWithBacklog: boolean;
   /**
-   * When the replication receiver was stopped. This marks the start of fencing, whose later
-   * statements may arrive with a delay.
+   * When the replication receiver was stopped. The simulation treats this time as the start of the
+   * member's fencing, even if the operator's other fencing statements arrive later.
    */
   stoppedAt: number;
   /** The outgoing binary log streams, by replica index. */
   readonly streams: Map<number, Stream>;
   startReceiver(): void;
-  /** @param error the error to report from now on. By default, the previous error is kept. */
+  /**
+   * Stops the receiver thread.
+   * @param error the error to report from now on. By default, the previous error is kept.
+   */
   stopReceiver(error?: ReceiverError): void;
   /** Closes the source's end of a stream. */
   forget(stream: Stream): void;
@@ -320,9 +330,9 @@ export interface ReceiverError {
 }
 
 /**
- * Applies received transactions one at a time. A real applier starts the next transaction while a
- * commit waits for its acknowledgment. The model omits that, because a member becomes a source only
- * after it has applied everything.
+ * Models the applier, which here applies one transaction at a time. A real applier would start the
+ * next transaction if its commit had to wait for a semisynchronous acknowledgment. That case never
+ * arises, because a member requires acknowledgments only after it has applied its whole relay log.
  */
 export interface Applier {
   running: boolean;
@@ -333,8 +343,8 @@ export interface Applier {
   readonly applyingMs: number | undefined;
   start(): void;
   /**
-   * How many milliseconds stopping the applier now would be delayed by a partially received
-   * transaction.
+   * How long stopping the applier would block right now, in milliseconds. The applier delays a stop
+   * while it waits for the rest of a partially received transaction.
    */
   readonly stopDelayMs: number;
   /** Keeps the applier from starting another transaction before it is stopped. */
@@ -345,30 +355,31 @@ export interface Applier {
 }
 
 /**
- * A running CLONE, shared by donor and recipient. After copying the files, it waits for the commits
- * that are then in the donor's binary log, so it cannot finish while one of them lacks its
- * acknowledgment (verified on MySQL 9.7.4). Neither offline_mode nor a KILL of the committing
- * session unblocks it.
+ * A running CLONE, shared by donor and recipient. After copying the files, a CLONE waits for all
+ * commits in the donor's binary log to complete. A commit that lacks a replica's acknowledgment
+ * therefore blocks the CLONE (verified on MySQL 9.7.4). Neither offline_mode nor a KILL of the
+ * committing session unblocks the CLONE.
  */
 export interface Copy {
   /** Ends the CLONE, so that donor and recipient are available for another one. */
   end(): void;
   /**
-   * Handles the donor's exit. The recipient retries until the restarted donor rejects the unknown
-   * CLONE.
+   * Handles the donor's exit. The recipient keeps reconnecting until the donor has restarted. The
+   * donor then rejects the CLONE, of which it has no record.
    */
   donorEnded(how: 'process' | 'machine'): void;
 }
 
 /**
- * The invariant checks. The model calls them on events, and they track the data clients have seen.
+ * The invariant checks. The simulation calls these methods as things happen. The checks also track
+ * which data clients have seen.
  */
 export interface Checks {
   /** The transactions that were acknowledged to or read by a client, and so must never be lost. */
   readonly kept: Transaction[];
   /**
-   * Whether an administrator has accepted a failover without a quorum. Writes that are acknowledged
-   * afterward must still be safe.
+   * Whether an administrator has accepted data loss by forcing a failover without a quorum. Losing
+   * a write that is acknowledged after that failover still violates an invariant.
    */
   lossAccepted: boolean;
   /** The administrator's decision about rows that were written without binary logging. */
@@ -381,25 +392,33 @@ export interface Checks {
    */
   acknowledged(member: ModelMember, { transaction, index }: HungCommit): void;
   /**
-   * Called when a client reads from a replica. Epoch rows do not count as read, because clients see
-   * only the epoch number, and the next one is always higher.
+   * Called when a client reads from a replica, after which the replica's transactions must never be
+   * lost. The records of promotions (epoch rows) are exempt. Clients cannot notice their loss,
+   * because clients see only the epoch number, and the next promotion writes a higher one.
    */
   shown({ disk }: ModelMember): void;
   /** Called when a member writes a new epoch row. */
   newEpoch(member: ModelMember, { epoch }: Row): void;
-  /** The highest epoch whose row was written. Its primary may have accepted clients since. */
+  /**
+   * The highest epoch (promotion number) that any member has written to the epoch table. The member
+   * promoted in that epoch may already have accepted clients.
+   */
   readonly newestWritten: number;
   /** Called when a replica starts to serve reads. */
   letIn(member: ModelMember): void;
-  /** Called when an operator fences a member. `reachable` lists the members that it can reach. */
+  /**
+   * Called when an operator fences a member. `reachable` lists the members that the operator can
+   * reach.
+   */
   fenced(member: ModelMember, reachable: readonly ModelMember[]): void;
   /** Called when an operator kills another operator's session. */
   ended(member: ModelMember, holdsLease: boolean): void;
   /** Called when a state-changing statement runs in a session that lacks the member's lock. */
   withoutLock(member: ModelMember, sql: string): void;
   /**
-   * Called before a CLONE. Any donor transaction that the primary lacks would become errant on both
-   * members, and would be missing from the recipient's binary log.
+   * Called before a CLONE. The donor must have no transaction that the primary lacks. Such a
+   * transaction would be errant on both donor and recipient, and would be missing from the
+   * recipient's binary log.
    */
   copied(member: ModelMember, donor: ModelMember): void;
   /** Called before a member's relay log is discarded. */

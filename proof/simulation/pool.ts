@@ -8,8 +8,9 @@ import type { Schedule } from './schedule.ts';
 import type { Rule } from './violation.ts';
 
 /**
- * The size of V8's young generation. Each schedule creates megabytes of short-lived objects, and
- * room for many schedules reduces how often the garbage collector copies live ones.
+ * The size of V8's young generation. Each simulation run (schedule) creates megabytes of
+ * short-lived objects. With room for many runs, the garbage collector copies live objects less
+ * often.
  */
 const YOUNG_MB = 96;
 

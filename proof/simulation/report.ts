@@ -36,8 +36,9 @@ export function reportOf(schedule: Schedule): string {
 const TRIES = 400;
 
 /**
- * Minimizes a failing schedule while it still violates the same invariant. Tries fewer faults, one
- * operator, no Lease, fewer writes, and shorter and simpler faults.
+ * Reduces a failing fault schedule to a smaller one that violates the same invariant. The
+ * reductions are: fewer faults, a single operator, no Kubernetes Lease, fewer writes, and shorter
+ * or simpler faults.
  */
 export function shrink(schedule: Schedule, rule: Rule): Schedule {
   let best = schedule;

@@ -68,7 +68,10 @@ export function run(schedule: Schedule, tell?: Tell): Outcome {
   }
 }
 
-/** The simulation must not start inside a promise's callback, so this starts it from a timer. */
+/**
+ * Runs a task from a timer callback, because the simulation must not start inside a promise
+ * callback.
+ */
 export const outside = <T>(task: () => T): Promise<T> =>
   new Promise((resolve, reject) => {
     setImmediate(() => {
@@ -158,7 +161,7 @@ export class Simulation {
     history?.note('fault', 'all faults have ended');
     this.#faults.heal();
     // If disks were lost, bring all members to one MySQL version first, because CLONE needs a donor
-    // of the same release series. Otherwise, writes must resume with mixed versions.
+    // of the same release series. If no disk was lost, writes must resume even with mixed versions.
     if (this.#losesDisks) this.#finishUpgrade();
     const healed = timeline.now;
     this.#until(
@@ -188,8 +191,9 @@ export class Simulation {
   }
 
   /**
-   * Handles a cluster that needs an administrator. If one member has all data that clients have
-   * seen, `--accept-loss` must restore writes.
+   * Simulates the administrator after the operator has refused a failover. If a running member has
+   * all data that clients have seen, forces a failover with `--accept-loss`, and checks that writes
+   * resume.
    */
   #withPerson(healed: number): Outcome {
     const { members, checks, timeline } = this.world;
@@ -230,9 +234,10 @@ export class Simulation {
   }
 
   /**
-   * Whether the operator is right to still refuse a failover long after the last fault. That
-   * requires lost disks and too few members that count toward a quorum. A member does not count if
-   * it cannot apply transactions that no other member has applied.
+   * Whether the operator is right to still refuse a failover long after the last fault. A refusal
+   * is right only if disks were lost and too few usable members remain for a quorum. For example, a
+   * member is unusable if it cannot apply its relay log, unless each transaction in that log is
+   * already applied on some member.
    */
   #isRefused(healed: number): boolean {
     const { members, timeline, checks } = this.world;
@@ -241,8 +246,8 @@ export class Simulation {
     // Detects an old primary that resumed after all members with newer data lost their disks.
     const isOld = ({ content, row }: Disk): boolean =>
       (row?.epoch ?? 0) < checks.newestWritten || checks.kept.some((one) => !content.has(one));
-    // A member with errant transactions cannot be elected, so it counts toward the quorum only if
-    // the primary named in its epoch row still has its data.
+    // A member with errant transactions cannot be elected, but can still count toward the quorum.
+    // It counts only if the primary named in its copy of the epoch table still has its data.
     const hasPromised = ({ promise, uuid, row }: Disk): boolean =>
       isSameLineage(promise?.user ?? '', uuid) ||
       (promise?.user === errantPromiserOf(uuid) &&

@@ -27,7 +27,10 @@ export type FaultKind =
   /** A one-way partition: the member receives packets, but its outgoing packets are blocked. */
   | 'mute'
   | 'disk-hangs'
-  /** Commits are logged, sent and acknowledged, but do not finish. */
+  /**
+   * Commits on the primary hang, although they are written to the binary log and acknowledged by a
+   * replica.
+   */
   | 'commits-stall'
   /** The current primary has hundreds of running sessions, but responds normally. */
   | 'busy'
@@ -35,7 +38,10 @@ export type FaultKind =
   | 'overload'
   /** Client load stalls the whole primary, including its heartbeats. */
   | 'starvation'
-  /** No table can grow, so the applier fails. The logs still have room. */
+  /**
+   * The disk is too full for any table to grow, so the replication applier fails. Binary and relay
+   * logs can still be written.
+   */
   | 'disk-full'
   /** The member's data directory is lost, and recreated empty. */
   | 'lose-disk'
@@ -72,8 +78,8 @@ export type FaultKind =
   | 'discard-data';
 
 /**
- * The member that a fault targets: by its role at that time, by index, or `there` for the member
- * that runs the trigger statement.
+ * The member that a fault targets, given as its role at that time or as its index. `there` means
+ * the member that runs the statement that triggers the fault.
  */
 export type Target = 'primary' | 'replica' | 'other-replica' | 'there' | 0 | 1 | 2;
 
@@ -92,7 +98,8 @@ export interface Fault {
   readonly kind: FaultKind;
   readonly target: Target;
   /**
-   * The operator that an operator fault targets. `there` is the sender of the trigger statement.
+   * The operator that an operator fault targets. `there` means the operator whose statement
+   * triggered the fault.
    */
   readonly operator: 0 | 1 | 'there';
   /** The fault's duration. */
@@ -119,8 +126,8 @@ export interface Schedule {
   /** If set, a replica's connection to the primary always breaks in the middle of a transaction. */
   readonly incomplete?: boolean;
   /**
-   * The `mysql.durability` setting, by default `synced`. With `to-`, members start in the opposite
-   * mode, and switch to the named one when they restart.
+   * The `mysql.durability` setting, by default `synced`. With `to-received` or `to-synced`, each
+   * member starts in the other mode, and switches to the named mode when it restarts.
    */
   readonly durability?: 'received' | 'to-received' | 'to-synced';
   /** The maximum allowed time without an acknowledged write. */

@@ -16,8 +16,8 @@ const FIRST_MS = 2500;
 const LAST_MS = 20_000;
 
 /**
- * Random variations of a scenario keep its limit on write downtime (`gapMs`) only if it is at least
- * this long, because tighter limits depend on exact timing.
+ * When a scripted scenario is varied at random, its limit on write downtime (`gapMs`) is kept only
+ * if the limit is at least this long. Shorter limits hold only with the scenario's original timing.
  */
 const LONG_GAP_MS = 10_000;
 
@@ -78,29 +78,33 @@ const INCOMPLETE = 0.25;
 /** The share of schedules in which clients do not retry failed writes. */
 const NO_RETRIES = 0.3;
 /**
- * The share of schedules without rewinds, in which more old primaries are demoted and re-seeded.
+ * The fraction of fault schedules that disable the rewind, which drops a failed primary's
+ * unacknowledged commits. Those schedules exercise the alternative repair: demoting the old primary
+ * and replacing its data with a clone.
  */
 const NO_REWINDS = 0.25;
 /**
- * The share of schedules with `mysql.durability: received`, and the share of those that vary a
- * durability scenario.
+ * `RECEIVED` is the fraction of fault schedules that use `mysql.durability: received`. Among those
+ * schedules, `NEAR_DURABILITY` is the fraction that are variations of a scripted durability
+ * scenario.
  */
 const RECEIVED = 0.3;
 const NEAR_DURABILITY = 0.15;
 
 /**
- * The scenarios that random schedules vary. Those that cannot recover automatically are excluded.
+ * The scripted scenarios from which random variations are generated. Scenarios in which the cluster
+ * cannot recover automatically are excluded.
  */
 const PATTERNS = SCENARIOS
-  // Exclude scenarios in which root bypasses replication: they need a well-timed administrator
-  // action, which another fault would disrupt.
+  // Exclude scenarios in which the MySQL root user bypasses replication. Recovery from those needs
+  // an administrator to act at the right moment, and an added random fault would upset that timing.
   .filter((scenario) => scenario.ends !== 'refused' && !BYPASSES.includes(scenario))
   .filter((scenario) => !RESEEDS.includes(scenario) && !DURABILITY.includes(scenario))
   .map(({ schedule }) => schedule)
   // Exclude scenarios with a busy primary, whose pass criteria hold only with their exact timing.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'busy'))
-  // Exclude scenarios with a stale acknowledgment: it lets commits succeed unreplicated, so another
-  // timing could lose them.
+  // Exclude scenarios with a stale semisync acknowledgment. That fault lets commits succeed without
+  // being replicated, so a different timing could lose those commits.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
 
 /** Generates the schedules for `count` consecutive seeds. */
@@ -125,8 +129,8 @@ function syncedSchedule(seed: number): Schedule {
   const schedule = random.chance(NEAR)
     ? near(random.pick(PATTERNS), seed, random)
     : anySchedule(seed, random);
-  // Leave a schedule with a limit on write downtime (`gapMs`) as it is, because the variations
-  // below could exceed that limit.
+  // Do not vary a fault schedule that has a limit on write downtime (`gapMs`), because the random
+  // changes below could push the downtime over that limit.
   if (schedule.gapMs !== undefined) return schedule;
   return {
     ...schedule,
@@ -178,8 +182,8 @@ function anySchedule(seed: number, random: Random): Schedule {
   const first = random.between(FIRST_MS, 8000);
   let at = first;
   const faults: Fault[] = [];
-  // Use only a few fault kinds per schedule, so that they repeat and interact more often than if
-  // each fault were drawn from all kinds.
+  // Pick only a few kinds of fault for each schedule. The same kinds then repeat and interact more
+  // often than if each fault were drawn from all kinds.
   const kinds = Array.from({ length: random.whole(1, 4) }, () => random.pick(KINDS));
   for (let index = 0; index < count; index += 1) {
     const fault = randomFault(random, { at, isFirst: index === 0, kinds });

@@ -6,8 +6,8 @@ import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
 
 /**
- * The seeds are fixed, so that a failure points to the code change under test. Use `npx holdfast
- * simulate` to try new seeds.
+ * The seeds are fixed, so that a new failure is caused by a code change and not by chance. Use `npx
+ * holdfast simulate` to try new seeds.
  */
 const first = Number(process.env['SIMULATION_SEED'] ?? 795_380_608);
 const count = Number(process.env['SIMULATION_SEEDS'] ?? 2000);
@@ -28,9 +28,13 @@ test(
 );
 
 /**
- * The primary freezes. One replica is promoted, but loses power before its epoch row is
- * acknowledged, and the other is wiped. At the first replica's second promotion, the old primary
- * must follow it, and is repaired concurrently.
+ * Faults that make the operator repair the old primary during a promotion:
+ * 1. The primary freezes.
+ * 2. Replica A is promoted, but loses power before a replica acknowledges the record of the
+ * promotion (the epoch row).
+ * 3. Replica B loses its disk.
+ * 4. A is promoted again. Both this promotion and the repair now try to make the old primary
+ * replicate from A.
  */
 const REPAIRED_AT_ONCE: readonly Fault[] = [
   fault(4965, 'freeze', 0, 2172),
@@ -39,7 +43,7 @@ const REPAIRED_AT_ONCE: readonly Fault[] = [
   fault(7313, 'lose-disk', 2, 59),
 ];
 
-test('the operator delays the repair of an old primary until a concurrent promotion has made it a replica of the new one', async () => {
+test('the operator delays the repair of an old primary until a concurrent promotion has turned that member into a replica', async () => {
   // Pairs of [seed, pause between writes in ms] with which the old primary's repair overlaps the
   // promotion.
   const times = [

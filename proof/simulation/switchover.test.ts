@@ -53,7 +53,7 @@ test('a switchover succeeds if it is requested while the primary is briefly not 
   assert.deepEqual(writable, ['mysql-2']);
 });
 
-test('a switchover reports a timeout if both replicas die during it and no primary is left', async () => {
+test('a switchover reports a timeout if both replicas die after the old primary has stopped accepting writes', async () => {
   const kills = ([1, 2] as const).map((member) =>
     at(REQUEST_AT, ['after', 'offline_mode = ON'], ['kill', member, 100_000]),
   );
@@ -73,7 +73,7 @@ test('a switchover without a primary is refused', async () => {
   assert.equal(response, 'NO_PRIMARY');
 });
 
-test('a switchover is refused if the primary has rows written without binary logging, even while it is briefly unresponsive', async () => {
+test('a primary with rows that are in no binary log blocks a switchover, even while that primary is briefly unresponsive', async () => {
   const unlogged = fault(2500, 'unlogged-write', 0, 1);
   const refused = await switchover('mysql-2', unlogged);
   assert.deepEqual(refused.writable, ['mysql-0']);

@@ -33,7 +33,7 @@ async function primaries(older: readonly number[], faults: readonly Fault[]): Pr
   return opened;
 }
 
-/** mysql-0 dies, and only mysql-2 has its last writes. */
+/** The primary, mysql-0, dies when only mysql-2 has received the latest writes. */
 const ONLY_THE_LAST_HAS_ALL: readonly Fault[] = [
   { at: 4000, kind: 'isolate-from-members', target: 1, operator: 0, forMs: 1000 },
   { at: 4900, kind: 'kill', target: 0, operator: 0, forMs: 8000 },

@@ -18,7 +18,8 @@ interface Subject {
 }
 
 /**
- * Kills, freezes, partitions or recovers a component. A fault lasts until the user recovers it.
+ * Kills, freezes, partitions or recovers a simulated component. A fault lasts until the user
+ * chooses to recover the component.
  * @throws Error for an unknown component
  */
 export function carryOut(simulation: Simulation, { do: what, part }: Action): void {
@@ -39,7 +40,8 @@ export function carryOut(simulation: Simulation, { do: what, part }: Action): vo
         ] as const,
     );
   switch (what) {
-    // The simulation has no pods or keepalived, so `delete` kills and `pause` freezes.
+    // The simulation has no pods to delete and no keepalived to pause, so treat `delete` as `kill`,
+    // and `pause` as `freeze`.
     case 'delete':
     case 'kill':
       return kill();

@@ -15,8 +15,9 @@ const ROOT = join(import.meta.dirname, '../..');
 const IN_BROWSER = './proof/site/browser/node.ts';
 
 /**
- * Source edits for the demo of a failover without fencing. In a web worker named "unfenced", they
- * skip fencing and the two invariant checks that would stop the simulation before a write is lost.
+ * Source edits that let the demo show how a failover without fencing loses a write. The edited code
+ * behaves differently only in the web worker named "unfenced". There it skips fencing, and also two
+ * invariant checks that would stop the simulation before the loss.
  */
 const OPTIONAL_FENCE: readonly Edit[] = [
   { file: 'operator/act/fence.ts', find: 'await control.fence(member.status)' },

@@ -133,8 +133,8 @@ for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   test(`the narration of scenario ${name} appears in order and matches the simulation`, async () => {
     const live = new Live({ schedule, actions: [], at: 0, story: name }, turn);
     const world = new World();
-    // Skip the last sentence of the no-fencing scenario: only the browser build can disable
-    // fencing, so site.integration.test.ts covers it.
+    // Skip the last sentence of narration in the no-fencing scenario, because only the browser
+    // build can disable fencing. site.integration.test.ts covers that sentence.
     const count = isUnfenced === true ? sentences.length - 1 : sentences.length;
     for (let told = 0; told < count; told += 1) {
       await live.go(30_000);

@@ -100,8 +100,8 @@ export class Live {
   }
 
   /**
-   * Executes a user's command at the current time, and discards any actions recorded for later
-   * times.
+   * Executes a user's command at the current simulated time. If the user has gone back in time, the
+   * user's actions at later times are discarded.
    * @returns the error message, or undefined on success
    */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {

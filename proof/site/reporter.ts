@@ -18,7 +18,10 @@ export interface Line {
   readonly what: string;
 }
 
-/** Whether a line logs a client write. Stepping skips those lines because there are so many. */
+/**
+ * Whether a history line logs a client write. Single-stepping through the simulation skips those
+ * lines, because there are so many.
+ */
 export const isWrite = ({ what }: Line): boolean => /^writes \d/.test(what);
 
 /** The number of history lines shown in a component's details. */
@@ -73,7 +76,9 @@ export class Reporter {
     if (step.step === 'release') this.#elected = '';
     this.#news.push({ kind: 'step', ...timedStep });
     this.#eventLog.step(timedStep);
-    // The browser changes member states on a step, so force all state to be published again.
+    // On each failover step, the browser updates the displayed member states by itself, so they may
+    // differ from the simulation's. Forget which states were last sent, so that the next update
+    // sends all of them again.
     this.#last.clear();
     return step;
   }
@@ -104,8 +109,8 @@ export class Reporter {
   }
 
   /**
-   * Discards the events of a replay. The browser already has them, and needs only the current
-   * state.
+   * Discards the pending dashboard events. Seeking backward in the simulation generates past events
+   * again, but the browser already has those events, and needs only the current state.
    */
   forget(): void {
     this.#traffic.take();

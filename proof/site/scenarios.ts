@@ -4,8 +4,8 @@ import type { Schedule } from '../simulation/schedule.ts';
 import { CALM } from './start.ts';
 
 /**
- * The trigger of a narration sentence: a simulated time in ms, a failover step, a matching history
- * line, or an invariant violation.
+ * When to show a sentence of the narration: at a simulated time in ms, at a failover step, when a
+ * line of the simulation's log matches a pattern, or when an invariant is violated.
  */
 type When = number | Step | RegExp | 'broken';
 

@@ -140,15 +140,19 @@ test('the site reports a lost acknowledged write when fencing is disabled', OPTI
   assert.equal(await textOf('lost'), '0');
 });
 
-test('every narrated scenario starts from its button', OPTIONS, async () => {
-  await page.goto(url);
-  assert.equal(await page.locator('[data-tell]').count(), NARRATED_SCENARIOS.length);
-  for (const { name, sentences } of NARRATED_SCENARIOS) {
-    await page.click(`[data-tell=${name}]`);
-    await titled(sentences[0]?.title ?? '');
-    await page.waitForSelector(`#explanation-text:has-text("1 of ${sentences.length}")`);
-  }
-});
+test(
+  "clicking a scenario's button on the demo site shows the first step of that scenario's explanation",
+  OPTIONS,
+  async () => {
+    await page.goto(url);
+    assert.equal(await page.locator('[data-tell]').count(), NARRATED_SCENARIOS.length);
+    for (const { name, sentences } of NARRATED_SCENARIOS) {
+      await page.click(`[data-tell=${name}]`);
+      await titled(sentences[0]?.title ?? '');
+      await page.waitForSelector(`#explanation-text:has-text("1 of ${sentences.length}")`);
+    }
+  },
+);
 
 test('the site is usable by keyboard, on a phone and in dark mode', OPTIONS, async () => {
   for (const screen of SCREENS) {
@@ -165,8 +169,8 @@ test(
   'the simulation produces identical event logs in Node.js and Chromium for 100 seeds',
   OPTIONS,
   async () => {
-    // Compare the first 12 simulated seconds: most faults have started by then, and the final
-    // recovery phase, which the browser does not run, has not.
+    // Compare only the first 12 simulated seconds. They include the start of most faults, but not
+    // the final recovery phase, which the browser does not run.
     const seeds = 100;
     const until = 12_000;
     const one = await newPage();

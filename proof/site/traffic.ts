@@ -75,7 +75,8 @@ export class Traffic {
       this.#begun.set(number, now);
       return;
     }
-    // The model's reads ignore partitions, so do not count reads of an unreachable member.
+    // A simulated read succeeds even across a network partition, so do not count reads from an
+    // unreachable member.
     if (doing === 'reads' && network.isCut(HOST.clients, number)) return;
     this.#requests += 1;
     if (doing === 'reads') this.#moment.reads += 1;

@@ -76,27 +76,31 @@ test(
   },
 );
 
-test('Connector/J streams 200 MB through a cursor with a 96 MB heap', withJava, async (t) => {
-  const jars = await install(t, [
-    'mvn',
-    '--batch-mode',
-    MAVEN_COPY,
-    `-Dartifact=${CONNECTOR_J}`,
-    '-DoutputDirectory=.',
-  ]);
-  const java = [
-    'java',
-    '-Xmx96m',
-    '-cp',
-    join(jars, '*'),
-    join(import.meta.dirname, 'Export.java'),
-  ];
-  const read = (hasCursor: boolean) =>
-    servers.run(async (port) => {
-      const url = `jdbc:mysql://${SHOP.user}:${SHOP.password}@${SHOP.host}:${port}/test?useCursorFetch=${hasCursor}`;
-      return (await outcomeOf([...java, url, EXPORT], { signal: t.signal })).output;
-    });
-  const whole = '200000 rows, 200000000 bytes\n';
-  assert.deepEqual(await read(true), { stock: whole, gateway: whole });
-  assert.match((await read(false)).stock, /heap space|OutOfMemoryError/);
-});
+test(
+  'Connector/J, limited to a 96 MB Java heap, reads a 200 MB result through a server-side cursor',
+  withJava,
+  async (t) => {
+    const jars = await install(t, [
+      'mvn',
+      '--batch-mode',
+      MAVEN_COPY,
+      `-Dartifact=${CONNECTOR_J}`,
+      '-DoutputDirectory=.',
+    ]);
+    const java = [
+      'java',
+      '-Xmx96m',
+      '-cp',
+      join(jars, '*'),
+      join(import.meta.dirname, 'Export.java'),
+    ];
+    const read = (hasCursor: boolean) =>
+      servers.run(async (port) => {
+        const url = `jdbc:mysql://${SHOP.user}:${SHOP.password}@${SHOP.host}:${port}/test?useCursorFetch=${hasCursor}`;
+        return (await outcomeOf([...java, url, EXPORT], { signal: t.signal })).output;
+      });
+    const whole = '200000 rows, 200000000 bytes\n';
+    assert.deepEqual(await read(true), { stock: whole, gateway: whole });
+    assert.match((await read(false)).stock, /heap space|OutOfMemoryError/);
+  },
+);

@@ -26,9 +26,9 @@ const withIncludes = (file: string): string =>
   );
 
 /**
- * Rewrites a test file so that every connection uses the application's account on `port`. The
- * script prints each error and continues, because that account lacks some privileges that the file
- * expects.
+ * Rewrites a test file so that every connection uses the application's account on `port`. That
+ * account lacks some privileges that the test expects, so the rewritten script prints each error
+ * and continues.
  * @throws Error if the script would run a program or access a file
  */
 export function scriptOf(name: string, port: number): string {

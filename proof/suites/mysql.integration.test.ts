@@ -8,8 +8,9 @@ import { testProgram } from './package.ts';
 import { loginOptions, outcomeOf, Servers } from './servers.ts';
 
 /*
- * Runs MySQL's own tests on a stock server and through the gateway. The two .txt files list the
- * tests that work with an application's account and only connect to the given address.
+ * Runs MySQL's own tests on a stock server and through the gateway. The two .txt files in this
+ * directory list the tests to run. A listed test needs only an application account's privileges,
+ * and connects only to the server address that it is given.
  */
 
 /** The known differences by test: the reason, and a pattern for the first output that differs. */

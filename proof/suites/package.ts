@@ -47,7 +47,11 @@ async function unpack(partial: string): Promise<void> {
   renameSync(root, ROOT);
 }
 
-/** Downloads MySQL's tests from the machine's mirrors, unless the cache has them. @returns the program's command */
+/**
+ * Downloads MySQL's test suite from this machine's package mirrors, unless the suite is already
+ * cached.
+ * @returns the command that runs the suite's program `name`
+ */
 export async function testProgram(name: (typeof PROGRAMS)[number]): Promise<readonly string[]> {
   if (!existsSync(ROOT)) {
     mkdirSync(join(CACHE_DIR, 'programs'), { recursive: true });

@@ -5,8 +5,8 @@ import { connectSql } from '../harness/sql.ts';
 import { Stock } from '../oracle/servers/stock.ts';
 
 /**
- * Gives the stock server the member settings that affect results, so that any remaining difference
- * is caused by the gateway.
+ * Options that configure the stock MySQL server like a cluster member wherever a setting affects
+ * query results. Any remaining difference is then caused by the gateway.
  */
 const AS_A_MEMBER = [
   '--gtid-mode=ON',

@@ -123,7 +123,7 @@ test(
 );
 
 test(
-  "the operator can disconnect clients that run a 60 kB statement even when the member's disk is full",
+  'on a member with a full disk, the operator can still disconnect clients that are running a 60 kB statement',
   OPTIONS,
   async (t) => {
     t.after(freeSpace);

@@ -50,7 +50,7 @@ test('a global read lock on the primary causes no failover and blocks no switcho
 
 // https://github.com/cybozu-go/moco/issues/787
 // https://github.com/signal18/replication-manager/issues/1815
-test('switches over while a large transaction must be rolled back', async (bed) => {
+test('a switchover succeeds although the old primary must roll back a large open transaction', async (bed) => {
   const { primary } = bed;
   const [target] = bed.replicas;
   await bed.run(primary, 'CREATE TABLE shop.bulk (id INT PRIMARY KEY, code CHAR(36), KEY (code))');
@@ -69,15 +69,17 @@ test('switches over while a large transaction must be rolled back', async (bed) 
   assert.deepEqual(await bed.rows(primary, 'SELECT * FROM shop.bulk'), [[1, 'after']]);
 });
 
-// The same metadata lock as in https://github.com/openark/orchestrator/issues/1312, but held on the
-// replica whose data CLONE must replace.
+// The open transaction holds a metadata lock on the replica, which can block CLONE from replacing
+// the replica's data. For a similar problem, see
+// https://github.com/openark/orchestrator/issues/1312.
 test('re-seeds a replica on which a read transaction is open', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(bed.primary, 'CREATE TABLE shop.export (id INT PRIMARY KEY)');
   await bed.replicated();
-  // Keep the write out of the binary log, or the operator would restart the replica to save the
-  // errant transaction. Use the operator's account, because a write by root would make the operator
-  // wait for an administrator instead of re-seeding.
+  // Write a conflicting row on the replica, so that replication fails and the operator re-seeds the
+  // replica. Turn binary logging off: for a logged write, the operator would first restart the
+  // replica to save the transaction. Do not write as root: the operator would then wait for an
+  // administrator's consent to discard the row.
   await writeInto(replica, 'SET sql_log_bin = 0', 'INSERT INTO shop.export VALUES (1)');
   await bed.hold(replica, 'BEGIN', 'SELECT * FROM holdfast.probe');
   await bed.reseeds(replica, () => bed.run(bed.primary, 'INSERT INTO shop.export VALUES (1)'));

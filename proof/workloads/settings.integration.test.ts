@@ -24,7 +24,7 @@ async function switchOverWith(
 }
 
 // https://github.com/openark/orchestrator/issues/1486
-test('switches over when autocommit is off by default', (bed) =>
+test('a switchover succeeds when autocommit is globally off', (bed) =>
   switchOverWith(bed, { autocommit: 'OFF' }));
 
 // https://github.com/vitessio/vitess/issues/7769
@@ -39,7 +39,7 @@ test('a switchover succeeds with a non-default global sql_mode and limits such a
   }));
 
 // https://github.com/openark/orchestrator/issues/1408
-test('fails over when only a delayed replica has the last write', async (bed) => {
+test('a failover keeps a write that only a replica with SOURCE_DELAY has received', async (bed) => {
   const { primary } = bed;
   const [delayed, other] = bed.replicas;
   await bed.withoutOperator(async () => {
@@ -60,7 +60,7 @@ test('fails over when only a delayed replica has the last write', async (bed) =>
 });
 
 // https://github.com/openark/orchestrator/issues/518
-test('a primary restarts read-only and in offline mode despite SET PERSIST', async (bed) => {
+test('a primary restarts read-only and in offline mode, even if SET PERSIST turned both modes off', async (bed) => {
   const { primary } = bed;
   await bed.run(
     primary,
@@ -97,14 +97,14 @@ test("root cannot change or drop the cluster's accounts by accident", async (bed
 });
 
 // https://github.com/outbrain/orchestrator/pull/187
-test('root cannot accidentally grant replication to an external replica, which might acknowledge commits', async (bed) => {
+test('root cannot grant REPLICATION SLAVE without an active role, which guards against an external replica acknowledging commits', async (bed) => {
   const root = await bed.hold(bed.primary, 'CREATE USER warehouse', 'SET ROLE NONE');
   const grant = 'GRANT REPLICATION SLAVE ON *.* TO warehouse';
   await assert.rejects(root.query(grant), { code: 'ER_ACCESS_DENIED_ERROR' });
   await bed.run(bed.primary, grant, 'DROP USER warehouse');
 });
 
-test('the status reports an outside replica that acknowledges commits', async (bed) => {
+test("the status reports a replica outside the cluster that acknowledges the primary's commits", async (bed) => {
   await bed.run(
     bed.primary,
     "CREATE USER etl IDENTIFIED BY 'secret'",

@@ -12,7 +12,7 @@ const prepare = (xid: string, statement: string): readonly string[] => [
   `XA PREPARE '${xid}'`,
 ];
 
-// https://github.com/mariadb-corporation/wsrep-API/issues/40
+// A related report in another project: https://github.com/mariadb-corporation/wsrep-API/issues/40
 test('a prepared XA transaction can be committed after a failover', async (bed) => {
   await bed.run(
     bed.primary,
@@ -24,7 +24,7 @@ test('a prepared XA transaction can be committed after a failover', async (bed) 
   await bed.assertEverywhere('SELECT * FROM shop.payment', [[1]]);
 });
 
-// https://github.com/percona/percona-xtrabackup/pull/689
+// A related change in another project: https://github.com/percona/percona-xtrabackup/pull/689
 test('a prepared XA transaction survives a re-seed', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(
@@ -39,8 +39,8 @@ test('a prepared XA transaction survives a re-seed', async (bed) => {
   await bed.assertEverywhere('SELECT * FROM shop.refund', [[1]]);
 });
 
-// Like https://github.com/percona/percona-xtrabackup/pull/689, but the prepared transaction is on
-// the replica whose data CLONE must replace.
+// A related report in another project: https://github.com/percona/percona-xtrabackup/pull/689. In
+// this test, the prepared XA transaction is on the recipient of the CLONE.
 test('re-seeds an errant replica that holds a prepared XA transaction', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(
@@ -61,7 +61,7 @@ test('re-seeds an errant replica that holds a prepared XA transaction', async (b
   await bed.acceptsWrites();
 });
 
-// https://github.com/signal18/replication-manager/issues/534
+// A related report in another project: https://github.com/signal18/replication-manager/issues/534
 test('transactions with tagged GTIDs survive a failover, and are not mistaken for errant transactions', async (bed) => {
   const { primary } = bed;
   const uuid = await bed.rows(primary, 'SELECT @@server_uuid');
@@ -77,7 +77,7 @@ test('transactions with tagged GTIDs survive a failover, and are not mistaken fo
   assert.deepEqual(await bed.rows(primary, 'SELECT @@server_uuid'), uuid);
 });
 
-// https://github.com/go-mysql-org/go-mysql/issues/1127
+// A related report in another project: https://github.com/go-mysql-org/go-mysql/issues/1127
 test('replicates an update whose row images exceed max_allowed_packet', async (bed) => {
   const { primary } = bed;
   await bed.run(
@@ -93,8 +93,8 @@ test('replicates an update whose row images exceed max_allowed_packet', async (b
   await bed.run(primary, 'DROP TABLE shop.file');
 });
 
-// https://github.com/cybozu-go/moco/issues/731
-test('explains why it refuses a failover when the other replica needs binary logs that the candidate has purged, and recovers when the primary returns', async (bed) => {
+// A related report in another project: https://github.com/cybozu-go/moco/issues/731
+test('if one replica needs binary logs that the other has purged, the operator refuses to fail over and explains why; writes resume when the primary returns', async (bed) => {
   const { primary } = bed;
   const [current, lagging] = bed.replicas;
   await bed.withoutOperator(async () => {

@@ -1,6 +1,7 @@
 /*
- * The agent for one node of the virtual IP. It runs keepalived, reports nginx's health to it, and
- * relays packets to peers so that open connections survive when the address moves.
+ * The agent for one node of the virtual IP. It runs keepalived, and tells keepalived whether nginx
+ * is healthy. It also relays packets to peers, so that open connections survive when the virtual IP
+ * moves.
  *
  * - keepalived.ts, conf.ts: the keepalived process and its configuration
  * - probe.ts: health checks of the local nginx and of the peers
@@ -21,8 +22,9 @@ const POLL_MS = 100;
 /** The node's own nginx counts as frozen after this many polls without a response. */
 const FROZEN_POLLS = 5;
 /**
- * Packets are no longer relayed to a peer node after this many failed health polls. It exceeds
- * `FROZEN_POLLS`, so that a briefly stalled nginx loses the virtual IP but keeps its connections.
+ * After this many failed health polls of a peer node, this node stops relaying packets to the peer.
+ * The limit is higher than `FROZEN_POLLS`. A peer whose nginx stalls briefly therefore loses the
+ * virtual IP, but still gets the packets of its open connections.
  */
 const PEER_GONE_POLLS = 30;
 /**
@@ -40,19 +42,22 @@ export interface AgentOptions {
   /** Where the status and the metrics are served. */
   readonly listen: { readonly host: string; readonly port: number };
   /**
-   * The current settings, called ten times a second. All but `virtualIp`, `interface` and
-   * `routerId` may change.
-   * @param isHealthy the latest result for one of the `healthUrls`
+   * Returns the current settings. The agent calls this function ten times a second. All settings
+   * except `virtualIp`, `interface` and `routerId` may change between calls.
+   * @param isHealthy returns the latest health check result for one of the `healthUrls`
    */
   readonly settings: (isHealthy: (url: string) => boolean) => NodeSettings;
-  /** Keeps the nftables rules at exit: connections that they translate outlive this agent. */
+  /**
+   * Whether to keep the nftables rules at exit, so that connections that depend on the rules
+   * outlive this agent.
+   */
   readonly leavesRules?: boolean;
   readonly log: (line: string) => void;
 }
 
 /**
- * Runs one node of the virtual router until the signal aborts. It then hands the address over, and
- * removes the address and its nftables rules.
+ * Runs one VRRP node until the signal aborts. Then hands the virtual IP over to a peer, and removes
+ * the address and the nftables rules from this node.
  * @throws Problem when the rules cannot be loaded or keepalived exits. The caller should exit.
  */
 export async function runAgent(options: AgentOptions, signal: AbortSignal): Promise<void> {
@@ -87,8 +92,8 @@ class Agent {
   #updatingRules: Promise<void> | undefined;
   #rulesError: unknown;
   /**
-   * Whether the nftables rules that relay packets to peers are loaded. Until then, the node reports
-   * itself unhealthy.
+   * Whether the nftables rules that relay packets to peer nodes are loaded. This node reports
+   * itself unhealthy until they are.
    */
   #isRelaying = false;
   /** The peers that most recently responded while this node was the master. */
@@ -157,11 +162,13 @@ class Agent {
   }
 
   /**
-   * Chooses the peers that receive packets of connections that this node does not know: normally
-   * those that respond to health checks. If none responds, this node may itself be partitioned, so
-   * it keeps the previous peers. Otherwise, after the partition, it would reset connections that
-   * they accepted meanwhile. A new VRRP master also keeps silent peers, because VRRP recovers from
-   * a link outage before the health checks do.
+   * Chooses the peers to which this node relays the packets of TCP connections that it does not
+   * know. Normally these are the peers that respond to health checks.
+   *
+   * If no peer responds, this node may itself be partitioned, so it keeps relaying to the previous
+   * peers. Without relaying, it would reset the peers' new connections as soon as the partition
+   * ended. A node that has just become the VRRP master also relays to unresponsive peers. They may
+   * already be reachable, because VRRP recovers from a link outage before the health checks do.
    */
   #relayPeers(): readonly string[] {
     const recent = this.#respondingPeers(1);
@@ -187,8 +194,8 @@ class Agent {
   }
 
   /**
-   * Lowers the priority to 1 so that a peer preempts this node. Simply stopping keepalived would
-   * drop the address before a peer holds it.
+   * Lowers this node's VRRP priority to 1, so that a peer takes over the virtual IP. Simply
+   * stopping keepalived would remove the virtual IP before any peer has it.
    */
   async #handOver(): Promise<void> {
     const { priority, advertMs } = this.#node;

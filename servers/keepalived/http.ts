@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
 import type { AgentStatus } from './status.ts';
 
-/** The metrics of an agent. */
+/** The Prometheus metrics of the agent that controls keepalived on one node. */
 export function virtualIpMetrics(status: () => AgentStatus): Registry {
   const registry = new Registry();
   registry.registerMetric(
@@ -23,7 +23,8 @@ export function virtualIpMetrics(status: () => AgentStatus): Registry {
 }
 
 /**
- * Serves `/status`, `/metrics`, `/healthz` (the agent runs) and `/readyz` (its nginx is healthy).
+ * Serves the keepalived agent's `/status`, `/metrics`, `/healthz` and `/readyz`. `/healthz`
+ * succeeds while the agent runs, and `/readyz` while the nginx on the agent's node is healthy.
  * @throws Error when the port is in use
  */
 export async function serveStatus(

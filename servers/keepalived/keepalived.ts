@@ -8,10 +8,16 @@ import type { NodeSettings } from './node.ts';
 
 const CONF = 'keepalived.conf';
 const STOP_MS = 3000;
-/** Reloads wait this long, because SIGHUP kills keepalived before it has set up signal handlers. */
+/**
+ * How long after keepalived starts a reload is allowed. An earlier SIGHUP could arrive before the
+ * signal handlers are set up, and kill the process.
+ */
 const STARTUP_MS = 1000;
 
-/** A keepalived process, and the files that control it. It starts in the fault state. */
+/**
+ * A keepalived process, and the files that control it. keepalived starts in the VRRP fault state,
+ * in which it cannot hold the virtual IP.
+ */
 export class Keepalived {
   readonly #directory: string;
   readonly #written = new Map<string, string>();
@@ -38,7 +44,8 @@ export class Keepalived {
     for (const file of [pid, vrrpPid]) rmSync(file, { force: true });
     // Without --dont-respawn, the parent process would hide a crash of the VRRP process.
     const flags = ['--dont-fork', '--dont-respawn', '--vrrp', '--log-console', '--no-syslog'];
-    // The configuration path is relative, because keepalived expands wildcards in it.
+    // Pass a relative configuration path, because keepalived would expand any wildcard characters
+    // in the directory's name.
     const files = ['--use-file', CONF, '--pid', pid, '--vrrp_pid', vrrpPid];
     const [command = '', ...args] = argvOf(program, [...flags, ...files]);
     this.#child = spawn(command, args, {
@@ -61,7 +68,10 @@ export class Keepalived {
     return performance.now() - this.#startedAt > STARTUP_MS;
   }
 
-  /** Reloads keepalived if its configuration changes. A master keeps the address. */
+  /**
+   * Writes keepalived's configuration, and reloads keepalived if the file has changed. A VRRP
+   * master keeps the virtual IP through the reload.
+   */
   configure(node: NodeSettings): void {
     if (this.#write(CONF, keepalivedConf(node, this.#directory))) this.#child.kill('SIGHUP');
   }
@@ -70,7 +80,7 @@ export class Keepalived {
     this.#write(TRACK_FILES.down, isHealthy ? '0\n' : '1\n');
   }
 
-  /** Lowers the priority by this amount. */
+  /** Lowers this node's VRRP priority by `penalty`. */
   setPenalty(penalty: number): void {
     this.#write(TRACK_FILES.penalty, `${penalty}\n`);
   }
@@ -83,7 +93,8 @@ export class Keepalived {
   }
 
   /**
-   * Writes a file atomically, because keepalived reads an empty track file as 0.
+   * Writes a file atomically. Otherwise keepalived could read a file that it monitors
+   * (`track_file`) while the file is still empty, and take the value to be 0.
    * @returns whether the file changed
    */
   #write(name: string, content: string): boolean {

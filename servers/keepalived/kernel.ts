@@ -27,9 +27,10 @@ export class KernelState {
   }
 
   /**
-   * Brings the rules up to date, in one transaction.
-   * @param responding addresses of the peers to relay to
-   * @throws Problem when the kernel rejects them
+   * Updates the nftables rules in one transaction.
+   * @param responding the addresses of the other live nodes, to which this node forwards packets of
+   * TCP connections that it does not know
+   * @throws Problem if the kernel rejects the rules
    */
   async applyRules(node: NodeSettings, responding: readonly string[]): Promise<void> {
     const base = nodeRules(node);

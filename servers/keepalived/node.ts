@@ -3,20 +3,20 @@ export interface Peer {
   /** The peer's own IPv4 address, in the same subnet as this node. */
   readonly address: string;
   /**
-   * The peer's health endpoint. While it returns any HTTP response, the peer may have open
-   * connections, so packets are relayed to it.
+   * The peer's health endpoint. Any HTTP response from it means that the peer may have open
+   * connections, so packets are relayed to the peer.
    */
   readonly healthUrl: string;
   /**
-   * Set if the peer can have open client connections after its health endpoint has stopped. Packets
-   * are then relayed to it even if it refuses health checks.
+   * True if the peer can still have client connections after its health endpoint has stopped. This
+   * node then keeps relaying client packets to the peer, even if `healthUrl` refuses connections.
    */
   readonly outlivesServer?: boolean;
 }
 
 /** The settings of one node of the virtual router: a keepalived and the nginx that it tracks. */
 export interface NodeSettings {
-  /** The nginx process or edge pod, for the status. */
+  /** The name of the nginx process or edge pod, as shown in the status. */
   readonly name: string;
   readonly virtualIp: string;
   readonly interface: string;
@@ -33,8 +33,9 @@ export interface NodeSettings {
   /** Real-time scheduling, which prevents false takeovers under load. Needs CAP_SYS_NICE. */
   readonly realtime: boolean;
   /**
-   * Relays packets between nodes without lowering their IP TTL to the number of hops needed,
-   * because a user namespace does not permit that. The clients' own TTL must then end relay loops.
+   * Normally, a node lowers a packet's IP TTL before relaying the packet to a peer, so that the
+   * packet cannot loop between nodes. If true, the node skips that step, which is not permitted in
+   * a user namespace. Clients must then send packets with a low enough TTL.
    */
   readonly keepsTtl?: boolean;
   /**

@@ -4,7 +4,10 @@ import { Agent, get } from 'node:http';
 const REQUEST_MS = 1000;
 /** The number of polls to skip after a refused connection. */
 const SKIPPED_POLLS = 2;
-/** For this many polls, an nginx that refuses connections may still be draining its requests. */
+/**
+ * An nginx that refuses new connections may still be finishing requests. It is assumed to be doing
+ * so for this many polls after its last response.
+ */
 const CLOSING_POLLS = 60;
 
 /**
@@ -103,17 +106,26 @@ export class Probes {
     }
   }
 
-  /** See {@link Probe.isRefusedWithin}. */
+  /**
+   * Whether the latest connection to `url` was refused recently. `polls` is the maximum age of the
+   * refusal, as a number of polls. See {@link Probe.isRefusedWithin}.
+   */
   isRefused(url: string, polls: number): boolean {
     return this.#probes.get(url)?.isRefusedWithin(polls) ?? false;
   }
 
-  /** See {@link Probe.isClosing}. */
+  /**
+   * Whether the server at `url` has only recently begun to refuse connections. See {@link
+   * Probe.isClosing}.
+   */
   isClosing(url: string): boolean {
     return this.#probes.get(url)?.isClosing ?? false;
   }
 
-  /** See {@link Probe.statusWithin}. */
+  /**
+   * The last HTTP status from `url`, or undefined if that status is too old. `polls` is the maximum
+   * age, as a number of polls. See {@link Probe.statusWithin}.
+   */
   statusOf(url: string, polls: number): number | undefined {
     return this.#probes.get(url)?.statusWithin(polls);
   }

@@ -1,8 +1,8 @@
 import type { NodeSettings } from './node.ts';
 
 /**
- * Nodes stop passing a packet to each other when its IP TTL falls to this value, which leaves
- * enough hops to route it to a pod.
+ * A node relays a packet of an unknown connection to the next node, until the packet's IP TTL falls
+ * to this value. The value leaves enough hops to route the packet to a pod.
  */
 export const LAST_TTL = 8;
 /**
@@ -28,9 +28,10 @@ const toVirtualIp = ({ virtualIp, ports }: NodeSettings): string =>
   `ip daddr ${virtualIp} tcp dport { ${ports.join(', ')} }`;
 
 /**
- * Builds the nftables script that relays packets of unknown connections. The responding nodes form
- * a ring, ordered by address, and a packet is passed on until a node recognizes its connection.
- * `dup` decrements the TTL, which therefore counts the hops. The last node resets the connection.
+ * Builds the nftables script that relays a packet to another node if this node does not know the
+ * packet's TCP connection. The nodes form a ring, ordered by address, and pass the packet on until
+ * one recognizes the connection. Each relay (nftables `dup`) decrements the packet's TTL, so the
+ * TTL counts the hops. If no node recognizes the connection, the last node resets it.
  * @param responding addresses of the peers that may have open connections
  */
 export function relayRules(node: NodeSettings, responding: readonly string[]): string {
@@ -55,12 +56,13 @@ const serveChain = (node: NodeSettings): string => `
   }`;
 
 /**
- * Builds an nftables script that atomically replaces all rules of a node, with an empty relay
- * chain.
+ * Builds an nftables script that atomically replaces all rules of a node. The `relay` chain starts
+ * empty, and {@link relayRules} fills it.
  *
- * If keepalived is frozen or killed, the kernel still replies to ARP requests for the virtual IP,
- * so the `quiet` chain drops those replies once VRRP advertisements stop. Advertisements are
- * tracked through copies on loopback, because those to a dead peer never reach the real interface.
+ * If keepalived is frozen or killed, the kernel still replies to ARP requests for the virtual IP.
+ * The `quiet` chain therefore drops those replies once this node stops sending VRRP advertisements.
+ * To see the advertisements, the rules copy them to the loopback interface. Watching the real
+ * interface would miss advertisements to a dead peer, which never get that far.
  */
 export const nodeRules = (node: NodeSettings): string => `${removal(node)}\
 table ip ${tableOf(node)} {

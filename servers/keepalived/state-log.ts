@@ -3,7 +3,7 @@ import type { AgentStatus, NodeState, VirtualIpEvent } from './status.ts';
 
 const EVENTS_KEPT = 50;
 
-/** The state of a node, with an event for each change. */
+/** Tracks a keepalived node's VRRP state, and records an event for each change. */
 export class StateLog {
   readonly #log: (line: string) => void;
   #events: readonly VirtualIpEvent[] = [];

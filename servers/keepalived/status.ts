@@ -6,7 +6,7 @@ export const VIRTUAL_IP_EVENTS = {
 } as const;
 
 export interface VirtualIpEvent {
-  /** ISO 8601. */
+  /** When the event occurred, in ISO 8601. */
   readonly at: string;
   readonly code: keyof typeof VIRTUAL_IP_EVENTS;
   readonly text: string;
@@ -25,7 +25,7 @@ export interface AgentStatus {
   readonly since: string;
   /** Addresses of the peers that keepalived is configured with. */
   readonly peers: readonly string[];
-  /** Oldest first. */
+  /** The agent's events, oldest first. */
   readonly events: readonly VirtualIpEvent[];
 }
 
@@ -48,8 +48,9 @@ export interface ObservedNode {
 }
 
 /**
- * Combines the reports of all agents. A master that is cut off still considers itself the master;
- * clients follow the node that announced the address last.
+ * Combines the status of keepalived on all nodes, to find the holder of the virtual IP. During a
+ * network partition, several nodes can claim to be the VRRP master. The newest master is then
+ * reported as the holder, because clients use the node that announced the virtual IP last.
  */
 export function virtualIpView(address: string, nodes: readonly ObservedNode[]): VirtualIpView {
   const sinceOf = ({ status }: ObservedNode): number => Date.parse(status?.since ?? '');

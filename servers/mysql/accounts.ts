@@ -47,9 +47,9 @@ const OPERATOR_PRIVILEGES = [
 ].join(', ');
 
 /**
- * Lets the operator create application and migration accounts and grant them these privileges. It
- * uses the `WITH GRANT OPTION` clause, because `GRANT OPTION` in the privilege list would also
- * apply to the operator's other dynamic privileges.
+ * Lets the operator create application and migration accounts, and grant the listed privileges to
+ * those accounts. The statement uses the `WITH GRANT OPTION` clause, because `GRANT OPTION` in the
+ * privilege list would also apply to the operator's other dynamic privileges.
  */
 const PROVISIONING_GRANT =
   'GRANT CREATE USER, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES, ' +
@@ -77,7 +77,8 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   replication: [
     // SYSTEM_USER prevents users without that privilege from altering or dropping this account.
     'REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, SYSTEM_USER ON *.*',
-    // To verify backups. MySQL shows triggers and events only to accounts that may change them.
+    // Needed to verify backups. TRIGGER and EVENT are included because MySQL hides triggers and
+    // scheduled events from accounts without these privileges.
     'SELECT, SHOW VIEW, SHOW_ROUTINE, TRIGGER, EVENT ON *.*',
   ],
   service: [
@@ -124,19 +125,21 @@ const UNSAFE_PRIVILEGES = [
   'SESSION_VARIABLES_ADMIN',
   // Allows changing or dropping the accounts that a failover needs.
   'SYSTEM_USER',
-  // Allows attaching a replica. If it acknowledges commits, a failover can lose them.
+  // Allows attaching an outside replica. A failover can lose the commits that only such a replica
+  // has acknowledged.
   'REPLICATION SLAVE',
-  // Allows RESET BINARY LOGS AND GTIDS, after which MySQL can acknowledge commits that no replica
-  // has, and RESET REPLICA, which deletes acknowledged transactions that are not yet applied.
+  // Allows two unsafe statements. After RESET BINARY LOGS AND GTIDS, MySQL can acknowledge commits
+  // that no replica has. RESET REPLICA deletes transactions that a replica has acknowledged but not
+  // yet applied.
   'RELOAD',
 ].join(', ');
 
 const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';
 
 /**
- * Restricts root, so that a dump piped into `mysql` either replicates or fails. root can disable
- * binary logging only after `SET ROLE ALL`, and can never overwrite the grant tables or the
- * operator's record of the current primary.
+ * Restricts root, so that an SQL dump loaded as root cannot bypass replication: a statement that
+ * tries to do so fails. root can disable binary logging only after `SET ROLE ALL`. root can never
+ * overwrite the grant tables or the operator's record of the current primary.
  */
 const ROOT_GRANTS = [
   `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION;`,
@@ -152,8 +155,8 @@ const ROOT_GRANTS = [
 ];
 
 /**
- * Makes a member read-only and offline at each start. my.cnf is not enough, because `SET PERSIST`
- * overrides it, and a member must never start writable.
+ * Makes a member read-only and offline at each start, because a member must never start writable.
+ * Options in my.cnf would not be enough, because `SET PERSIST` overrides them.
  */
 const START_CLOSED =
   'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, ' +

@@ -67,7 +67,7 @@ test('an account without SUPER can create functions and triggers', async () => {
   assert.equal(await value(app, 'SELECT cents FROM price'), 42);
 });
 
-test('a REPLACE has the same foreign key actions on every member', async () => {
+test('a REPLACE of a parent row triggers the same ON DELETE actions on the primary and the replicas', async () => {
   const app = await bed.connect({ multipleStatements: true });
   const child = (name: string, action: string, parent: number): string =>
     `CREATE TABLE ${name} (id INT PRIMARY KEY, parent INT,
@@ -90,7 +90,7 @@ test('a REPLACE has the same foreign key actions on every member', async () => {
   await assert.rejects(app.query('REPLACE INTO parent VALUES (2, 2)'), { errno: 1451 });
 });
 
-test('INSERT … VALUES gets consecutive IDs while an INSERT … SELECT runs', async () => {
+test('a multi-row INSERT … VALUES gets consecutive AUTO_INCREMENT IDs while an INSERT … SELECT runs on the same table', async () => {
   const bulk = await bed.connect();
   const app = await bed.connect();
   await app.query('CREATE TABLE line (id INT AUTO_INCREMENT PRIMARY KEY, batch INT)');
@@ -122,7 +122,7 @@ test('accepts ENGINE=MEMORY for temporary tables, but not for permanent ones', a
       await assert.rejects(client.query(sql), { errno: 3161 });
 });
 
-test('a temporary MEMORY table, emulated with InnoDB, returns an error after a rollback undoes its rows', async () => {
+test('using a temporary MEMORY table (emulated with InnoDB) fails after a rollback has undone writes to the table', async () => {
   const app = await bed.connect({ multipleStatements: true });
   const count = (): Promise<number> => value(app, 'SELECT COUNT(*) FROM Log');
   const runEach = async (sql: string): Promise<void> => {
@@ -149,7 +149,7 @@ test('a temporary MEMORY table, emulated with InnoDB, returns an error after a r
   await assert.rejects(app.query('CALL undoes()'), { errno: 3161 });
 });
 
-test('an emulated temporary MEMORY table returns an error after a failed write or a rollback in a procedure', async () => {
+test('using a temporary MEMORY table (emulated with InnoDB) fails after a failed write, or after a rollback in a procedure', async () => {
   const app = await bed.connect();
   await app.query(`CREATE PROCEDURE report() BEGIN DROP TEMPORARY TABLE IF EXISTS r;
     CREATE TEMPORARY TABLE r (n INT PRIMARY KEY) ENGINE=MEMORY; INSERT r VALUES (1); END`);
@@ -171,7 +171,7 @@ test('accepts the non-InnoDB placeholder tables that myloader creates when it re
   assert.equal(await value(app, 'SELECT COUNT(*) FROM v1, v2'), 0);
 });
 
-test('an emulated temporary MEMORY table returns an error after a deadlock rolls back its session', async () => {
+test('using a temporary MEMORY table (emulated with InnoDB) fails after a deadlock has rolled back the transaction', async () => {
   const clients = [await bed.connect(), await bed.connect()] as const;
   await clients[0].query('CREATE TABLE seat (id INT PRIMARY KEY) SELECT 0 id UNION SELECT 1');
   const lock = 'SELECT id FROM seat WHERE id = ? FOR UPDATE';
@@ -188,7 +188,7 @@ test('an emulated temporary MEMORY table returns an error after a deadlock rolls
   await assert.rejects(victim.query('TABLE tried'), { errno: 1235 });
 });
 
-test('the global locks of a dump tool cause no failover and leave no holdfast query stuck', async (t) => {
+test("a dump tool's global read lock and backup lock cause no failover, and leave none of holdfast's own queries blocked", async (t) => {
   const primary = await bed.primary();
   const app = await bed.connect();
   const epoch = epochOf(bed.operator);

@@ -91,13 +91,13 @@ for (const shell of SHELLS) {
       assert.equal(found(), '');
     });
 
-    test('preserves each binlog with one hard link, and reports no disk use while the original exists', () => {
+    test('keep_binlogs creates one hard link per binlog, and reports no extra disk use while the original file exists', () => {
       assert.equal(keep(), '');
       assert.equal(keep(), '');
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept', UUID)), ['binlog.000001']);
     });
 
-    test('keeps the hard link to a binlog for a week if the original was deleted instead of purged', () => {
+    test('a binlog that is deleted other than by a purge, as in a CLONE, is preserved through a hard link for one week', () => {
       keep();
       drop('000001');
       const now = Math.floor(Date.now() / 1000);
@@ -111,7 +111,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);
     });
 
-    test('removes the hard links to purged binlogs, and still detects a later reset of the binlogs', () => {
+    test('the hard links that preserve binlogs are removed after a purge, and a later binlog reset still results in a new server_uuid', () => {
       binlog('000002', 'two');
       keep();
       binlog('000003', 'three');
@@ -128,7 +128,7 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('keeps the hard links to pre-CLONE binlogs during the CLONE and when later binlogs are purged', () => {
+    test("hard links preserve a member's old binlogs during a CLONE, and remain when binlogs written after the CLONE are purged", () => {
       binlog('000002', 'two');
       keep();
       drop('000001');
@@ -152,7 +152,7 @@ for (const shell of SHELLS) {
       assert.equal(uuid(), UUID);
     });
 
-    test('reissued-gtid: cloned data gets a new server_uuid, and old binlogs are kept', () => {
+    test("reissued-gtid: after a CLONE replaces a member's data, the member gets a new server_uuid and keeps its old binlogs", () => {
       keep();
       drop('000001');
       mark('#status_fix');
@@ -163,7 +163,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(kept(), ['one']);
     });
 
-    test('renews server_uuid exactly once after a failed CLONE that replaced binlogs but left no status file', () => {
+    test('a member gets a new server_uuid exactly once if a failed CLONE replaced its binlogs without leaving a CLONE status file', () => {
       keep();
       drop('000001');
       binlog('000001', 'another');
@@ -184,13 +184,13 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('assigns a server_uuid to a new data directory without logging an event', () => {
+    test('a new data directory gets its first server_uuid without a log message', () => {
       rmSync(inData('auto.cnf'));
       assert.equal(run('renew_identity'), '');
       assert.match(uuid(), /^[0-9a-f-]{36}$/);
     });
 
-    test('moves the data of an interrupted CLONE aside, but not that of a complete one', () => {
+    test('moves the data directory aside after an interrupted CLONE, but not after a complete CLONE', () => {
       run('put_broken_data_aside');
       mark('#status_fix');
       run('put_broken_data_aside');
@@ -207,7 +207,7 @@ for (const shell of SHELLS) {
       assert.deepEqual(kept(), ['one']);
     });
 
-    test('half-cloned: mysqld shuts itself down after its first start following a CLONE', () => {
+    test('half-cloned: after a CLONE, mysqld first starts without networking, and immediately runs RESTART', () => {
       const start = 'prepare_start "$volume/statement" && printf "%s" "$more"';
       assert.equal(run(start), '');
       mark('#status_fix');

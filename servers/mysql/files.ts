@@ -8,7 +8,10 @@ export interface MemberDirectory {
   readonly root: string;
   /** mysqld's data directory. */
   readonly data: string;
-  /** Holds hard links to the binlogs, which preserve them when a CLONE deletes the originals. */
+  /**
+   * A directory of hard links to the binary logs. The links preserve the logs when a CLONE deletes
+   * the original files.
+   */
   readonly binlogsKept: string;
   readonly settings: string;
   /** The `init_file`, which creates missing accounts at each start. */

@@ -41,8 +41,8 @@ const GRANT_TABLES: Readonly<Record<string, readonly [user: string, host: string
 };
 
 /**
- * Tables of the `mysql` schema that are not checksummed: unreplicated tables, and grant tables,
- * which are compared per account.
+ * Tables of the `mysql` schema that are not checksummed. Some are not replicated. The others are
+ * grant tables, which are compared account by account instead.
  */
 const NOT_COMPARED = [
   '(innodb|slave|replication|ndb|help)_.*',
@@ -120,7 +120,10 @@ export const OBJECTS = [
   },
 ] as const;
 
-/** Hashed by the server, so that the result does not depend on the client's settings. */
+/**
+ * An SQL expression for the SHA-256 digest of the columns. The server computes the digest, so that
+ * the result does not depend on the client's settings.
+ */
 const digestOf = (columns: string): string => `SHA2(JSON_ARRAY(${columns}), 256)`;
 
 /** The digest of one catalog row. An object's fingerprint can combine several rows. */
@@ -147,7 +150,10 @@ const OWN_ACCOUNTS = new Set([
   ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `${quoted(user)}@\`%\``),
 ]);
 
-/** Selects the columns to compare. Timestamps and grantors differ between primary and replicas. */
+/**
+ * The query for the columns of a grant table that are compared. It leaves out timestamps and
+ * grantors, which differ between the primary and the replicas.
+ */
 const grantColumns = (table: string): string => `SELECT COLUMN_NAME AS name
   FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = '${table}'
     AND DATA_TYPE <> 'timestamp' AND COLUMN_NAME <> 'Grantor' ORDER BY ORDINAL_POSITION`;

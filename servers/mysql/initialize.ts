@@ -20,7 +20,10 @@ import { NO_ACCOUNTS } from './accounts.ts';
 import { runOnFiles, type MemberDirectory } from './files.ts';
 import { LOWER_CASE_ARGUMENT, markLowerCaseNames } from './name-case.ts';
 
-/** A partial data directory that has not changed for this long is considered abandoned. */
+/**
+ * An incomplete template data directory is considered abandoned if it has not changed for this
+ * long.
+ */
 const ABANDONED_MS = 600_000;
 
 export interface DataMaking {
@@ -140,10 +143,11 @@ export async function makeData(
     const options = { env: mysqld.env, ...(signal === undefined ? {} : { signal }) };
     const { stderr } = await run(argvOf(mysqld, args), options);
     if (/\[ERROR\]/.test(stderr)) throw new RunError(`${doing} failed: ${stderr}`, stderr);
-    // auto.cnf holds the server_uuid, and each copy of this directory needs its own.
+    // Remove auto.cnf, so that each copy of this directory generates its own server_uuid.
     rmSync(join(directory, 'auto.cnf'), { force: true });
     if (lowerCaseNames) markLowerCaseNames(directory);
-    // The directory holds no secrets, and another OS user may need to copy it.
+    // Make the directory world-readable, because another OS user may need to copy it. The directory
+    // holds no secrets.
     await run(['chmod', '-R', 'a+rX', directory]);
     await syncAll(directory);
   } catch (cause) {
@@ -170,8 +174,8 @@ async function syncAll(directory: string): Promise<void> {
 
 /**
  * Rejects data from another release series, such as 8.4 instead of 9.7. MySQL would either upgrade
- * it irreversibly or fail to start.
- * @throws Problem
+ * the data irreversibly or fail to start.
+ * @throws Problem if the series differ
  */
 export async function checkVersion(directory: MemberDirectory, version: string): Promise<void> {
   const {
@@ -188,7 +192,7 @@ export async function checkVersion(directory: MemberDirectory, version: string):
 
 /**
  * Gives an empty data directory to each member that has none.
- * @throws Problem as {@link initializeMember}
+ * @throws Problem if a member's data belongs to another MySQL release series, or cannot be written
  */
 export async function initializeMembers(
   members: readonly Initialization[],
@@ -198,8 +202,9 @@ export async function initializeMembers(
   const names = missing.map(({ directory }) => basename(directory.root)).join(', ');
   if (missing.length > 0) progress.busy('data', `initializing ${names}`);
   for (const member of members) {
-    // Create the empty template data directory even if the member has data. If the member fails to
-    // start, the template is used to test whether its data is the cause.
+    // Create the template (an empty data directory) even if the member already has data. If mysqld
+    // later fails to start, holdfast tries mysqld with the template, to find out whether the
+    // member's data caused the failure.
     await ensureTemplate(member);
     if (existsSync(member.directory.data))
       await checkVersion(member.directory, member.mysqld.version);

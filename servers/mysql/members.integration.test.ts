@@ -105,7 +105,7 @@ test(
 );
 
 test(
-  'sigterm-ok: a graceful stop does not return OK for an unreplicated commit on the admin port',
+  "sigterm-ok: during a graceful stop, a client on mysqld's admin port gets no OK for a commit that no replica acknowledged",
   LIMIT,
   async () => {
     const { outcome } = await hangCommit('operator');
@@ -114,7 +114,7 @@ test(
   },
 );
 
-test('close_clients kills the remaining sessions when one has already disconnected', async () => {
+test('the close_clients script kills the remaining sessions even if one KILL fails because its session has already ended', async () => {
   const client = `${supervisorClient((await testPrograms()).mysql)} --port=${primary.adminPort}`;
   const env = {
     MYSQL_PWD: cluster.passwords.supervisor,
@@ -134,7 +134,8 @@ test('close_clients kills the remaining sessions when one has already disconnect
     );
   using session = await primary.connect('operator');
 
-  // mysql ignores --force before -e and stops at the first error, so close_clients must fail.
+  // Pass --force before -e. In that order, the mysql client ignores --force and stops at the KILL
+  // of the nonexistent session, so close_clients must report a failure.
   await assert.rejects(closeWith('"$@" -e "$s"'));
   await session.query('DO 1');
 
@@ -143,7 +144,7 @@ test('close_clients kills the remaining sessions when one has already disconnect
 });
 
 test(
-  'stopping a frozen mysqld kills it, and it restarts even if its old PID was reused',
+  'a frozen mysqld is killed on stop, and can start again even if another process now has its old PID',
   LIMIT,
   async () => {
     await primary.freeze();
@@ -169,62 +170,71 @@ test(
   },
 );
 
-test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, async () => {
-  const before = await uuid(replica);
-  await replica.run('STOP REPLICA', 'SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
-  // Uncompressed, so that the text can be found in the file.
-  await replica.run(
-    'SET binlog_transaction_compression = OFF',
-    "INSERT INTO holdfast.note VALUES (9, 'an errant transaction')",
-  );
-  assert.notDeepEqual(relayLogs(replica), []);
-  await replica.stop();
-  await replica.start();
-  await clone();
-  assert.deepEqual(await replica.ended, [16, null]);
-  await replica.start();
-
-  assert.deepEqual(relayLogs(replica), [], 'those of the old data are gone');
-  assert.equal(replica.prepared.reseeded, true);
-  assert.notEqual(await uuid(replica), before);
-  assert.equal(await executed(replica), await executed(primary));
-  const kept = readdirSync(join(replica.directory.binlogsKept, before)).map((name) =>
-    readFileSync(join(replica.directory.binlogsKept, before, name), 'latin1'),
-  );
-  assert.ok(kept.some((content) => content.includes('an errant transaction')));
-  assert.match(replica.prepared.events.join(), /retains binary logs .*files: \d/);
-
-  const after = await uuid(replica);
-  await replica.stop();
-  await replica.start();
-  assert.equal(replica.prepared.reseeded, false);
-  assert.equal(await uuid(replica), after);
-});
-
-test('crash recovery after a CLONE restores no page of the old data', LIMIT, async () => {
-  const fill = (text: string) =>
-    replica.run(
-      'SET GLOBAL super_read_only = OFF',
-      'CREATE TABLE holdfast.page (id INT PRIMARY KEY, text VARCHAR(3000))',
-      `INSERT INTO holdfast.page WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 1000)
-        SELECT i, REPEAT('${text}', 1000) FROM n`,
+test(
+  'a member gets a new server_uuid after a CLONE, and keeps its old binlogs',
+  LIMIT,
+  async () => {
+    const before = await uuid(replica);
+    await replica.run('STOP REPLICA', 'SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
+    // Turn off binlog compression, so that the test can search the binlog file for the text.
+    await replica.run(
+      'SET binlog_transaction_compression = OFF',
+      "INSERT INTO holdfast.note VALUES (9, 'an errant transaction')",
     );
-  // The tables before and after the CLONE get the same tablespace ID, and the old pages have higher
-  // LSNs, so crash recovery could mistake them for current pages.
-  await fill('old');
-  await replica.run('UPDATE holdfast.page SET text = UPPER(text)');
-  await replica.run('FLUSH TABLES holdfast.page FOR EXPORT');
-  await clone();
-  await replica.ended;
-  await replica.start();
-  await fill('new');
-  await replica.kill('SIGKILL');
-  await replica.start();
-  assert.equal(
-    await ask(replica, "SELECT COUNT(*) FROM holdfast.page WHERE text LIKE 'new%'"),
-    1000,
-  );
-});
+    assert.notDeepEqual(relayLogs(replica), []);
+    await replica.stop();
+    await replica.start();
+    await clone();
+    assert.deepEqual(await replica.ended, [16, null]);
+    await replica.start();
+
+    assert.deepEqual(relayLogs(replica), [], 'those of the old data are gone');
+    assert.equal(replica.prepared.reseeded, true);
+    assert.notEqual(await uuid(replica), before);
+    assert.equal(await executed(replica), await executed(primary));
+    const kept = readdirSync(join(replica.directory.binlogsKept, before)).map((name) =>
+      readFileSync(join(replica.directory.binlogsKept, before, name), 'latin1'),
+    );
+    assert.ok(kept.some((content) => content.includes('an errant transaction')));
+    assert.match(replica.prepared.events.join(), /retains binary logs .*files: \d/);
+
+    const after = await uuid(replica);
+    await replica.stop();
+    await replica.start();
+    assert.equal(replica.prepared.reseeded, false);
+    assert.equal(await uuid(replica), after);
+  },
+);
+
+test(
+  'crash recovery after a CLONE does not bring back InnoDB pages from before the CLONE',
+  LIMIT,
+  async () => {
+    const fill = (text: string) =>
+      replica.run(
+        'SET GLOBAL super_read_only = OFF',
+        'CREATE TABLE holdfast.page (id INT PRIMARY KEY, text VARCHAR(3000))',
+        `INSERT INTO holdfast.page WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 1000)
+        SELECT i, REPEAT('${text}', 1000) FROM n`,
+      );
+    // Create the table both before and after the CLONE, so that the two tables get the same
+    // tablespace ID. The old table's pages have higher LSNs, so crash recovery could mistake them for
+    // newer versions of the new table's pages.
+    await fill('old');
+    await replica.run('UPDATE holdfast.page SET text = UPPER(text)');
+    await replica.run('FLUSH TABLES holdfast.page FOR EXPORT');
+    await clone();
+    await replica.ended;
+    await replica.start();
+    await fill('new');
+    await replica.kill('SIGKILL');
+    await replica.start();
+    assert.equal(
+      await ask(replica, "SELECT COUNT(*) FROM holdfast.page WHERE text LIKE 'new%'"),
+      1000,
+    );
+  },
+);
 
 test(
   'reissued-gtid: a member killed right after a CLONE restarts with a new server_uuid',
@@ -243,7 +253,7 @@ test(
 );
 
 test(
-  'half-cloned: cloned data with both a success and an error status file is discarded',
+  'half-cloned: a member discards cloned data at startup if CLONE left an error status file, even if CLONE also recorded success',
   LIMIT,
   async () => {
     const before = await uuid(replica);
@@ -280,35 +290,39 @@ test(
   },
 );
 
-test('half-cloned: the first start after a CLONE accepts no connections', LIMIT, async () => {
-  await primary.run("INSERT INTO holdfast.note VALUES (1, 'copied')");
-  // Give the donor the unreachable replication source that a failover leaves behind. CLONE copies
-  // it, and the clone must still start.
-  const source = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'fenced.invalid'";
-  await primary.run(source, `${source} FOR CHANNEL 'epoch'`);
-  await clone();
-  await replica.ended;
-  const serving = replica.start();
-  await waitFor('its first start', isFirstStart);
-  const responses: string[] = [];
-  while (isFirstStart()) {
-    const which = responses.length % 2 === 0 ? 'admin' : 'normal';
-    responses.push(
-      await replica.connect('operator', { port: which }).then(
-        (connection) => (connection.destroy(), `${which} port answers`),
-        (error: unknown) => (error as NodeJS.ErrnoException).code ?? '',
-      ),
-    );
-    await sleep(5);
-  }
-  await serving;
-  // Ignore the last attempt, which may have reached the restarted server.
-  assert.deepEqual([...new Set(responses.slice(0, -1))], ['ECONNREFUSED']);
-  assert.ok(responses.length > 10, `${responses.length} answers`);
-  assert.equal(await notes(replica), 'copied');
-  const log = join(replica.directory.root, '..', `${replica.name}.log`);
-  assert.doesNotMatch(readFileSync(log, 'utf8'), /\[ERROR\] .*(?:relay log|connection metadata)/);
-});
+test(
+  'half-cloned: mysqld accepts no connections during its first start after a CLONE',
+  LIMIT,
+  async () => {
+    await primary.run("INSERT INTO holdfast.note VALUES (1, 'copied')");
+    // Set the donor's replication source to the unreachable host that a failover uses to detach
+    // replicas. CLONE copies that setting, and the cloned member must still start.
+    const source = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'fenced.invalid'";
+    await primary.run(source, `${source} FOR CHANNEL 'epoch'`);
+    await clone();
+    await replica.ended;
+    const serving = replica.start();
+    await waitFor('its first start', isFirstStart);
+    const responses: string[] = [];
+    while (isFirstStart()) {
+      const which = responses.length % 2 === 0 ? 'admin' : 'normal';
+      responses.push(
+        await replica.connect('operator', { port: which }).then(
+          (connection) => (connection.destroy(), `${which} port answers`),
+          (error: unknown) => (error as NodeJS.ErrnoException).code ?? '',
+        ),
+      );
+      await sleep(5);
+    }
+    await serving;
+    // Ignore the last attempt, which may have reached the restarted server.
+    assert.deepEqual([...new Set(responses.slice(0, -1))], ['ECONNREFUSED']);
+    assert.ok(responses.length > 10, `${responses.length} answers`);
+    assert.equal(await notes(replica), 'copied');
+    const log = join(replica.directory.root, '..', `${replica.name}.log`);
+    assert.doesNotMatch(readFileSync(log, 'utf8'), /\[ERROR\] .*(?:relay log|connection metadata)/);
+  },
+);
 
 test('a member killed during a CLONE starts empty, with a new server_uuid', LIMIT, async () => {
   const before = await uuid(replica);
@@ -347,21 +361,26 @@ async function halfClone(): Promise<{ cloned: Promise<unknown>; before: string }
   }
 }
 
-test('reissued-gtid: a CLONE that fails gives a new server_uuid', LIMIT, async () => {
-  // Restart the replica, because a start hard-links its binlogs into binlogs-kept.
-  await replica.stop();
-  await replica.start();
-  const { cloned, before } = await halfClone();
-  await primary.kill('SIGKILL');
-  // CLONE would otherwise try to reconnect to its donor for up to five minutes.
-  await replica.run(`KILL ${cloner}`);
-  await cloned;
-  await waitFor('its failure', () => !cloneMark('#status_error'));
-  await replica.kill('SIGKILL');
-  await replica.start();
-  assert.equal(replica.prepared.reseeded, true);
-  assert.notEqual(await uuid(replica), before);
-});
+test(
+  'reissued-gtid: a member gets a new server_uuid even after a failed CLONE',
+  LIMIT,
+  async () => {
+    // Restart the replica so that its binlogs are hard-linked into binlogs-kept, which happens at
+    // startup.
+    await replica.stop();
+    await replica.start();
+    const { cloned, before } = await halfClone();
+    await primary.kill('SIGKILL');
+    // CLONE would otherwise try to reconnect to its donor for up to five minutes.
+    await replica.run(`KILL ${cloner}`);
+    await cloned;
+    await waitFor('its failure', () => !cloneMark('#status_error'));
+    await replica.kill('SIGKILL');
+    await replica.start();
+    assert.equal(replica.prepared.reseeded, true);
+    assert.notEqual(await uuid(replica), before);
+  },
+);
 
 test(
   'a member opens all tables with foreign keys at startup, so that InnoDB loads the constraints',

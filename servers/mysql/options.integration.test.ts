@@ -19,7 +19,7 @@ const member = servers.members[0] ?? assert.fail('no member');
 await asRoot(member, 'SET ROLE ALL; SET GLOBAL read_only = OFF; CREATE DATABASE Shop');
 after(() => servers.stop());
 
-test('mysql.config enables LOAD DATA LOCAL and case-insensitive names', async () => {
+test('options in mysql.config can enable LOAD DATA LOCAL and case-insensitive table names', async () => {
   await using root = await member.connectAsRoot();
   await root.query('CREATE TABLE shop.Item (id INT PRIMARY KEY)');
   await root.query({
@@ -29,7 +29,7 @@ test('mysql.config enables LOAD DATA LOCAL and case-insensitive names', async ()
   assert.equal(await value(root, 'SELECT COUNT(*) FROM shop.ITEM'), 2);
 });
 
-test('mysql.binlogCompatibility logs whole rows without compression', async () => {
+test('with mysql.binlogCompatibility, the binary log has full row images and is not compressed', async () => {
   await using root = await member.connectAsRoot();
   await root.query(`SET ROLE ALL; CREATE TABLE shop.note (text TEXT); FLUSH BINARY LOGS;
     INSERT INTO shop.note VALUES (REPEAT('a', 5000))`);
@@ -50,7 +50,7 @@ function newVolume(name: string): MemberDirectory {
 }
 
 /**
- * Simulates a pod's start, which creates its data directory if needed.
+ * Simulates the start of a MySQL pod, and creates the data directory if needed.
  * @param peer the admin port of another member
  * @returns the `lower_case_table_names` that the pod chose
  */

@@ -1,7 +1,7 @@
 /**
  * The Performance Schema sizing options that are set to 0, because holdfast does not use their
- * data. This reduces its memory from 177 MB to a few MB (SHOW ENGINE PERFORMANCE_SCHEMA STATUS,
- * MySQL 9.7.4).
+ * data. This reduces the Performance Schema's memory from 177 MB to a few MB (SHOW ENGINE
+ * PERFORMANCE_SCHEMA STATUS, MySQL 9.7.4).
  */
 const UNUSED = [
   'digests_size',
@@ -37,7 +37,7 @@ const ALWAYS = [
   'performance_schema = ON',
   // For the progress of ALTER TABLE on a replica: see operator/diagnose/take-sample.ts.
   'performance_schema_consumer_events_stages_current = ON',
-  // For file operations that hang: see operator/mysql/load.ts.
+  // Lets the operator detect file operations that hang: see operator/mysql/load.ts.
   'performance_schema_consumer_events_waits_current = ON',
 ];
 

@@ -27,14 +27,17 @@ const SCRIPT = join(import.meta.dirname, 'rewind.sh');
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 200;
 
-/** Shell commands that load rewind.sh, after files.sh. They need MYSQL_PWD. */
+/**
+ * Returns the shell commands that load rewind.sh. The caller must load files.sh first, and set
+ * MYSQL_PWD.
+ */
 export const rewindDefinitions = ({ mysql, adminPorts }: Peers): string =>
   `. ${quoted([SCRIPT])}; peers='${adminPorts.join(' ')}'
   ask() { printf '%s\\n' "$2" | ${supervisorClient(mysql)} "--port=$1"; }`;
 
 /**
- * Rewinds a crashed primary if the operator requests it. mysqld must be stopped, and can be started
- * afterward whether or not the rewind succeeded.
+ * Drops a crashed primary's unacknowledged commits, if the operator has requested this rewind. Call
+ * it only while mysqld is stopped. mysqld can be started afterward even if the rewind failed.
  * @returns messages for the event log
  */
 export async function rewindMember(

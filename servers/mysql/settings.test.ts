@@ -63,7 +63,7 @@ test('enables TLS only if the member has a certificate', () => {
   assert.deepEqual(read({ tls }), [undefined, '/tls/tls.crt', '/tls/tls.key', '/tls/ca.crt']);
 });
 
-test("mysql.config can override only a known list of holdfast's own options", () => {
+test('mysql.config can override only an allowed subset of the options that holdfast sets', () => {
   const names = Object.keys(options({}, 0)).toSorted();
   assert.deepEqual(
     names.filter(
@@ -85,7 +85,7 @@ test("mysql.config can override only a known list of holdfast's own options", ()
   );
 });
 
-test("always sets the slow query log's file, and enables the log only with a threshold", () => {
+test('slow_query_log_file is always set, but the slow query log is enabled only if thresholdMs is above 0', () => {
   const read = (thresholdMs: number): readonly (string | undefined)[] => {
     const set = options({ slowLog: { file: '/a #b/slow.log', thresholdMs } });
     return [set['slow_query_log_file'], set['slow_query_log'], set['long_query_time']];
@@ -118,13 +118,13 @@ test('rejects mysql.config options that conflict with the mysql.binlogCompatibil
   withConfig({ binlog_transaction_compression: false, binlog_row_metadata: 'FULL' });
 });
 
-test("mysql.config cannot turn off InnoDB's foreign keys", () => {
+test('mysql.config cannot turn off innodb_native_foreign_keys', () => {
   assert.match(whyRefused('loose_innodb_native_foreign_keys', 'OFF') ?? '', /diverge/);
   assert.match(whyRefused('skip_innodb_native_foreign_keys', 'ON') ?? '', /diverge/);
   settingsFrom([{ mysql: { config: { innodb_native_foreign_keys: true } } }]);
 });
 
-test('accepts lower_case_table_names only without a prefix, and only as 0 or 1', () => {
+test('accepts lower_case_table_names only as 0 or 1, and only without an option prefix such as loose_', () => {
   assert.equal(whyRefused('lower_case_table_names', '1'), undefined);
   assert.match(whyRefused('lower_case_table_names', '2') ?? '', /to 0 or 1/);
   assert.match(whyRefused('loose_lower_case_table_names', '1') ?? '', /without a prefix/);

@@ -41,8 +41,8 @@ export interface MemberSettings extends SharedSettings {
 }
 
 /**
- * Ten years, so that semi-sync replication never falls back to asynchronous. The variable's maximum
- * value would overflow the clock.
+ * The semisynchronous replication timeout: ten years, so that replication never falls back to
+ * asynchronous. MySQL's maximum for this timeout is not used, because it would overflow the clock.
  */
 export const SEMI_SYNC_TIMEOUT_MS = 315_360_000_000;
 

@@ -19,8 +19,9 @@ const step = (value: number, least: number, most: number): number =>
   value <= least ? least : Math.min(most, Math.max(least, 2 ** Math.floor(Math.log2(value))));
 
 /**
- * Chooses `innodb_buffer_pool_instances` independently of the CPU count. InnoDB rounds the pool up
- * to equally sized instances, and this count keeps that increase within 2%.
+ * Chooses `innodb_buffer_pool_instances` independently of the CPU count. InnoDB rounds the pool
+ * size up so that all instances are equally large. With the chosen number of instances, rounding
+ * adds at most 2%.
  */
 function instancesFor(bufferPoolMiB: number): number {
   const chunks = Math.ceil(bufferPoolMiB / CHUNK_MIB);
@@ -36,9 +37,9 @@ function instancesFor(bufferPoolMiB: number): number {
  */
 const SESSION = { mebibytes: 1.5, statements: 20 };
 /**
- * The range of `max_connections`. The base memory estimate (`MYSQLD_MIB`) includes the minimum.
- * Each connection needs a thread, so applications that need more than the maximum should use a
- * pool.
+ * The range of `max_connections`. The base memory estimate (`MYSQLD_MIB`) covers the minimum number
+ * of connections. Each connection needs a thread, so applications that need more than the maximum
+ * should use a connection pool.
  */
 const CONNECTIONS = { least: 300, most: 10_000 };
 const STOCK_PREPARED_STATEMENTS = 16_382;
@@ -70,13 +71,13 @@ export function sizeOptions({
   // Cap the redo log, because it always takes its full capacity on disk, and a larger one slows
   // crash recovery.
   const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
-  // Scale the rollback segments with the buffer pool. Transactions use them round-robin, so the
-  // default of 128 keeps so much of a small pool dirty that InnoDB repeatedly flushes the same undo
-  // pages.
+  // Scale the number of rollback segments with the buffer pool. Transactions use the segments
+  // round-robin. With the default of 128, much of a small pool stays dirty, and InnoDB repeatedly
+  // flushes the same undo pages.
   const rollbackSegments = step(bufferPoolMiB / 8, 8, 128);
-  // Disable InnoDB's log writer threads except on large machines. With group commit, one thread
-  // syncs the redo log anyway, so they only add latency. MySQL 9.7 does this itself below 32 CPUs,
-  // but 8.4 does not.
+  // Disable InnoDB's log writer threads except on large machines. They only add latency, because
+  // with group commit one thread syncs the redo log anyway. MySQL 9.7 disables them by default
+  // below 32 CPUs, but 8.4 does not.
   const logWriters = memoryMiB < 65_536 ? '\ninnodb_log_writer_threads = OFF' : '';
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M
 innodb_buffer_pool_instances = ${instancesFor(bufferPoolMiB)}

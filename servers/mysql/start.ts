@@ -29,7 +29,10 @@ export interface PreparedMember {
   readonly env: Readonly<Record<string, string>>;
   /** Log messages that describe the actions taken to prepare the start. */
   readonly events: readonly string[];
-  /** True for the first start after a CLONE, which accepts no connections and exits to restart. */
+  /**
+   * True for the first start after a CLONE. In that start, mysqld accepts no connections, and exits
+   * so that it can be restarted.
+   */
   readonly endsByItself: boolean;
 }
 
@@ -45,7 +48,8 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
     const text = renderSettings(settings, process.getuid?.());
     writeFileSync(directory.settings, text, { mode: 0o600 });
     writeFileSync(directory.accounts, accountStatements(passwords), { mode: 0o600 });
-    // A killed mysqld leaves its socket lock file, which blocks a start if the PID was reused.
+    // Remove the socket and lock file that a killed mysqld leaves behind. The lock file blocks a
+    // start if the PID in it has been reused.
     for (const left of [directory.socket, `${directory.socket}.lock`])
       rmSync(left, { force: true });
   } catch (error) {

@@ -17,8 +17,10 @@ const CLOSE_CLIENTS_MS = 2000;
 const DRAIN_READERS_MS = 5000;
 
 /**
- * Closes all clients of a member, then sends SIGTERM to mysqld: see close-clients.sh.
- * @throws Error when the clients could not be closed. The caller must send SIGKILL then.
+ * Closes all client connections of a member (see close-clients.sh), and then sends SIGTERM to
+ * mysqld.
+ * @throws Error if the connections could not be closed. The caller must then send SIGKILL to
+ * mysqld.
  */
 export async function askMysqldToEnd(access: SupervisorAccess, pid: number): Promise<void> {
   await runFunction(access, 'close_clients', CLOSE_CLIENTS_MS);
@@ -26,8 +28,8 @@ export async function askMysqldToEnd(access: SupervisorAccess, pid: number): Pro
 }
 
 /**
- * Drains the gateways' read sessions from a replica. Never rejects, because those sessions also
- * recover without draining.
+ * Lets the gateways move their read-only sessions off a replica before the replica stops. Errors
+ * are ignored, because the gateways also recover those sessions after an abrupt stop.
  */
 export async function drainReaders(access: SupervisorAccess): Promise<void> {
   await runFunction(access, 'drain_readers', DRAIN_READERS_MS).catch(() => undefined);

@@ -12,7 +12,7 @@ function offsetAt(name: string, time: string): unknown {
   return types.find(([zone, one]) => zone === id && one === type)?.[2];
 }
 
-test('UTC offsets start at their 1970 value and change exactly at each transition', () => {
+test('each time zone starts with its UTC offset of 1970, and changes its offset at the exact second of each transition', () => {
   assert.deepEqual(
     [
       offsetAt('Europe/Paris', '2024-03-31T00:59:59Z'),
@@ -25,7 +25,7 @@ test('UTC offsets start at their 1970 value and change exactly at each transitio
   );
 });
 
-test('aliases share a zone ID, and every zone has a transition type', () => {
+test('different names of one time zone share a zone ID, and every time zone has an initial UTC offset (transition type 0)', () => {
   assert.equal(idOf('US/Eastern'), idOf('America/New_York'));
   assert.equal(idOf('UTC'), idOf('Etc/UTC'));
   assert.equal(types.filter(([, type]) => type === 0).length, zones.length);

@@ -1,8 +1,8 @@
 import moment from 'moment-timezone';
 
 /**
- * The range of transitions, in Unix seconds. MySQL converts no time before `FIRST`, and zoneinfo
- * files also end at `LAST`.
+ * The period for which time zone transitions are generated, in Unix seconds. MySQL does not convert
+ * times before `FIRST`, and zoneinfo files end at `LAST`.
  */
 const FIRST = 0;
 const LAST = 2 ** 31;

@@ -34,15 +34,15 @@ const topology = new WatchedTopology({
 });
 const { pool } = await topology.waitForPrimary(new AbortController().signal);
 try {
-  // Write with the schema migration account, which, unlike the operator's, is blocked while the
-  // primary is being demoted.
+  // These writes must stop if the primary is demoted. So use the schema migration account: MySQL
+  // blocks that account during a demotion, but does not block the operator's account.
   const account = { user: USERS.migration, password: migration, encryption };
   const count = await loadTimeZones({ member: pool.member, ...account });
   if (count > 0) process.stdout.write(`Loaded ${count} time zones on ${pool.member.name}.\n`);
   process.exit(0);
 } catch (error) {
-  // A failure is expected during a holdfast upgrade, because the account lacks the privileges until
-  // the primary is updated.
+  // This failure is expected during a holdfast upgrade: the schema migration account cannot write
+  // the time zone tables until the primary has been upgraded.
   process.stderr.write(`Loading the time zones failed, and will be retried: ${String(error)}\n`);
   process.exit(1);
 }

@@ -8,7 +8,10 @@ const ER_DUP_ENTRY = 1062;
 const IS_LOADED = `SELECT EXISTS (SELECT 1 FROM mysql.time_zone)
   OR EXISTS (SELECT 1 FROM mysql.time_zone_name) AS loaded`;
 
-/** The IDs are explicit, so that the second of two concurrent loads fails and adds nothing. */
+/**
+ * Loads the time zone tables. The rows have explicit IDs, so that the second of two concurrent
+ * loads fails with a duplicate key and adds nothing.
+ */
 const LOAD = `START TRANSACTION;
   INSERT INTO mysql.time_zone (Time_zone_id, Use_leap_seconds) VALUES ?;
   INSERT INTO mysql.time_zone_name (Name, Time_zone_id) VALUES ?;

@@ -22,7 +22,7 @@ const flood = async (send: (index: number) => ReturnType<typeof ask>) =>
   );
 const write = (authorization: string) => ({ method: 'POST', headers: { authorization } });
 
-test('when reads need a token, nginx serves neither cached nor stale responses', async () => {
+test('when reads require authentication, nginx never responds from its cache, even if Koa is down', async () => {
   const { upstream, send } = await start({ auth: 'all' });
   await send();
   await send();
@@ -31,7 +31,7 @@ test('when reads need a token, nginx serves neither cached nor stale responses',
   isProblem(await send(), 502);
 });
 
-test("rate-limits each token separately, ignoring the header's case and spacing", async () => {
+test('nginx rate-limits each bearer token separately, ignoring case and spacing in the Authorization header', async () => {
   const { upstream, send } = await start({ auth: 'writes', rateLimit });
   const refused = await flood((index) => send(write(`bEaReR ${' '.repeat(index)}first`)));
   assert.ok(refused.length > 0);
@@ -43,7 +43,7 @@ test("rate-limits each token separately, ignoring the header's case and spacing"
   assert.deepEqual(await flood((index) => send(write(`Bearer other-${index}`))), []);
 });
 
-test('varying an unverified token does not evade the rate limit, even on cache hits', async () => {
+test('a client cannot evade the rate limit by sending a different made-up token with each read, even on cache hits', async () => {
   const { send } = await start({ auth: 'writes', rateLimit });
   await send();
   const refused = await flood((index) => send({ headers: { authorization: `Bearer ${index}` } }));
@@ -85,7 +85,7 @@ test("CORS headers match each request's origin, also on cache hits and nginx err
   assert.deepEqual([failed.status, failed.headers['access-control-allow-origin']], [502, origin]);
 });
 
-test('the origin * allows every website, without credentials', async () => {
+test('the CORS origin * allows requests from every website, but does not allow credentials', async () => {
   const { send } = await start({ corsOrigins: '*' });
   const { headers } = await send({ headers: { origin: 'https://a.test' } });
   assert.equal(headers['access-control-allow-origin'], '*');

@@ -12,8 +12,9 @@ import { quoted } from './syntax.ts';
 export type AccessSettings = Pick<Settings['api'], 'auth' | 'rateLimit' | 'corsOrigins'>;
 
 /**
- * The HTTP methods for which the service verifies tokens, by auth mode. Only these are rate-limited
- * by token, because a client could vary an unverified token to evade the limit.
+ * The HTTP methods for which the service verifies tokens, by auth mode. nginx applies the per-token
+ * rate limit only to these methods. With other methods, a client could evade that limit by
+ * inventing a new token for each request.
  */
 const VERIFIED_METHODS = { writes: String.raw`(?!GET |HEAD )\S+`, all: String.raw`\S+` } as const;
 

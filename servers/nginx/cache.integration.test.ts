@@ -7,7 +7,10 @@ import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.
 
 const LIMIT = { timeout: 30_000 };
 
-/** Marks a response as cacheable until the time that nginx proposed, as the service does. */
+/**
+ * Mimics the API: marks a response as cacheable until the time in nginx's X-Edge-Until request
+ * header.
+ */
 const kept = ({ headers }: Seen, response: ServerResponse): ServerResponse =>
   response.setHeader('x-accel-expires', String(headers['x-edge-until']));
 
@@ -28,7 +31,7 @@ async function shown(port: number, sent = {}): Promise<string> {
 // These tests mostly wait for cache entries to expire, so they run concurrently.
 suite('the cache of nginx', { concurrency: true }, () => {
   test(
-    'with a 1 s TTL, caches a response only until the end of the current second',
+    'with a 1 s TTL, nginx caches a response only until the end of the current clock second',
     LIMIT,
     async () => {
       const upstream = await startUpstream();
@@ -56,7 +59,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
   );
 
   test(
-    'with a 2 s TTL, never serves a cached response that is older than the TTL',
+    'with a 2 s TTL, nginx never serves a cached response that is older than the TTL',
     LIMIT,
     async () => {
       const upstream = await startUpstream();
@@ -78,7 +81,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
 
   for (const cacheSeconds of [1, 2]) {
     test(
-      `caches an expired response again after Koa returns 304 (TTL ${cacheSeconds} s)`,
+      `nginx renews an expired cache entry when Koa responds with 304 Not Modified (TTL ${cacheSeconds} s)`,
       LIMIT,
       async () => {
         const upstream = await startUpstream();
@@ -105,7 +108,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     );
 
     test(
-      `caches a response again when 50 concurrent requests find it expired (TTL ${cacheSeconds} s)`,
+      `nginx refreshes an expired cache entry when 50 requests for that entry arrive at once (TTL ${cacheSeconds} s)`,
       LIMIT,
       async () => {
         const upstream = await startUpstream();
@@ -134,7 +137,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
   }
 
   test(
-    'bypasses the cache for a client that just wrote, and does not cache responses marked as stale',
+    'nginx bypasses its cache for a client that has just written, and does not cache responses that are marked as stale',
     LIMIT,
     async () => {
       const upstream = await startUpstream();
@@ -158,31 +161,39 @@ suite('the cache of nginx', { concurrency: true }, () => {
     },
   );
 
-  test('with Koa down, serves stale cached reads and fails writes with 502', LIMIT, async () => {
-    const upstream = await startUpstream();
-    upstream.respond = (seen, response) => kept(seen, response).end('ok');
-    const { port } = await startNginx([upstream]);
-    await nextSecond();
-    assert.equal((await ask(port)).headers['x-cache'], 'MISS');
-    await upstream.close();
-    await nextSecond();
-    assert.equal(await shown(port), 'ok, STALE, edge-stale');
-    isProblem(await ask(port, { path: '/api/property/1' }), 502);
-    isProblem(await ask(port, { method: 'POST', body: '{}' }), 502);
-  });
+  test(
+    'while Koa is down, nginx serves reads from stale cache entries, and responds to writes with 502',
+    LIMIT,
+    async () => {
+      const upstream = await startUpstream();
+      upstream.respond = (seen, response) => kept(seen, response).end('ok');
+      const { port } = await startNginx([upstream]);
+      await nextSecond();
+      assert.equal((await ask(port)).headers['x-cache'], 'MISS');
+      await upstream.close();
+      await nextSecond();
+      assert.equal(await shown(port), 'ok, STALE, edge-stale');
+      isProblem(await ask(port, { path: '/api/property/1' }), 502);
+      isProblem(await ask(port, { method: 'POST', body: '{}' }), 502);
+    },
+  );
 
-  test('caches only API responses, and none when the cache is disabled', LIMIT, async () => {
-    const upstream = await startUpstream();
-    const cached = await startNginx([upstream]);
-    const uncached = await startNginx([upstream], { cacheSeconds: 0 });
-    for (const round of [1, 2]) {
-      assert.equal(
-        (await ask(cached.port, { path: '/readyz' })).headers['x-cache'],
-        undefined,
-        `round ${round}`,
-      );
-      assert.equal((await ask(uncached.port)).headers['x-cache'], undefined, `round ${round}`);
-    }
-    assert.equal(upstream.seen.length, 4);
-  });
+  test(
+    'nginx caches only API responses, and caches nothing when its cache is disabled',
+    LIMIT,
+    async () => {
+      const upstream = await startUpstream();
+      const cached = await startNginx([upstream]);
+      const uncached = await startNginx([upstream], { cacheSeconds: 0 });
+      for (const round of [1, 2]) {
+        assert.equal(
+          (await ask(cached.port, { path: '/readyz' })).headers['x-cache'],
+          undefined,
+          `round ${round}`,
+        );
+        assert.equal((await ask(uncached.port)).headers['x-cache'], undefined, `round ${round}`);
+      }
+      assert.equal(upstream.seen.length, 4);
+    },
+  );
 });

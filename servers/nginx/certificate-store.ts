@@ -58,7 +58,8 @@ export class CertificateStore {
     try {
       if (!this.isEmpty && readFileSync(at(LINK), 'utf8') === pem) return false;
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-      // Keep the previous file, because a TLS handshake may have just resolved the link to it.
+      // Keep the previous certificate file. A TLS handshake may have just resolved the symbolic
+      // link, and be about to read that file.
       const kept = this.isEmpty ? [] : [LINK, readlinkSync(at(LINK))];
       for (const name of readdirSync(this.#directory)) if (!kept.includes(name)) rmSync(at(name));
       const name = `${hash('sha256', pem).slice(0, 16)}.pem`;

@@ -32,8 +32,8 @@ export const temporaryPaths = ({
 
 /**
  * Renders the cache directives. nginx counts in whole seconds, so it can serve a response up to 1 s
- * past its TTL. To compensate, longer TTLs are reduced by one second, and with a 1 s TTL Koa sets
- * X-Accel-Expires to the end of the current second.
+ * past the TTL. To compensate, a TTL above 1 s is reduced by one second. For a TTL of 1 s, Koa
+ * instead sets X-Accel-Expires to the end of the current second.
  */
 function cacheLines({ cacheSeconds }: NginxSettings): string {
   if (cacheSeconds === 0) return '';
@@ -108,9 +108,11 @@ const problemPages = (codes: readonly number[] = PROBLEM_STATUSES): string => `
 const RETRIES = ['@second', '@third', '@fourth'];
 
 /**
- * Retries a request in the next named location if no Koa instance responded. All instances may be
- * busy for two seconds, as when thousands of clients connect at once. Also, nginx 1.27.3 and later
- * stops retrying if the upstream addresses change between attempts, even if others are healthy.
+ * Retries a request in the next named location if no Koa instance responded. nginx's built-in
+ * retries give up too early in two cases:
+ * - All instances stay busy for two seconds, as when thousands of clients connect at once.
+ * - The upstream addresses change between attempts. nginx 1.27.3 and later then stops retrying,
+ * even if some instances are healthy.
  */
 function retryIn(location: string | undefined): string {
   if (location === undefined) return problemPages();
@@ -129,8 +131,8 @@ const retries = `
     ).join('')}`;
 
 /**
- * While draining, routes requests through the unused status 418 to a location without keep-alive,
- * because `keepalive_timeout` cannot be set conditionally.
+ * Turns off keep-alive while nginx is draining. `keepalive_timeout` cannot be set conditionally, so
+ * requests get the otherwise unused status 418, which routes them to a location without keep-alive.
  */
 const ifDraining = ({ drainFile }: NginxSettings): string =>
   drainFile === undefined

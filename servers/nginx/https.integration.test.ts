@@ -29,7 +29,7 @@ async function start() {
   return { upstream, port, httpPort, url: `https://127.0.0.1:${port}` };
 }
 
-test('HTTP/2 reaches the service with its scheme and host, and shares no cache entry with HTTP', async () => {
+test('nginx passes the scheme and host of an HTTP/2 request to the service, and caches HTTPS and HTTP responses separately', async () => {
   const { upstream, port, httpPort, url } = await start();
   const session = await openHttp2(url);
   assert.equal((await overHttp2(session, 'GET', { 'x-forwarded-proto': 'http' })).status, 200);

@@ -36,7 +36,7 @@ suite('nginx', { concurrency: true }, () => {
   });
 
   test(
-    'resends a write each time Koa defers it with X-Accel-Redirect, until an instance executes it',
+    'nginx resends a write each time Koa requests a retry with X-Accel-Redirect, until the write succeeds',
     LIMIT,
     async () => {
       const upstreams = [await startUpstream(), await startUpstream()];
@@ -147,25 +147,29 @@ suite('nginx', { concurrency: true }, () => {
     assertOneRequest(seen, 'POST /api/property {"n":1}');
   });
 
-  test('a write whose connection to Koa is closed is sent again', LIMIT, async () => {
-    const dying = await startUpstream();
-    const healthy = await startUpstream();
-    const { port } = await startNginx([dying, healthy]);
-    await Promise.all(Array.from({ length: 8 }, () => ask(port, { path: '/warm' })));
-    // Simulate a killed process: accept the request, then close the connection without responding.
-    dying.respond = (_seen, response) => response.destroy();
-    const responded = await Promise.all(
-      Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
-    );
-    assert.deepEqual([...new Set(statusesOf(responded))], [200]);
-    const writes = healthy.seen
-      .filter(({ method }) => method === 'POST')
-      .map(({ body }) => Number(body));
-    assert.deepEqual(
-      writes.sort((a, b) => a - b),
-      Array.from({ length: 20 }, (_, n) => n),
-    );
-  });
+  test(
+    'nginx resends a write to another Koa if the first Koa closes the connection without responding',
+    LIMIT,
+    async () => {
+      const dying = await startUpstream();
+      const healthy = await startUpstream();
+      const { port } = await startNginx([dying, healthy]);
+      await Promise.all(Array.from({ length: 8 }, () => ask(port, { path: '/warm' })));
+      // Simulate a killed process: accept the request, then close the connection without responding.
+      dying.respond = (_seen, response) => response.destroy();
+      const responded = await Promise.all(
+        Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
+      );
+      assert.deepEqual([...new Set(statusesOf(responded))], [200]);
+      const writes = healthy.seen
+        .filter(({ method }) => method === 'POST')
+        .map(({ body }) => Number(body));
+      assert.deepEqual(
+        writes.sort((a, b) => a - b),
+        Array.from({ length: 20 }, (_, n) => n),
+      );
+    },
+  );
 
   test('two nginx share a port, which keeps serving when one is killed', LIMIT, async () => {
     const upstream = await startUpstream();

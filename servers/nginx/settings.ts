@@ -22,9 +22,11 @@ export interface NginxSettings {
   readonly tls?: TlsSettings | undefined;
   /** Default: the API is open, without a rate limit or CORS. */
   readonly access?: AccessSettings;
-  /** The user of the worker, when root starts nginx. */
+  /** The operating system user that runs the worker processes when root starts nginx. */
   readonly user?: string;
-  /** On Kubernetes: replaces `webPorts`. Needs nginx 1.27.4. */
+  /**
+   * How nginx finds the Koa pods on Kubernetes, instead of through `webPorts`. Needs nginx 1.27.4.
+   */
   readonly cluster?: ClusterEdge;
 }
 

@@ -11,10 +11,10 @@ export interface TlsSettings {
 }
 
 /**
- * When the certificate path is a variable, nginx loads it at each handshake, so a renewal needs no
- * reload. nginx opens the path twice, for the certificate and for the key. `$realpath_root`
- * resolves the store's symbolic link, and the map evaluates it only once, so both come from the
- * same file.
+ * Defines the certificate path as an nginx variable. nginx then loads the file at each handshake,
+ * so a renewal needs no reload. nginx opens the path twice, for the certificate and for the key.
+ * The map resolves the certificate store's symbolic link (`$realpath_root`) only once, so the
+ * certificate and the key come from the same file.
  */
 export const TLS_MAP = `
   map "" $certificate_file {

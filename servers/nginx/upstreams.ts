@@ -2,8 +2,8 @@ import type { ClusterEdge, NginxSettings } from './settings.ts';
 import { quoted } from './syntax.ts';
 
 /**
- * How often the ClusterIP is listed as an upstream server. nginx tries each entry once, and each
- * attempt may reach a different pod.
+ * How many times the ClusterIP is listed as an upstream server. nginx tries each entry once, and
+ * each attempt may reach a different pod.
  */
 const CLUSTER_IP_ATTEMPTS = 3;
 
@@ -39,8 +39,8 @@ ${servers(settings)}
   }`;
 
 /**
- * An upstream without connection reuse, for requests that Koa redirects back to nginx. A pooled
- * connection to the ClusterIP would send the retry to the same pod.
+ * An upstream without connection reuse, for requests that a Koa pod hands back to nginx for a
+ * retry. A reused connection to the ClusterIP would send the retry to the same pod.
  */
 const unpooledUpstream = ({ cluster }: NginxSettings): string =>
   cluster === undefined

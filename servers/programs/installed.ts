@@ -37,14 +37,15 @@ export const findInstalled = async (
   fetchedProduct(cacheDir, product, NAMES[product]);
 
 /**
- * The environment variable through which the supervisor passes the MySQL programs of an upgrade,
- * which may not be on PATH.
+ * The environment variable in which the supervisor tells its child processes where the programs of
+ * an upgraded MySQL version are. Those programs might not be on PATH.
  */
 export const MYSQL_PROGRAMS = 'MYSQL_PROGRAMS';
 
 /**
- * The programs for backup and restore, which the container image or the supervisor has installed.
- * @throws Problem that names the missing one
+ * Finds the programs for backup and restore, which the container image or the supervisor has
+ * installed.
+ * @throws Problem if a program is missing; the message names the program
  */
 export async function backupPrograms(): Promise<MysqlPrograms & { readonly restic: Program }> {
   const find = async <P extends Product>(

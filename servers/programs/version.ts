@@ -1,9 +1,9 @@
 import { run, RunError, type Program } from '../../common/system/run.ts';
 
 /**
- * A project whose programs are needed. restic is for backups; wrk and sysbench generate load;
- * keepalived, nftables and iproute2 are for the virtual IP; Prometheus tests the alerts;
- * benchmarks compare the gateway with HAProxy and MySQL Router.
+ * A third-party product whose programs holdfast runs. restic stores backups. wrk and sysbench
+ * generate load. keepalived, nftables and iproute2 provide the virtual IP. Prometheus tests the
+ * alerts. HAProxy and MySQL Router are benchmarked against the gateway.
  */
 export type Product =
   | 'mysql'
@@ -26,10 +26,10 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   nginx: [1, 22],
   wrk: [4, 0],
   sysbench: [1, 0],
-  // The first version with compression.
+  // restic 0.14 is the first version that compresses backups.
   restic: [0, 14],
   keepalived: [2, 2],
-  // The first version with the egress hook.
+  // nftables 1.0 is the first version with the egress hook.
   nftables: [1, 0],
   iproute2: [5, 0],
   prometheus: [2, 42],

@@ -74,9 +74,9 @@ async function repeat(
 }
 
 /**
- * Fails the Redis master over to a server that remains after scaling, unless it is already on one.
- * Replicas that are being removed must be stopped or have a `replica-priority` of 0.
- * @throws Problem if the Sentinels do not agree on such a master in time
+ * If scaling down removes the Redis master, fails over to one of the remaining servers. Replicas
+ * that are being removed must be stopped or have a `replica-priority` of 0.
+ * @throws Problem if the Sentinels do not agree in time on a master among the remaining servers
  */
 export async function handOver(group: SentinelGroup): Promise<void> {
   const { sentinels, servers, ask, report } = group;
@@ -96,8 +96,9 @@ export async function handOver(group: SentinelGroup): Promise<void> {
 }
 
 /**
- * Sets each Sentinel's quorum to a majority, and waits until it lists exactly the remaining servers
- * and Sentinels. Removed instances must already be stopped. This is idempotent.
+ * Sets each Sentinel's quorum to a majority, and waits until each Sentinel lists exactly the
+ * servers and Sentinels that remain after scaling. Removed instances must already be stopped. The
+ * function is idempotent.
  * @throws Problem if a Sentinel does not converge in time
  */
 export async function reconcileSentinels(group: SentinelGroup): Promise<void> {
@@ -114,7 +115,8 @@ export async function reconcileSentinels(group: SentinelGroup): Promise<void> {
         if (view.quorum !== quorum) report(`${name}: quorum ${quorum} of ${sentinels.length}`);
       }
       if (view.replicas === replicas && view.otherSentinels === others) return;
-      // Reset only with a healthy master, because the Sentinel rediscovers the replicas from it.
+      // Run SENTINEL RESET only while the master is healthy, because the Sentinel must query the
+      // master to rediscover the replicas.
       if (view.isStable && (view.replicas > replicas || view.otherSentinels > others)) {
         report(`${name}: forgetting removed peers`);
         await ask(name, `SENTINEL RESET ${REDIS_MASTER}`);

@@ -54,7 +54,10 @@ masterauth ${quoted(password)}
 user ${USERS.service} ${LOGIN} +get +set ~${REDIS_KEYS}* >${servicePassword}
 `;
 
-/** Renders a Sentinel's passwords and ACL. The service may look up the master's address. */
+/**
+ * Renders a Sentinel's passwords and ACL. The ACL lets the API service look up the master's
+ * address.
+ */
 export const sentinelAccess = ({ password, servicePassword }: RedisPasswords): string =>
   `requirepass ${quoted(password)}
 user ${USERS.service} ${LOGIN} +sentinel|get-master-addr-by-name >${servicePassword}
@@ -110,24 +113,25 @@ export interface SentinelSettings extends RedisPasswords, Listening {
   readonly others: readonly (Endpoint & { readonly name: string })[];
 }
 
-/** The id by which Sentinels know each other, 40 hexadecimal digits. */
+/** Returns the ID by which other Sentinels know this Sentinel: 40 hexadecimal digits. */
 export const sentinelId = (name: string): string =>
   createHash('sha1').update(`holdfast ${name}`).digest('hex');
 
 /**
- * A Sentinel's timeout directives for both platforms, without their `sentinel` prefix.
- * @param downAfterMs must be well above a second. Sentinel can take that long to connect to a new
- * master, and would then start another failover.
+ * A Sentinel's timeout directives, locally and on Kubernetes, without their `sentinel` prefix.
+ * @param downAfterMs must be well above one second. Sentinel can take a second to connect to a new
+ * master, so a lower value would trigger another failover.
  */
 export const sentinelTimeouts = (downAfterMs = 2000): readonly string[] => [
   `down-after-milliseconds ${REDIS_MASTER} ${downAfterMs}`,
-  // Sentinel retries a failed failover after twice this timeout.
+  // Sentinel waits twice this timeout before it retries a failed failover.
   `failover-timeout ${REDIS_MASTER} 3000`,
 ];
 
 /**
- * Renders the directives of a local Sentinel. They list all servers and Sentinels up front, because
- * discovery takes several seconds, during which there would be no quorum.
+ * Renders the configuration of a local Sentinel. The configuration lists all Redis servers and
+ * other Sentinels. Automatic discovery would take several seconds, during which the Sentinels would
+ * have no quorum for a failover.
  */
 export function sharedSentinel(
   settings: Omit<SentinelSettings, keyof (Listening & RedisPasswords)>,

@@ -17,7 +17,9 @@ const A = 'a'.repeat(32);
 const B = `${'b/+'.repeat(10)}==`;
 
 /**
- * Starts a server behind the access guard. It responds with the request's scoped idempotency key.
+ * Starts an HTTP server with the access control middleware. Each response body is the key under
+ * which the API would deduplicate the request: the idempotency key combined with the client name,
+ * method and path.
  */
 async function serve(t: TestContext, given: Partial<Parameters<typeof createAccess>[0]>) {
   const defaults = {
@@ -44,7 +46,7 @@ test('the token file accepts comments, quotes, several separators and a client w
   assert.equal(clients.get(B), 'shop');
 });
 
-test('invalid token file lines and tokens shared by two clients grant no access, and warnings do not quote them', () => {
+test('the token file parser ignores invalid lines and tokens shared by two clients, and its warnings reveal no token', () => {
   const { clients, problems } = parseTokenFile(
     [A, 'x: short', `holdfast: ${A}`, `y: ${A}`, `z: ${A} ${B}`].join('\n'),
   );
@@ -71,12 +73,12 @@ test('with `auth: writes`, reads need no token, and deleting the token file revo
   assert.equal((await write(builtInToken('secret'))).status, 200);
 });
 
-test('anonymous clients keep the idempotency key format of earlier releases', async (t) => {
+test('a request without a token stores its idempotency key without a client name, for compatibility with earlier releases', async (t) => {
   const send = await serve(t, {});
   assert.equal((await send('POST')).body, '["client","POST","/api/property","42"]');
 });
 
-test('if the API listens on loopback, a browser can write only through localhost or an IP address, or from an allowed CORS origin', async (t) => {
+test("an API that listens on loopback rejects a browser's write unless the Host header names localhost, an IP address or an allowed CORS origin", async (t) => {
   const send = await serve(t, { corsOrigins: ['http://app.test'] });
   const from = async (host: string) =>
     (await send('DELETE', { host, origin: `http://${host}` })).status;

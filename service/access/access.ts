@@ -7,7 +7,7 @@ import { authenticate } from './authenticate.ts';
 import { refuseRebinding } from './rebinding.ts';
 import { Tokens } from './tokens.ts';
 
-/** The service's variables for access control. */
+/** The service's environment variables for access control. */
 export const ACCESS_SETTINGS = {
   auth: {
     variable: 'API_AUTH',

@@ -10,7 +10,8 @@ import type { Tokens } from './tokens.ts';
 const BEARER = /^bearer +(\S+)$/i;
 
 /**
- * Health probes need no token: they expose no data, and the kubelet and load balancers have none.
+ * The health probe paths, which need no token. They expose no data, and the kubelet and load
+ * balancers have no token to send.
  */
 const PROBES = new Set(['/healthz', '/readyz', '/startupz']);
 

@@ -10,9 +10,10 @@ function isLocalName(host: string): boolean {
 }
 
 /**
- * Refuses DNS rebinding: a website that points its own name at 127.0.0.1 is same-origin for the
- * browser, so CORS does not stop it. Browsers send `Origin` with every write. Other clients do not,
- * and may use any host name.
+ * Refuses DNS rebinding attacks, in which a website points its own host name at 127.0.0.1. The
+ * browser treats such requests as same-origin, so CORS does not block them. Browsers are recognized
+ * by the `Origin` header, which they send with every write. Other clients omit the header, and may
+ * use any host name.
  */
 export const refuseRebinding =
   (corsOrigins: readonly string[]): Middleware =>

@@ -5,7 +5,8 @@ export interface TokenFile {
   /** Client names by token. */
   readonly clients: ReadonlyMap<string, string>;
   /**
-   * The reasons why lines were ignored. They never quote the file, since any word may be a token.
+   * One message for each ignored line. The messages never quote the file, since any word may be a
+   * secret token.
    */
   readonly problems: readonly string[];
 }
@@ -15,7 +16,10 @@ const LINE = /^([\w.@-]{1,64})(?:\s*:|\s*=(?=.)|\s)(.*)$/;
 /** A bearer token in the syntax of RFC 6750, 16 to 512 characters long. */
 const TOKEN = /^(?=.{16,512}$)[\w.~+/-]+=*$/;
 
-/** @returns the client and its tokens, or why the line is invalid */
+/**
+ * Parses one line of the token file.
+ * @returns the client's name and tokens, or the reason why the line is invalid
+ */
 function parseLine(line: string): { name: string; tokens: readonly string[] } | string {
   const [, name, rest = ''] = LINE.exec(line) ?? [];
   if (name === undefined)

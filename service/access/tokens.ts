@@ -43,8 +43,8 @@ export class Tokens {
     let previous = this.#applied;
     while (await sleep(POLL_MS, true, { signal, ref: false }).catch(() => false)) {
       const current = this.#read();
-      // Require two identical reads in a row, because editors truncate or remove the file before
-      // they write it.
+      // Apply the file only after two consecutive reads agree. An editor may truncate or remove the
+      // file while saving it.
       const isSettled = String(current) === String(previous);
       if (isSettled && String(current) !== String(this.#applied)) this.#apply(current);
       previous = current;

@@ -43,7 +43,7 @@ test('a cached response is still correct after any row change for which affects(
   assert.ok(seen.affected > 5000 && seen.spared > 20_000, JSON.stringify(seen));
 });
 
-test('row changes that each leave a cached response valid also leave it valid in combination', () => {
+test('if no single row change invalidates a cached response, the response is still correct after all of those changes', () => {
   check(
     property(chances, constantFrom(...KEYS), nat(29), (drawn, key, from) => {
       const steps = history(drawn).slice(from);

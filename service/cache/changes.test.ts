@@ -16,7 +16,7 @@ beforeEach(() => {
   changes.restart(at(10));
 });
 
-test('a cached response is fresh until a later change affects it', () => {
+test('a cached response is fresh until one of its rows changes', () => {
   changes.learn([change(1)], at(12));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(12))), true, 'it has the change');
@@ -25,7 +25,7 @@ test('a cached response is fresh until a later change affects it', () => {
   assert.equal(changes.isUpToDate(pageOf(2, at(11))), true, 'another table');
 });
 
-test('a cached response is stale if it predates the retained row changes or was read under another primary', () => {
+test('a cached response is stale if it predates the in-memory log of row changes, or was cached under a different primary', () => {
   assert.equal(changes.isUpToDate(pageOf(1, at(9))), false);
   changes.restart(at(1, 2));
   assert.equal(changes.isUpToDate(pageOf(1, at(50))), false);
@@ -36,7 +36,7 @@ test('a cached response is stale if it predates the retained row changes or was 
   );
 });
 
-test('a repeatedly checked cached response stays fresh until a row change affects it', () => {
+test('a cached response stays fresh through changes to other rows, and becomes stale when its own row changes', () => {
   const page = pageOf(1, at(11));
   for (let n = 12; n < 20; n += 1) {
     changes.learn([change(n)], at(n));
@@ -46,13 +46,13 @@ test('a repeatedly checked cached response stays fresh until a row change affect
   assert.equal(changes.isUpToDate(page), false);
 });
 
-test('evicting the oldest row changes from memory makes the cached responses that predate them stale', () => {
+test('a cached response becomes stale when later row changes are evicted from the in-memory change log', () => {
   for (let n = 11; n <= 100_010; n += 1) changes.learn([change(n)], at(n));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(60_000))), true);
 });
 
-test('a frequently read cached response stays fresh when old row changes are evicted, but not after restart()', () => {
+test('a regularly revalidated cached response stays fresh when the change log evicts old entries, but not when the log is reset', () => {
   const often = pageOf(1, at(10));
   const once = pageOf(11, at(10));
   assert.equal(changes.isUpToDate(once), true);

@@ -17,28 +17,36 @@ export interface Change {
   readonly to?: number;
 }
 
-/** The rows that a cached response depends on. A change to them invalidates the response. */
+/**
+ * The rows that a cached response depends on. A change to any of these rows invalidates the
+ * response.
+ */
 export type Extent = { readonly table: string } &
   /** A single row, whether or not it exists. */
   (
     | { readonly kind: 'row'; readonly id: number }
     /** A list page after a cursor: the rows from `first` to `last`, inclusive. */
     | { readonly kind: 'behind'; readonly first: Place; readonly last: Place }
-    /** A list page at an offset: the same range, plus the number of rows before it. */
+    /**
+     * A list page at an offset. The page depends on the rows from `first` to `last`, and on the
+     * number of rows before `first`.
+     */
     | { readonly kind: 'offset'; readonly first: Place; readonly last: Place }
   );
 
-/** Sentinels that sort before and after every row. */
+/** Boundary positions: `START` sorts before every row, and `END` after every row. */
 export const START: Place = { order: -1, id: 0 };
 export const END: Place = { order: Number.MAX_SAFE_INTEGER, id: 0 };
 
 /**
- * @returns negative if the row sorts before `place`, 0 if it is at `place`, positive if after it
+ * Compares a row's position in the sort order with `place`.
+ * @returns a negative number if the row sorts before `place`, 0 if equal, and a positive number
+ * otherwise
  */
 const compare = (order: number, id: number, place: Place): number =>
   order - place.order || id - place.id;
 
-/** Whether a change may invalidate a cached response with this extent. */
+/** Whether a change may invalidate a cached response that depends on the rows in `extent`. */
 export function affects(change: Change, extent: Extent): boolean {
   if (change.table !== extent.table) return false;
   if (extent.kind === 'row') return change.id === extent.id;
@@ -52,8 +60,9 @@ const isWithin = (id: number, order: number | undefined, { first, last }: Range)
   order !== undefined && compare(order, id, first) >= 0 && compare(order, id, last) <= 0;
 
 /**
- * Whether a change affects an offset page. Inserting or deleting a row before the page shifts all
- * later rows. Moving a row between two positions before the page does not.
+ * Whether a row change affects a list page that was requested by offset. An insert or a delete
+ * before the page affects the page, because all later rows shift. Moving a row has no effect if
+ * both its old and new positions are before the page.
  */
 function shifts({ id, from, to }: Change, { first, last }: Range): boolean {
   if (compare(Math.min(from ?? Infinity, to ?? Infinity), id, last) > 0) return false;
@@ -63,9 +72,10 @@ function shifts({ id, from, to }: Change, { first, last }: Range): boolean {
 const FILTER = /\b(?:WHERE|HAVING|ON|GROUP|DISTINCT)\b/i;
 
 /**
- * The shortcut in {@link shifts} holds only for a list of all rows. In a filtered list, an update of
- * any earlier row can add it to the list or remove it, which moves every later row. So an offset
- * page whose SQL may filter depends on all rows from the start of the list.
+ * Widens the range of rows whose changes invalidate a cached page that was requested by offset. If
+ * the page's SQL may filter rows, the range starts at the beginning of the list. {@link shifts}
+ * would otherwise ignore updates to earlier rows. But such an update can change whether a row
+ * passes the filter, which shifts every later row.
  */
 export const extentForQueries = (extent: Extent, queries: readonly string[]): Extent =>
   extent.kind === 'offset' && queries.some((sql) => FILTER.test(sql))
@@ -86,8 +96,9 @@ interface Learned {
 }
 
 /**
- * The number of row changes to keep in memory. A cached response becomes stale if this many changes
- * arrive without it being read.
+ * The number of row changes to keep in memory. Each read of a cached response checks the changes
+ * since the previous read. If some of those changes were already evicted, the response counts as
+ * stale.
  */
 const MOST = 50_000;
 
@@ -108,7 +119,11 @@ export class Changes {
     this.#floor = floor;
   }
 
-  /** @param by a position at or after the commits of all these changes. Must never decrease */
+  /**
+   * Records new changes from the change feed.
+   * @param by a replication position at or after the commits of all these changes. Must never
+   * decrease between calls
+   */
   learn(changes: readonly Change[], by: Position): void {
     for (const change of changes) this.#learned.push({ change, by });
     // Evict in large chunks, because each splice moves all remaining elements.
@@ -119,7 +134,10 @@ export class Changes {
     }
   }
 
-  /** False if a change since the response was read may have invalidated it. */
+  /**
+   * Whether a cached response is still fresh. False if a later row change may have invalidated the
+   * response.
+   */
   isUpToDate(page: Basis): boolean {
     const isSo = this.#isUntouched(page, this.#compared.get(page) ?? -1);
     if (isSo) this.#compared.set(page, this.#forgotten + this.#learned.length);

@@ -4,7 +4,7 @@ import { withCommitting } from './committing.ts';
 
 const A = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 
-test('adds commits in flight to the replication position, and counts those with tagged GTIDs separately and only once', () => {
+test('withCommitting advances a replication position past the commits in flight, and does not count a tagged GTID twice', () => {
   const position = { epoch: 1, serverUuid: A, n: 16, tagged: 900 };
   const executed = `${A}:1-16:a:1-900`;
   for (const separator of ['', ',\n']) {

@@ -11,8 +11,8 @@ interface GtidState {
 }
 
 /**
- * The position that the primary will have once its commits in flight are complete.
- * @param position the position that corresponds to `executed`
+ * The replication position that the primary will reach when its in-flight commits complete.
+ * @param position the replication position that corresponds to the GTID set `executed`
  */
 export function withCommitting(position: Position, { owned, executed }: GtidState): Position {
   let { n, tagged = 0 } = position;

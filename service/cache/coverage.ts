@@ -6,8 +6,8 @@ export const triggerNames = (table: string): readonly string[] =>
   ['insert', 'first', 'update', 'delete'].map((suffix) => `${table}_${suffix}`);
 
 /**
- * Lists the triggers with the definer's privileges. Listing them directly needs the TRIGGER
- * privilege, which the service must not have.
+ * A stored procedure that lists the triggers. It runs with its definer's privileges, because
+ * listing triggers needs the TRIGGER privilege, which the service account must not have.
  */
 export const TRIGGERS_PROCEDURE = `CREATE PROCEDURE IF NOT EXISTS list_triggers_v1()
   READS SQL DATA SQL SECURITY DEFINER
@@ -19,9 +19,9 @@ export const TRIGGERS_PROCEDURE = `CREATE PROCEDURE IF NOT EXISTS list_triggers_
 export const LIST_TRIGGERS = 'CALL list_triggers_v1()';
 
 /**
- * When each of the feed's triggers on a table was created.
+ * Returns the creation times of a table's change feed triggers, joined into one string.
  * @param triggers the result of {@link LIST_TRIGGERS}
- * @returns undefined when one is missing
+ * @returns undefined if a trigger is missing
  */
 export function triggerTimes(table: string, triggers: readonly Row[]): string | undefined {
   const times = triggerNames(table).map(
@@ -45,7 +45,10 @@ interface State {
   readonly problem: keyof typeof PROBLEMS | undefined;
 }
 
-/** Tracks the tables whose changes may be missing from the change feed. They must not be cached. */
+/**
+ * Tracks the tables whose changes may be missing from the change feed. Responses from those tables
+ * must not be cached.
+ */
 export class Coverage {
   readonly #log: Pick<Logger, 'info' | 'warn'>;
   readonly #states = new Map<string, State>();
@@ -59,6 +62,7 @@ export class Coverage {
   }
 
   /**
+   * Records whether the change feed captures all changes to a table.
    * @param triggers the result of {@link LIST_TRIGGERS}
    * @param cascades whether a foreign key can change the table's rows
    * @returns true when changes may have been missed since the last call

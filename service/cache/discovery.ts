@@ -18,9 +18,9 @@ export interface AddressSource {
 export const addressOf = ({ host, port }: Endpoint): string => `${host}:${port}`;
 
 /**
- * Calls the listener with the addresses now, and again whenever they change. The file is polled:
- * Kubernetes updates a volume by replacing a symbolic link, which a watch would miss. A missing or
- * invalid file changes nothing.
+ * Calls the listener with the current addresses, and again whenever the address file changes them.
+ * The file is polled, because Kubernetes updates a mounted file by replacing a symbolic link, which
+ * a file watcher would miss. If the file is missing or invalid, the previous addresses stay in use.
  */
 export function followAddresses(
   { initial, file }: AddressSource,

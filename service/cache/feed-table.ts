@@ -18,8 +18,9 @@ import type { Gap } from './numbers.ts';
 export interface FollowedTable {
   readonly table: string;
   /**
-   * SQL for the list's sort key, as a non-negative integer. `ROW.` is a placeholder for the row, as
-   * in `COALESCE(ROW.sold_time + 0, 0)`.
+   * The SQL expression by which the API sorts the table's rows in a list response. It must yield a
+   * non-negative integer. Triggers replace the placeholder `ROW.` with `OLD.` or `NEW.`. Example:
+   * `COALESCE(ROW.sold_time + 0, 0)`.
    */
   readonly order: string;
 }
@@ -37,9 +38,10 @@ export const FEED_TABLE = `CREATE TABLE IF NOT EXISTS ${TABLES.change} (
 )`;
 
 /**
- * Triggers that record a table's changes in the feed, in the same transaction. They also capture
- * manual SQL, except TRUNCATE. An insert with a generated id needs no entry, because polling the
- * table for higher ids finds it. So bulk inserts stay as fast as without triggers.
+ * Returns the triggers that record a table's changes in the feed table, in the same transaction.
+ * The triggers also capture manual SQL, except TRUNCATE. Inserts with a generated id are not
+ * recorded, so bulk inserts stay as fast as without triggers. The feed finds those rows by polling
+ * the table for higher ids.
  */
 export function feedTriggers({ table, order }: FollowedTable): readonly string[] {
   const before = order.replaceAll('ROW.', 'OLD.');
@@ -51,7 +53,8 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   const deleted = insert(`OLD.id, ${before}, NULL`);
   const trigger = (name: string, when: string, action: string): readonly string[] => [
     `DROP TRIGGER IF EXISTS ${table}_${name}`,
-    // Without BEGIN and END, MySQL stores the trailing semicolon, which breaks importing a dump.
+    // Wrap the trigger body in BEGIN and END. Otherwise MySQL stores the trailing semicolon, and a
+    // dump of the trigger cannot be imported.
     `CREATE TRIGGER ${table}_${name} ${when} ON ${quoted(table)} FOR EACH ROW BEGIN ${action} END`,
   ];
   return [
@@ -70,8 +73,8 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
 }
 
 /**
- * Whether a change inserts the row with id 1. That may follow a TRUNCATE, which restarts the ids
- * but fires no trigger itself.
+ * Whether a change inserts the row with id 1. Such an insert can be the sign of a TRUNCATE, which
+ * resets AUTO_INCREMENT but fires no trigger.
  */
 export const isFirstRow = ({ id, from }: Change): boolean => id === 1 && from === undefined;
 
@@ -83,7 +86,7 @@ export interface ChangeSource {
   readonly table: string;
   /** The name of the sequence number column. */
   readonly number: string;
-  /** SQL for the columns of {@link FEED_TABLE}. */
+  /** The SQL select list that maps this table's rows to the columns of {@link FEED_TABLE}. */
   readonly columns: string;
 }
 
@@ -105,21 +108,25 @@ export type NumberedChange = Change & { readonly number: number };
 export interface FeedResult {
   /** The changes from each source, in ascending order of sequence number. */
   readonly changes: readonly (readonly NumberedChange[])[];
-  /** The database's triggers, listed after {@link before}. */
+  /** The database's triggers. They are queried after the position {@link before} is read. */
   readonly triggers: readonly Row[];
-  /** The primary's position before the changes were read. No change up to it is missing. */
+  /**
+   * The primary's replication position before the poll. The poll saw every change committed up to
+   * this position.
+   */
   readonly before: Position;
   /** The primary's position after the changes were read. */
   readonly after: Position;
   /**
-   * An upper bound for the commit positions of all these changes. It may exceed {@link after},
-   * because a change becomes visible just before it appears in `gtid_executed`.
+   * An upper bound for the commit positions of all `changes`. The bound may exceed {@link after},
+   * because a transaction's rows become visible just before its GTID appears in `gtid_executed`.
    */
   readonly latest: Position;
 }
 
 /**
- * Selects a source's changes after sequence number `last`, and any that have filled earlier gaps.
+ * A query for the changes in one table: those after sequence number `last`, and those whose numbers
+ * earlier polls found missing (`gaps`).
  */
 export interface FeedQuery {
   readonly source: ChangeSource;
@@ -206,7 +213,7 @@ export async function readTables(
   primary: Primary,
   tables: readonly string[],
 ): Promise<ReadonlyMap<string, TableState>> {
-  // By default, MySQL returns cached table statistics that are up to a day old.
+  // Disable the cache of table statistics, whose values can be a day old by default.
   const sql = `SET information_schema_stats_expiry = 0;
     SELECT table_name AS name, create_time AS createdAt, COALESCE(auto_increment, 1) AS next
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN (?);
@@ -227,9 +234,9 @@ export async function readTables(
 const GAPS_AT_ONCE = 500;
 
 /**
- * Returns the gaps in the sequence that may still be filled, because an open transaction has
- * written a row there. Only READ UNCOMMITTED shows such rows. Gaps beyond {@link GAPS_AT_ONCE}
- * count as open until a later call checks them.
+ * Returns the gaps (missing sequence numbers in the change feed) that an open transaction may still
+ * fill. The query uses READ UNCOMMITTED to see the rows of such transactions. Only the first {@link
+ * GAPS_AT_ONCE} gaps are checked; all further gaps are returned as if they were still open.
  */
 export async function openGaps(
   primary: Primary,

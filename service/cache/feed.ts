@@ -39,17 +39,21 @@ const FRESH_MS = 1000;
 const CATCH_UP_MS = 300;
 /** Delay between polls while a read waits for the feed to catch up. */
 const AGAIN_MS = 20;
-/** Interval for checking whether a table was truncated or replaced. */
+/** Interval for checking whether a table was truncated or replaced, ms. */
 const TABLES_MS = 500;
-/** A gap in the sequence is abandoned after this long, unless an open transaction may fill it. */
+/**
+ * How long the feed keeps polling for a change that would fill a gap in the sequence numbers.
+ * Polling continues beyond this time if a transaction that could commit the change is still open.
+ */
 const GAP_MS = 5000;
 /**
  * Maximum number of changes per poll. If a poll reaches it, all cached responses are invalidated.
  */
 const MOST_CHANGES = 10_000;
 /**
- * How many recent sequence numbers are read at startup. Old changes do not matter then, but gaps
- * among these numbers may belong to transactions that are still open.
+ * How many of the latest changes are read at startup, to find gaps in their sequence numbers. The
+ * feed must keep polling for such gaps, because an open transaction may commit the missing change
+ * later.
  */
 const OPEN_AT_START = 1000;
 /** The number of new changes between two purges of the feed table. */
@@ -86,7 +90,10 @@ export class Feed {
   #primary: Primary | undefined;
   /** Every change up to this position has been received. */
   #known: Position = LOWEST;
-  /** The primary's position at the end of the last poll. Changes after `#known` may be missing. */
+  /**
+   * The primary's replication position at the end of the last poll. The poll may have missed
+   * changes between `#known` and this position.
+   */
   #position: Position = LOWEST;
   #latest: Position = LOWEST;
   #askedAt = -Infinity;
@@ -105,8 +112,8 @@ export class Feed {
   }
 
   /**
-   * Polls the feed for the lifetime of the process. The feed table must exist. Before polling
-   * starts, any response may be stale.
+   * Polls the change feed, a table that logs changed rows, until the process exits. That table must
+   * already exist. Until the first poll, every cached response counts as possibly stale.
    */
   async follow(): Promise<never> {
     const { topology, clock, log } = this.#options;
@@ -132,7 +139,10 @@ export class Feed {
     return this.#position;
   }
 
-  /** {@link position} plus the commits that were in flight. It includes every known change. */
+  /**
+   * An upper bound on the replication positions of all changes that the feed has read. Equals
+   * {@link position} plus the commits that were in flight during the last poll.
+   */
   get latest(): Position {
     return this.#latest;
   }
@@ -156,21 +166,23 @@ export class Feed {
     return this.covers(page.extent.table) && this.#changes.isUpToDate(page);
   }
 
-  /** False while the table can change without an entry in the feed. */
+  /** Whether the feed records every change to the table. */
   covers(table: string): boolean {
     return this.#coverage.covers(table);
   }
 
   /**
-   * Ensures that the feed has every change that the read must reflect, polling if necessary.
-   * @returns false when no primary confirms this in time
+   * Polls the change feed, if necessary, until it has every write that a read is required to see
+   * (see {@link MustShow}).
+   * @returns false if the feed cannot catch up with a primary in time
    */
   async catchUp({ seen, newest }: MustShow): Promise<boolean> {
     const { clock, topology } = this.#options;
     this.#readAt = clock.now();
     const isDone = (): boolean => this.isFresh() && this.knows(seen);
     if (newest !== true && isDone()) return true;
-    // While the primary is uncertain, only reads with a consistency requirement wait.
+    // If the primary is unreachable or may have changed, give up at once, unless the read must
+    // reflect particular writes.
     const isLost = this.#hasFailed || !topology.isCurrent();
     if (isLost && newest !== true && seen === undefined) return false;
     const until = clock.now() + CATCH_UP_MS;
@@ -203,8 +215,9 @@ export class Feed {
   }
 
   /**
-   * Polls the feed, and verifies that no newer primary existed when the poll began. After a
-   * promotion, the old primary has too few replicas left to acknowledge commits.
+   * Polls the change feed, and throws if a failover may have replaced the polled primary before the
+   * poll began. A failover detaches the old primary's replicas, so this method checks that the
+   * primary still has enough replicas to acknowledge a commit.
    */
   async #pollForSure(): Promise<void> {
     const { topology, acknowledgments } = this.#options;
@@ -261,8 +274,9 @@ export class Feed {
 
   #learn({ changes, triggers, before, after, latest }: FeedResult, isAnother: boolean): void {
     const now = this.#options.clock.now();
-    // Start over if the poll hit its row limit, or on a new primary, which may lack unacknowledged
-    // changes and reuse their sequence numbers.
+    // Discard the tracked changes and start over in two cases. If the poll hit its row limit, some
+    // changes may be unread. If the primary has changed, the new primary may lack the old primary's
+    // unacknowledged changes, and may reuse those changes' sequence numbers.
     const isNew = isAnother || changes.some(({ length }) => length === MOST_CHANGES);
     const missed = this.#options.tables.filter(({ table }) =>
       this.#coverage.update(table, triggers, this.#tables.get(table)?.cascades ?? false),
@@ -279,7 +293,10 @@ export class Feed {
     this.#latest = latest;
   }
 
-  /** Abandons gaps that can no longer be filled, and purges old changes. */
+  /**
+   * Stops polling for missing sequence numbers that no transaction can still commit, and purges old
+   * changes.
+   */
   async #tidy(): Promise<void> {
     const { clock } = this.#options;
     const primary = this.#primary;

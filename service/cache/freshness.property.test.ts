@@ -40,7 +40,10 @@ test(
   },
 );
 
-/** The bugs to inject, each with a seed that is known to expose it and is tried first. */
+/**
+ * The bugs to inject. Each comes with a seed that is known to expose the bug, and the test tries
+ * that seed first.
+ */
 const RULES: readonly (readonly [Weakness, number])[] = [
   ['gaps are forgotten', 2],
   ['position only after the changes', 11],
@@ -51,7 +54,7 @@ const RULES: readonly (readonly [Weakness, number])[] = [
 ];
 
 for (const [weakness, first] of RULES) {
-  test(`the freshness check detects an injected bug: ${weakness}`, LIMIT, async () => {
+  test(`the check for stale cached reads detects an injected bug: ${weakness}`, LIMIT, async () => {
     for (let world = 0; world < WORLDS; world += 1) {
       if ((await play((first + world) % WORLDS, weakness)).wrong.length > 0) return;
     }

@@ -5,7 +5,7 @@ import { Numbers } from './numbers.ts';
 const gapsOf = (numbers: Numbers): unknown =>
   numbers.gaps.map(({ from, to, since }) => `${from}-${to} at ${since}`);
 
-test('skipped sequence numbers form a gap, which closes as they arrive', () => {
+test('skipped sequence numbers are tracked as a gap, which closes as the missing numbers arrive', () => {
   const numbers = new Numbers();
   numbers.restart([], 0);
   numbers.arrived([1, 2, 6], 10);
@@ -16,7 +16,7 @@ test('skipped sequence numbers form a gap, which closes as they arrive', () => {
   assert.deepEqual(gapsOf(numbers), ['7-7 at 20']);
 });
 
-test("giveUp() removes a gap in the change feed's sequence numbers, so that it is no longer polled", () => {
+test('after giveUp() is called for a range of missing sequence numbers, that range is no longer listed as a gap to poll for', () => {
   const numbers = new Numbers();
   numbers.restart([], 0);
   numbers.arrived([2, 4], 10);
@@ -24,7 +24,7 @@ test("giveUp() removes a gap in the change feed's sequence numbers, so that it i
   assert.deepEqual(gapsOf(numbers), ['3-3 at 10']);
 });
 
-test('restart() drops old sequence gaps, and tracks only gaps after the first number passed to it', () => {
+test('restart() forgets the earlier gaps in the sequence numbers, and tracks only the gaps between the numbers in its argument', () => {
   const numbers = new Numbers();
   numbers.arrived([2, 4], 10);
   numbers.restart([100, 102], 20);

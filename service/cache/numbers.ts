@@ -7,8 +7,9 @@ export interface Gap {
 }
 
 /**
- * Tracks which sequence numbers of a change source have been read. A number is missing while its
- * transaction is open, and forever after a rollback. So gaps are polled again for a limited time.
+ * Tracks which sequence numbers of row changes the cache has read. A gap in the numbers is
+ * temporary if the writing transaction is still open, and permanent if the transaction was rolled
+ * back. The two cases look the same, so gaps are polled again, but only for a limited time.
  */
 export class Numbers {
   #last = 0;

@@ -51,12 +51,13 @@ test('an unparsable value in the shared cache counts as a miss, and is overwritt
   assert.deepEqual(await read(), { ...made, source: 'cache' });
 });
 
-test('updating a row before a cached offset page invalidates the page only if its query has a filter', async () => {
+test('a cached OFFSET page is invalidated by an update to a row on an earlier page only if the query has a WHERE clause', async () => {
   const pages = pagesIn({ get: () => Promise.resolve(undefined), put: () => undefined });
   const list = fillList({ start: 20, limit: 10 }, new Cursors('a secret for tests only'));
   const filtered: Fill = (select) =>
     list((sql, values) => select(sql.replace('ORDER BY', 'WHERE bedrooms = 3 ORDER BY'), values));
-  // Row 1 precedes the page, and keeps its sort key.
+  // An update of row 1, which sorts before the cached page. The update does not change the row's
+  // sort key.
   const update = { table: 'property', id: 1, from: 0, to: 0 };
   const isStale = async (fill: Fill): Promise<boolean> =>
     affects(update, (await pages.read('list', fill, { signal: AbortSignal.timeout(5000) })).extent);

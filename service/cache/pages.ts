@@ -48,8 +48,9 @@ export interface ReadContext extends MustShow {
 }
 
 /**
- * A response store shared by all processes. It may lose entries, reject them or return old ones at
- * any time, because each entry carries its own replication position.
+ * A response store shared by all processes. The store may lose entries, reject them or return old
+ * ones at any time. That is safe, because each entry carries its replication position, by which
+ * readers detect a stale entry.
  */
 export interface PageStore {
   /** Resolves with undefined on a miss or a timeout. Never rejects. */
@@ -85,8 +86,8 @@ export class Pages {
   }
 
   /**
-   * Checks whether a response from the in-process cache may be served again. `may be old` allows
-   * that only with {@link PageRead.freshness} set.
+   * Checks whether a response from the in-process cache may be served again. If the result is `may
+   * be old`, the caller must mark the response as possibly stale ({@link PageRead.freshness}).
    */
   async check(page: Basis, must: MustShow): Promise<'current' | 'may be old' | 'outdated'> {
     const { feed, metrics } = this.#options;
@@ -112,7 +113,8 @@ export class Pages {
         : this.#shared(`${key} with ${seen.epoch}:${seen.n}`, () => this.#ofAnyMember(seen, fill));
       try {
         const page = await unlessAborted(search, signal);
-        // A shared lookup that began before this read may lack writes that this read must reflect.
+        // This read might have joined a lookup that an earlier request started. The result can then
+        // lack recent writes that this read must see. In that case, repeat the lookup.
         const isEnough = comparePositions(page.position, needed) >= 0 || feed.isUpToDate(page);
         if (!isSure || isEnough) return page;
       } catch (error) {
@@ -125,7 +127,7 @@ export class Pages {
   }
 
   /**
-   * Waits until a member is readable. Attempts without one only create errors, which takes CPU from
+   * Waits until a member is readable. Retrying earlier would only produce errors, and take CPU from
    * requests for other shards.
    */
   async #pause(signal: AbortSignal): Promise<void> {
@@ -159,7 +161,8 @@ export class Pages {
   }
 
   /**
-   * Reads from any member while the primary is uncertain, and marks the result as possibly stale.
+   * Reads from any member, and marks the result as possibly stale. Used while the primary is
+   * unreachable or may have been replaced.
    */
   async #ofAnyMember(seen: Position, fill: Fill): Promise<PageRead> {
     const { reader } = this.#options;
@@ -177,7 +180,7 @@ async function makePage(fill: Fill, find: (query: Question) => Promise<Found>): 
     queries.push(sql);
     return found.rows;
   });
-  // The response gets the position of its oldest query result.
+  // A response can be built from several queries. Use the oldest of their replication positions.
   const [oldest] = all.toSorted((a, b) => comparePositions(a.position, b.position));
   if (oldest === undefined)
     throw new Error('A function that fills the cache must call select() at least once');

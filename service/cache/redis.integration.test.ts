@@ -141,7 +141,8 @@ test('Redis keeps existing connections open when it reloads its certificate', LI
   await client.config('SET', 'tls-cert-file', tls.certificate, 'tls-key-file', tls.key);
   assert.equal(await client.ping(), 'PONG');
   client.disconnect();
-  // A new connection gets the renewed certificate, and rejects it for its wrong host name.
+  // The renewed certificate has a wrong host name, so an error on a new connection proves that
+  // Redis has loaded it.
   const late = ask(master);
   const [error] = (await once(late, 'error')) as [Error];
   assert.match(error.message, /altnames/);

@@ -28,14 +28,15 @@ const RECONNECT_MS = 100;
 type Server = Omit<RedisOptions, 'replyMapping'>;
 
 export interface RedisStore extends PageStore {
-  /** False while reads bypass Redis, or one of its shards. */
+  /** False while reads bypass Redis, or bypass any one server of a sharded cache. */
   isUsable(): boolean;
 }
 
 /**
- * Creates the response store for the configured Redis topology, and follows address changes at run
- * time. Each entry carries its replication position, so an old copy that resurfaces after
- * resharding is recognized as stale like any other.
+ * Creates the response cache for the configured Redis topology. The Redis addresses can change at
+ * run time, so a key can move to another server and later move back to find an old entry. That is
+ * safe: each entry records the MySQL replication position at which it was read, so a stale entry is
+ * detected.
  */
 export function createStore(config: ServiceConfig, log: Logger): RedisStore {
   const { cacheLayer, redisNat, redisPassword: password, redisCa } = config;
@@ -122,7 +123,8 @@ class RedisPages implements RedisStore {
     this.#redis = new Redis({
       ...server,
       keyPrefix: PREFIX,
-      // This timeout also covers the handshake, so reads use their own, shorter one.
+      // `commandTimeout` must be long enough for the connection handshake. Cache reads therefore
+      // apply a shorter timeout of their own.
       commandTimeout: SILENT_MS,
       socketTimeout: SILENT_MS,
       connectTimeout: SILENT_MS,

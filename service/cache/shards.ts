@@ -1,6 +1,9 @@
 import { crc32 } from 'node:zlib';
 
-/** The finalizer of MurmurHash3. CRC-32 alone is linear, which would skew the scores. */
+/**
+ * Mixes a hash with the finalizer of MurmurHash3. CRC-32 alone is linear, which would skew the
+ * distribution of keys over shards.
+ */
 function mixed(value: number): number {
   const first = Math.imul(value ^ (value >>> 16), 0x85_eb_ca_6b);
   const second = Math.imul(first ^ (first >>> 13), 0xc2_b2_ae_35);
@@ -8,8 +11,9 @@ function mixed(value: number): number {
 }
 
 /**
- * The shard of a key, by rendezvous hashing: adding or removing the last shard moves only that
- * shard's keys. It also assigns idempotency keys to MySQL shards, so its results must never change.
+ * Chooses a key's shard by rendezvous hashing, so adding or removing the last shard moves only that
+ * shard's keys. This function also assigns idempotency keys to MySQL shards, so its results must
+ * never change.
  * @returns 0 to `shards - 1`
  */
 export function shardOf(key: string, shards: number): number {

@@ -7,7 +7,7 @@ import { createApiServer, listen } from './server.ts';
 
 const headers = { [HTTP.requestId]: 'a'.repeat(32), [HTTP.waited]: '0.000' };
 
-test('skips a request if nginx closed its connection while it was still in the listen queue', async (t) => {
+test('the server does not process a request if nginx closed the connection while it was still waiting to be accepted', async (t) => {
   const handled: unknown[] = [];
   const server = createApiServer(({ url }, response) => {
     handled.push(url);

@@ -3,9 +3,10 @@ import type { Socket } from 'node:net';
 import { readNginx } from './headers.ts';
 
 /**
- * Skips a request that nginx gave up while its connection waited in the listen queue. Node accepts
- * one connection per event loop iteration, and nginx opens one for each retry. A busy process would
- * otherwise fall further and further behind, and work only on requests that have timed out.
+ * Skips a request that nginx abandoned while the connection waited in the listen queue. Node
+ * accepts only one connection per event loop iteration, and nginx opens a new connection for each
+ * retry. Without skipping, a busy process would fall further and further behind, and serve only
+ * requests that have timed out.
  */
 export function skipAbandoned(handler: RequestListener): RequestListener {
   const used = new WeakSet<Socket>();

@@ -53,27 +53,31 @@ async function serve(t: TestContext, cache: Partial<PageCache>) {
   return { url, get: (headers = {}, path = LIST) => ask(url, path, { headers }) };
 }
 
-test('serves a response from memory while it is fresh', LIMIT, async (t) => {
-  let reads = 0;
-  let state = 'current' as Awaited<ReturnType<PageCache['check']>>;
-  const { get } = await serve(t, {
-    read: () => Promise.resolve(pageOf(`[${(reads += 1)}]`)),
-    check: () => Promise.resolve(state),
-  });
-  const { status, body, headers } = await get();
-  assert.deepEqual([status, body, headers.etag], [200, '[1]', ETAG]);
-  assert.equal(headers['content-type'], 'application/json; charset=utf-8');
-  const id = 'cd'.repeat(16);
-  const second = await get({ 'x-request-id': id, 'x-waited': '0.000' });
-  assert.deepEqual([second.body, second.headers['x-request-id']], ['[1]', id]);
-  assert.equal(second.headers['x-freshness'], undefined);
-  assert.equal((await get({}, '/api/property?limit=2')).body, '[2]', 'another URL');
-  state = 'may be old';
-  const old = await get();
-  assert.deepEqual([old.body, old.headers['x-freshness']], ['[1]', 'no-primary']);
-  state = 'outdated';
-  assert.equal((await get()).body, '[3]');
-});
+test(
+  'the API serves a cached response from process memory until the response becomes stale',
+  LIMIT,
+  async (t) => {
+    let reads = 0;
+    let state = 'current' as Awaited<ReturnType<PageCache['check']>>;
+    const { get } = await serve(t, {
+      read: () => Promise.resolve(pageOf(`[${(reads += 1)}]`)),
+      check: () => Promise.resolve(state),
+    });
+    const { status, body, headers } = await get();
+    assert.deepEqual([status, body, headers.etag], [200, '[1]', ETAG]);
+    assert.equal(headers['content-type'], 'application/json; charset=utf-8');
+    const id = 'cd'.repeat(16);
+    const second = await get({ 'x-request-id': id, 'x-waited': '0.000' });
+    assert.deepEqual([second.body, second.headers['x-request-id']], ['[1]', id]);
+    assert.equal(second.headers['x-freshness'], undefined);
+    assert.equal((await get({}, '/api/property?limit=2')).body, '[2]', 'another URL');
+    state = 'may be old';
+    const old = await get();
+    assert.deepEqual([old.body, old.headers['x-freshness']], ['[1]', 'no-primary']);
+    state = 'outdated';
+    assert.equal((await get()).body, '[3]');
+  },
+);
 
 const KNOWN = { 'if-none-match': `W/"x", ${ETAG}`, 'x-edge-until': '@1765951200' };
 
@@ -90,7 +94,7 @@ test('a matching If-None-Match gets 304, with X-Accel-Expires for nginx', LIMIT,
 });
 
 test(
-  'a possibly stale response gets 200 instead of 304, and no X-Accel-Expires, so nginx does not cache it',
+  'a possibly stale response is sent with 200 even if its ETag matches, and without the X-Accel-Expires header that lets nginx cache it',
   LIMIT,
   async (t) => {
     const { get } = await serve(t, {
@@ -112,7 +116,7 @@ test('a possibly stale 404 has the X-Freshness header', LIMIT, async (t) => {
 });
 
 test(
-  'passes the position in the read-your-writes cookie and Cache-Control: no-cache to the response cache',
+  'a read passes two values to the response cache: the replication position in the read-your-writes cookie, and whether Cache-Control is no-cache',
   LIMIT,
   async (t) => {
     const calls: unknown[] = [];
@@ -133,7 +137,7 @@ test(
 );
 
 test(
-  'if no MySQL member is reachable, tells nginx to retry the read on another process, for up to six seconds',
+  'an API process that can reach no MySQL member tells nginx to retry the read on another process, until the request has waited six seconds',
   LIMIT,
   async (t) => {
     const responseTo = async (reason: Error, waited?: string): Promise<unknown> => {

@@ -19,9 +19,9 @@ import { type Read, createRead, responseCache } from './response-cache.ts';
 import { type Write, createWrite } from './waiting-writes.ts';
 
 /**
- * Maximum number of concurrent reads; further reads are queued. More would compete for the CPU, so
- * that all of them time out instead of some, and nginx would retry each. The number equals the read
- * connections to three members (40 each).
+ * Maximum number of concurrent reads; further reads are queued. Without a limit, the reads would
+ * compete for the CPU until all of them timed out, and nginx would retry every one. The limit
+ * equals the number of read connections: 40 to each of three members.
  */
 const READS_AT_ONCE = 120;
 
@@ -59,7 +59,10 @@ export interface AppDependencies {
   readonly startupCheck?: () => Promise<unknown> | undefined;
   /** The read-your-writes cookie. Default: `holdfast_seen`. */
   readonly cookie?: Pick<SeenCookie, 'read' | 'write'>;
-  /** Replaces the check of `/startupz`, and rejects with a Problem. */
+  /**
+   * A custom check for `/startupz`, instead of reading every table. To fail the probe, reject with
+   * a Problem.
+   */
   readonly startupProbe?: () => Promise<unknown>;
   /** Middleware that runs before the cache and the routes. */
   readonly admit?: Middleware;
@@ -163,7 +166,9 @@ const together: Middleware = async (ctx, next) => {
   await unlessGone(ctx, next);
 };
 
-/** Skips a request whose client disconnected while it waited. The 408 is only for the metrics. */
+/**
+ * Skips a queued request whose client has disconnected. The status 408 is set only for the metrics.
+ */
 const unlessGone: Middleware = async (ctx, next) => {
   if (ctx.writable) await next();
   else ctx.status = 408;

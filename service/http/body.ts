@@ -8,8 +8,8 @@ import { decode, parseJson, refuseDuplicateFields } from './json.ts';
 const REPLACEMENT = '\uFFFD';
 
 /**
- * The body parser's options. Its typings lack `onProtoPoisoning`, which is safe to ignore because
- * the validator refuses `__proto__` as an unknown field.
+ * The body parser's options, plus `onProtoPoisoning`, which the parser's typings lack. The value
+ * `ignore` is safe, because the validator refuses `__proto__` as an unknown field.
  */
 const OPTIONS: NonNullable<Parameters<typeof bodyParser>[0]> & { onProtoPoisoning: 'ignore' } = {
   enableTypes: ['json'],

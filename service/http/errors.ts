@@ -44,7 +44,10 @@ export class Problem extends Error {
 
 export const PROBLEM_TYPE = 'application/problem+json';
 
-/** A request can hold thousands of invalid names. These limits keep the response small. */
+/**
+ * These limits keep an error response small, even if the request has thousands of invalid field
+ * names.
+ */
 const MAX_ERRORS = 20;
 const MAX_NAME = 64;
 
@@ -75,7 +78,10 @@ export function invalid(status: 400 | 422, all: readonly FieldError[]): Problem 
 export const noSuchPath = (): Problem =>
   new Problem(404, { detail: 'No resource exists at this path. See /api/openapi.json' });
 
-/** @param what such as "property 7" */
+/**
+ * Builds a 404 response.
+ * @param what names the missing resource, such as "property 7"
+ */
 export const notFound = (what: string): Problem =>
   new Problem(404, { detail: `The ${clip(what)} does not exist` });
 
@@ -98,7 +104,10 @@ export function sendError(ctx: Context, error: unknown): void {
 
 type Mapped = readonly [status: number, code: ProblemCode, detail: string];
 
-/** Constraint violations by MySQL error number. A migration may have added the constraint. */
+/**
+ * The HTTP responses for constraint violations, by MySQL error number. They also cover constraints
+ * that a schema migration may add.
+ */
 const VIOLATIONS: Readonly<Record<number, Mapped>> = {
   1062: [409, 'DUPLICATE_ENTRY', 'A row with these values already exists (unique key)'],
   1451: [

@@ -5,7 +5,7 @@ import { SeenCookie, isKnown, quoteEtag, readPreconditions } from './headers.ts'
 const HEX = 'AB'.repeat(16);
 const OURS = '"abababababababababababababababab"';
 
-test('quotes ETags, and If-None-Match matches both their strong and weak forms', () => {
+test('quoteEtag puts an ETag in quotes, and If-None-Match matches that ETag in both its strong and its weak form', () => {
   assert.equal(quoteEtag(HEX), OURS);
   for (const header of [OURS, `"x", W/${OURS}`, ' * '])
     assert.equal(isKnown(header, OURS), true, header);
@@ -18,7 +18,7 @@ const preconditions = (ifMatch?: string, ifNoneMatch?: string): unknown => {
   return [read.ifMatch, read.ifNoneMatch];
 };
 
-test('If-Match with a weak or unrecognized ETag is a precondition that matches nothing', () => {
+test('a weak or unrecognized ETag in If-Match is accepted as a precondition, but never matches', () => {
   assert.deepEqual(preconditions(), [undefined, undefined]);
   assert.deepEqual(preconditions('*'), ['*', undefined]);
   assert.deepEqual(preconditions(`"a,b", ${OURS}`), [[HEX], undefined]);

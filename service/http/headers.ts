@@ -29,8 +29,8 @@ const NGINX_ID = /^[0-9a-f]{32}$/;
 const SECONDS = /^\d{1,6}(?:\.\d{1,6})?$/;
 
 /**
- * Reads nginx's two headers, which nginx always sets, overwriting any from the client. A request
- * with only one of them has bypassed nginx.
+ * Reads the X-Request-Id and X-Waited headers. nginx always sets both, overwriting the client's
+ * values, so a request that lacks either has bypassed nginx.
  */
 export function readNginx(headers: IncomingHttpHeaders): NginxRequest | undefined {
   const { [HTTP.requestId]: id, [HTTP.waited]: waited } = headers;
@@ -52,15 +52,17 @@ const PRINTABLE = /^[\x20-\x7E]{1,255}$/;
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/;
 
 /**
- * The idempotency keys of a write. Each contains the source of the key, the method and the path, so
- * that no client can pass off one request as another. The source is the client's Idempotency-Key,
- * else nginx's request ID, else a random ID that covers the retries of this process.
+ * Builds the idempotency keys of a write. A key is based on the client's Idempotency-Key header, or
+ * else on nginx's request ID, or else on a random ID. A random ID deduplicates only retries within
+ * this process. The key also contains the kind of ID, the method and the path, so that no client
+ * can pass off one request as another.
  *
- * The key of an authenticated client also contains its name. That of an anonymous client has the
- * format of earlier releases.
+ * An authenticated client's key also contains the client's name. An anonymous client's key has the
+ * same format as in earlier releases.
  *
- * A quoted key is claimed both as sent and without its quotes. Releases up to 0.2.0 know it only as
- * sent, and must still recognize it during a rolling update.
+ * A quoted header value yields two keys. `alias` omits the quotes, so that it matches the same
+ * value sent unquoted. `once` keeps the quotes, as releases up to 0.2.0 do, so that those releases
+ * recognize a retry during a rolling update.
  * @throws Problem 400 for a malformed Idempotency-Key
  */
 export function requestKeys({ method, path, headers, state }: Context): {
@@ -79,8 +81,9 @@ export function requestKeys({ method, path, headers, state }: Context): {
     const detail = 'Idempotency-Key must be 1 to 255 printable ASCII characters';
     throw new Problem(400, { code: 'INVALID_HEADER', detail });
   }
-  // A quoted key is also claimed without its quotes, unless that form is itself quoted and would
-  // collide with another key.
+  // For a quoted Idempotency-Key, also return the unquoted value as `alias`, so that both spellings
+  // identify the same write. Omit `alias` if the value is still in quotes after unquoting, because
+  // it would then equal the quoted spelling of a different key.
   const hasAlias = key !== given && !QUOTED.test(key);
   return { once: name('client', given), ...(hasAlias && { alias: name('client', key) }) };
 }

@@ -21,8 +21,8 @@ export function decode(bytes: Buffer, isLatin1: boolean): string {
 }
 
 /**
- * Detects UTF-16 by a byte order mark, or by the zero byte in JSON's first character, which is
- * ASCII.
+ * Detects UTF-16 by a byte order mark or a zero byte. JSON starts with an ASCII character, whose
+ * UTF-16 encoding contains a zero byte.
  */
 function utf16Of([first, second]: Buffer): string | undefined {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';

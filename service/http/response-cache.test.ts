@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NginxTtl, Recent } from './response-cache.ts';
 
-test('evicts the oldest entries when the size limit is exceeded', () => {
+test('the response cache evicts its oldest entries when it exceeds its size limit', () => {
   const recent = new Recent<string>(1000, (text) => text.length);
   const kept = (...names: readonly string[]): readonly (string | undefined)[] =>
     names.map((name) => recent.get(name)?.slice(0, 1));

@@ -7,9 +7,9 @@ import type { Fill, PageCache, PageRead } from '../cache/pages.ts';
 import { PAGE_HEADERS, type SeenCookie, isKnown, readNginx } from './headers.ts';
 
 /**
- * A process that cannot read from any member may be partitioned, so it hands the request back to
- * nginx, which tries the next process. Once the request has spent this long in nginx, the client
- * gets the 503.
+ * How long a request may be passed between web processes. A process that cannot read from any
+ * member may be partitioned, so it hands the request back to nginx, which tries the next process.
+ * Once the request has spent this long in nginx, the client gets a 503 instead.
  */
 const HAND_ON_MS = 6000;
 
@@ -62,9 +62,10 @@ export function responseCache({
 }
 
 /**
- * Reads a response through the cache. The route sends it by assigning it to `ctx.state.page`.
- * @param key the cache key. Equal keys must mean equal responses
- * @param fill builds the response from the database on a miss
+ * Returns a response from the cache, or builds the response on a miss. To send the response, a
+ * route handler assigns it to `ctx.state.page`.
+ * @param key the cache key. Requests with the same key must have the same response
+ * @param fill builds the response from the database
  */
 export type Read = (ctx: Context, key: string, fill: Fill) => Promise<PageRead>;
 
@@ -84,8 +85,8 @@ export const createRead =
   };
 
 /**
- * Marks a response as possibly stale with `X-Freshness`. This includes a 404, because a new row may
- * be missing only on the member that was read.
+ * Marks a response as possibly stale with the `X-Freshness` header. A 404 can be stale too, because
+ * the row may exist but not have reached the queried member yet.
  */
 function mayBeOld(ctx: Context, page: PageRead): PageRead {
   ctx.set(HTTP.freshness, 'no-primary');
@@ -116,7 +117,7 @@ export class Recent<V> {
   #characters = 0;
 
   /**
-   * @param most the capacity for all names and values, in characters
+   * @param most the maximum total length of the map's keys and values, in characters
    * @param lengthOf returns a value's size in characters
    */
   constructor(most: number, lengthOf: (value: V) => number) {
@@ -157,17 +158,19 @@ const RESPONSES = 8;
 const UNTIL = /^@\d{1,12}$/;
 
 /**
- * Limits which responses nginx may cache. When an entry expires in nginx, thousands of concurrent
- * requests may pass through, and nginx would rewrite the cache file for each response. A few
- * responses are enough. One is not, because several nginx instances each need their own copy.
+ * Marks only a few responses per URL and time window as cacheable by nginx. When a cache entry
+ * expires, nginx may forward thousands of concurrent requests for that URL, and would rewrite the
+ * cache file for each response. One cacheable response would be too few, because each nginx
+ * instance has its own cache.
  */
 export class NginxTtl {
   readonly #told = new Map<string, number>();
   #since = -Infinity;
 
   /**
-   * Returns the X-Accel-Expires value for a response. A 304 always gets one: nginx writes no file
-   * for it, and without a new time the entry counts as expired (nginx 1.22).
+   * Returns the X-Accel-Expires header, which tells nginx how long to cache a response. A 304 is
+   * exempt from the limit on cacheable responses, because nginx writes no cache file for a 304.
+   * Also, nginx 1.22 would treat its cache entry as expired after a 304 without the header.
    * @param now monotonic time in milliseconds
    * @returns undefined if nginx must not cache the response, or the request did not come from nginx
    */

@@ -17,8 +17,8 @@ const STOP = {
   /** New connections are accepted for this long, so that a readiness probe can see the shutdown. */
   acceptMs: 500,
   /**
-   * Idle connections stay open for this long. That lets nginx close them itself, so the server does
-   * not close one just as a request arrives on it.
+   * Idle keep-alive connections stay open for this long, to give nginx time to close them. If this
+   * server closed a connection just as nginx sent a request on it, the request would fail.
    */
   idleMs: 5000,
   /** After this long, all connections are closed, even with requests in flight. */

@@ -18,8 +18,8 @@ interface Waiting {
 
 /**
  * Starts a server whose writes never find a primary.
- * @returns a function that sends a write, as if nginx had held it for `waited` seconds. Without
- * `waited`, the write comes directly from a client
+ * @returns a function that sends a write. Its argument `waited` is the number of seconds that the
+ * write has already spent in nginx. Omit the argument to simulate a direct client.
  */
 async function serve(
   t: TestContext,
@@ -74,7 +74,7 @@ test(
 );
 
 test(
-  'at shutdown, writes that are waiting for a primary go back to nginx for a retry at once, but later arrivals wait as usual',
+  'at shutdown, writes already waiting for a primary are handed back to nginx at once, and writes that arrive later wait as usual',
   LIMIT,
   async (t) => {
     const stopping = new AbortController();

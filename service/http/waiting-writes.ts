@@ -12,8 +12,9 @@ import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
 
 /**
- * A write that waits for a primary is not handed back to nginx for a retry if less time than this
- * remains until its deadline.
+ * While a write waits for a primary, Koa periodically asks nginx to resend the request. If no more
+ * than this many milliseconds remain until the write's deadline, Koa keeps the request and waits
+ * instead.
  */
 const LAST_MS = 1500;
 
@@ -56,8 +57,9 @@ export const createWrite =
     const isRetry = (nginx?.waitedMs ?? 0) > writeAgainMs / 2 && writeAgainMs > 0;
     const goesBack =
       nginx !== undefined && writeAgainMs > 0 && leftMs > Math.max(LAST_MS, writeAgainMs);
-    // At shutdown, waiting writes are handed back to nginx immediately. Writes that arrive later
-    // are not, because nginx might keep sending them to this process.
+    // When this process begins to shut down, abort the writes that are waiting for a primary, so
+    // that nginx retries them on another process. Do not abort writes that arrive later, because
+    // nginx might then resend them to this process in a loop.
     const stop = nginx !== undefined && !stopping.aborted ? stopping : undefined;
     const timeoutError = (): Error => new Error('No primary confirmed the write in time');
     using deadline = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);

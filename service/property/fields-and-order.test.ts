@@ -42,7 +42,7 @@ function wrongFields(body: unknown, id?: number): readonly string[] {
 }
 const wrong = (change: object): readonly string[] => wrongFields({ ...FULL, ...change });
 
-test('returns a complete property as it was sent, with its time in UTC', () => {
+test('the API returns all fields of a property as they were sent, with sold_time converted to UTC', () => {
   const expected = { id: 7, ...FULL, sold_time: '2016-05-07T00:00:00+00:00' };
   assert.deepEqual(responseFor(7, FULL), expected);
   const text = resource.toJson({ id: 7, ...resource.validate(FULL) });
@@ -109,7 +109,7 @@ const NO_LINKS = [
   `https://example.com/${'a'.repeat(255)}`,
 ];
 
-test('a link is an http or https URL', () => {
+test("a property's link field accepts only valid http and https URLs", () => {
   for (const link of ['http://example.com', 'HTTPS://example.com/a?b=c#d', 'http://[::1]:8000/'])
     assert.deepEqual(wrong({ link }), [], link);
   for (const link of NO_LINKS) assert.deepEqual(wrong({ link }), ['link'], link);

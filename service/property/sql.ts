@@ -15,8 +15,9 @@ const BY = quoted(sortedBy);
 const ORDER = `ORDER BY ${BY}, id`;
 const INDEX = `${TABLE} FORCE INDEX (${name}_by_${sortedBy})`;
 /**
- * The prefix of cache keys. It changes with the fields, because during a rolling update old and new
- * processes build different responses from the same rows.
+ * The prefix of cache keys, which changes whenever the resource's fields change. During a rolling
+ * update, old and new processes build different responses from the same rows, so they must not
+ * share cache entries.
  */
 const PAGES = resource.migration.name;
 
@@ -70,7 +71,8 @@ export const fillRow =
   };
 
 /**
- * Returns the range of rows whose changes invalidate a list page.
+ * Returns the range of rows that one page of a list response depends on. A change in that range
+ * invalidates the cached page.
  * @param rows the page's rows, plus one extra row if there is a next page
  */
 export function extentOf(page: PageRequest, rows: readonly Row[]): Extent {
@@ -114,7 +116,7 @@ export function behind(
 
 /** The result of a write. */
 export interface Outcome {
-  /** 201, 200, 204, 404 or 412. */
+  /** The HTTP status: 201, 200, 204, 404 or 412. */
   readonly status: number;
   readonly id: number;
   /** The written row's ETag in uppercase hexadecimal, or null if no row was written. */
@@ -179,8 +181,9 @@ const outcome = (id: number): Readonly<Record<string, string>> => ({
 });
 
 /**
- * Locks the row and sets `@status`: 404 without a row, 412 when a precondition does not hold, else
- * the given one. Preconditions count only for a row that exists (RFC 9110, 13.2.1).
+ * Locks the row and sets `@status` to an HTTP status: 404 if the row is missing, 412 if a
+ * precondition fails, and otherwise the given success status. Preconditions apply only to a row
+ * that exists (RFC 9110, 13.2.1).
  */
 function lockRow(
   id: number,

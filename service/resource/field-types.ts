@@ -59,8 +59,9 @@ const NOT_IN_URL = /[\s\p{Cc}\p{Bidi_Control}<>"{}|\\^`]/u;
 const HTTP_SCHEME = /^[Hh][Tt][Tt][Pp][Ss]?:[/][/]/;
 
 /**
- * An http or https URL of up to 255 characters, stored as sent. The schema has no `format`:
- * browsers accept URLs such as `/ä` and `?a[]=1`, which `uri` or `iri` would not describe.
+ * An http or https URL of up to 255 characters, stored as sent. The field's JSON Schema sets no
+ * `format`, because the formats `uri` and `iri` reject some URLs that browsers accept, such as
+ * those containing `/ä` or `?a[]=1`.
  */
 export const link = (description: string): Optional<string> => ({
   schema: { type: 'string', maxLength: 255, pattern: HTTP_SCHEME.source, description },

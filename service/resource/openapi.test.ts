@@ -20,7 +20,7 @@ const { openapi, paths, components } = openApiDocument([resource]) as unknown as
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };
 
-test('every operation lists its response statuses', () => {
+test('the OpenAPI document lists the HTTP status codes of every operation', () => {
   assert.equal(openapi, '3.1.0');
   const documented = Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations)

@@ -24,7 +24,7 @@ test('a cursor round-trips, and a forged cursor is rejected', () => {
   for (const text of forged) assert.equal(cursors.read(text), undefined, text);
 });
 
-test('parses start, limit and after, and applies their defaults', () => {
+test('parses the pagination parameters "start", "limit" and "after", and applies their defaults', () => {
   assert.deepEqual(readListQuery('', cursors), { limit: 10, start: 0 });
   assert.deepEqual(readListQuery('start=20&limit=100', cursors), { limit: 100, start: 20 });
   assert.deepEqual(readListQuery('start=1+200&limit=%2B5.0', cursors), { limit: 5, start: 1200 });

@@ -70,8 +70,8 @@ export const noParameters: Middleware = (ctx, next) => {
 };
 
 /**
- * Parses the id in the path.
- * @throws Problem 404 unless it is a positive integer, since no such row can exist
+ * Parses the row ID in the URL path.
+ * @throws Problem 404 if the ID is not a positive integer, since no row can have such an ID
  */
 export function idOf(ctx: Context, name: string): number {
   const text = String(ctx.params['id']);
@@ -100,7 +100,10 @@ export class Cursors {
     return Buffer.concat([this.#sign(place), place]).toString('base64url');
   }
 
-  /** @returns undefined if the cursor is malformed or has an invalid signature */
+  /**
+   * Decodes a cursor from a URL.
+   * @returns undefined if the cursor is malformed or has an invalid signature
+   */
   read(text: string): Cursor | undefined {
     const bytes = Buffer.from(text, 'base64url');
     // Base64 decoding is lenient, so check that the text is the canonical encoding.

@@ -46,7 +46,7 @@ export interface Resource<F extends Fields = Fields> extends Definition<F> {
   readonly toJson: (row: Row) => string;
   /**
    * Converts a value of the sort field to a number: `2016-05-07 00:00:00` → 20160507000000. Null
-   * maps to 0 and sorts first, so a count of 0 maps to 1.
+   * maps to 0 and sorts first. Integer values are increased by 1, so that they sort after null.
    */
   readonly orderOf: (sortedBy: string | number | null) => number;
 }
@@ -54,7 +54,10 @@ export interface Resource<F extends Fields = Fields> extends Definition<F> {
 /** Column types whose sort order can be expressed as an integer. */
 const SORTABLE = /^(?:DATE|INT)/;
 
-/** @throws Error for an unsortable `sortedBy` field, an invalid name or an invalid shard number */
+/**
+ * Derives a resource's SQL, schemas and validation from its definition.
+ * @throws Error for an unsortable `sortedBy` field, an invalid name or an invalid shard number
+ */
 export function defineResource<const F extends Fields>(
   definition: Definition<F> & { readonly sortedBy: keyof F },
 ): Resource<F> {
@@ -103,7 +106,7 @@ function schemasOf({ name, fields }: Definition<Fields>): Readonly<Record<string
     maximum: Number.MAX_SAFE_INTEGER,
     description: 'Assigned by the service.',
   };
-  // JSON Schema 2020-12 writes "or null" as a list of types.
+  // Make optional fields nullable. JSON Schema 2020-12 expresses that as a list of types.
   const properties = Object.fromEntries(
     Object.entries(fields).map(([field, { schema, isRequired }]) => [
       field,
@@ -125,7 +128,10 @@ function schemasOf({ name, fields }: Definition<Fields>): Readonly<Record<string
   };
 }
 
-/** @throws Problem 422 that lists the invalid fields */
+/**
+ * Validates a request body, and returns the values to store.
+ * @throws Problem 422 that lists the invalid fields
+ */
 function validate<F extends Fields>(fields: F, body: unknown, id: number | undefined): Values<F> {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     throw invalid(422, [{ field: '', pointer: '#', detail: 'The body must be a JSON object' }]);
@@ -158,8 +164,9 @@ function normalize({ fromText }: Field, value: unknown): unknown {
 }
 
 /**
- * Builds the SQL for a row's ETag. JSON distinguishes NULL from '', and the text form of a number
- * or time is the same on every member.
+ * Builds the SQL for a row's ETag, a hash of the row's fields. The fields are hashed as a JSON
+ * array, so that NULL and '' give different hashes. Non-integer numbers and times are cast to text,
+ * which is the same on every member.
  */
 function etagOf(fields: Fields): string {
   const parts = Object.entries(fields).map(([field, { column }]) =>
@@ -169,8 +176,8 @@ function etagOf(fields: Fields): string {
 }
 
 /**
- * The amount added to a sort value: 1 for integer fields, so that 0 sorts after NULL, which maps to
- * 0.
+ * The amount added to a value of the sort field. NULL maps to 0, so integer fields are shifted by 1
+ * to make the integer 0 sort after NULL.
  */
 const orderShift = ({ fields, sortedBy }: Definition<Fields>): 0 | 1 =>
   fields[sortedBy]?.column.startsWith('INT') ? 1 : 0;
@@ -193,7 +200,8 @@ function migrationOf(definition: Definition<Fields>): Migration {
       id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY,
       ${[...columns, index].join(',\n      ')}
     ) DEFAULT CHARSET = utf8mb4 COLLATE = utf8mb4_0900_bin`,
-    // Add any columns and index that an existing table lacks. Duplicate errors are ignored.
+    // Add any columns and the index that an existing table lacks. The errors for those that already
+    // exist are ignored.
     ...[...columns.map((column) => `COLUMN ${column}`), index].map(
       (part) => `ALTER TABLE ${table} ADD ${part}`,
     ),

@@ -12,7 +12,7 @@ function assertRefused(name: Name, texts: readonly string[], message: RegExp): v
   for (const text of texts) assert.throws(() => stored(name, text), { status: 422, message }, text);
 }
 
-test('reads numbers that are sent as strings', () => {
+test('a numeric field accepts strings with common decimal and thousands separators', () => {
   for (const text of ['3', ' 3 ', '+3', '03', '3.0', '3,00'])
     assert.equal(stored('bedrooms', text), 3, text);
   for (const text of ['1234.5', '1234,50', '1,234.50', '1.234,5', '1\u00a0234,50', "1'234.500"])
@@ -25,7 +25,7 @@ test('reads numbers that are sent as strings', () => {
   );
 });
 
-test('refuses ambiguous and malformed numbers', () => {
+test('a numeric field rejects malformed text, and ambiguous text such as 1,234', () => {
   for (const name of ['bedrooms', 'price'] as const) {
     assertRefused(name, ['1.234', '1,234'], /is ambiguous: "1.234" could mean 1234 or 1\.234/);
     assertRefused(name, ['3.000'], /could mean 3000 or 3\./);
@@ -50,7 +50,7 @@ test('parses common date and time formats, in UTC unless they have an offset', (
   for (const text of texts) assert.equal(stored('sold_time', text), '2016-05-17 00:00:00', text);
 });
 
-test('refuses ambiguous and impossible times', () => {
+test('a time field rejects invalid dates, and ambiguous dates such as 01/02/2024', () => {
   assertRefused(
     'sold_time',
     ['01/02/2024', '1.2.2024 10:00'],
@@ -66,7 +66,7 @@ test('a day field accepts common date formats, but rejects a time of day', () =>
   assert.equal(accepts(fromText?.('2016-05-07 10:00')), false);
 });
 
-test('a link may have non-ASCII characters, but no control characters', () => {
+test('a URL field accepts non-ASCII characters, but rejects control characters', () => {
   assert.equal(stored('link', ' https://e.example/ä?a[]=1\n'), 'https://e.example/ä?a[]=1');
   const controls = ['\u0000', '\u001b', '\u007f', '\u009b', '\u202e', '\t'];
   assertRefused(

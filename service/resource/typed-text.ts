@@ -42,7 +42,10 @@ export function readNumber(given: string): number | Unreadable | undefined {
   return String(Number(exact)) === exact ? Number(exact) : undefined;
 }
 
-/** Rewrites a date, with or without a time, as RFC 3339 in UTC. Without a zone it is in UTC. */
+/**
+ * Converts a date, with or without a time, to RFC 3339 in UTC. Input without a time zone is
+ * interpreted as UTC.
+ */
 export function readTime(text: string): string | Unreadable {
   try {
     return new Date(parseTime(text, { zone: 'utc', requireDate: true })).toISOString();

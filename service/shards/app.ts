@@ -24,9 +24,10 @@ const { path, name: table } = property.resource;
 const ROW = new RegExp(`^${path}/([^/]+)$`);
 
 /**
- * Builds one Koa app per shard, for its rows and the resources placed on it, so that a shard that
- * is down cannot fill another's queues. An additional app handles the list and POST of `property`,
- * which span shards. The app of shard 0 also handles all other paths.
+ * Builds one Koa app per shard, so that a shard that is down cannot fill another shard's queues.
+ * Each app serves its shard's rows, and the resources assigned to that shard. An additional app
+ * handles the list and POST of `property`, which span shards. The app of shard 0 also handles all
+ * other paths.
  * @param dependencies the same as for an installation with only shard 0
  */
 export function createShardedApp(
@@ -37,8 +38,9 @@ export function createShardedApp(
   const clients = shards.map(({ db }) => db);
   const guard = new PlacementGuard(dependencies, clients);
   const admit = resources.some(({ resource }) => isPlaced(resource)) && { admit: guard.middleware };
-  // With one shard, this function is called only if a resource is assigned to a shard that is still
-  // being added. A single app suffices, and `admit` refuses that resource's requests.
+  // This process may know only one shard while a resource is assigned to another shard that is
+  // still being added. In that case, build a single app. The `admit` middleware rejects requests
+  // for that resource.
   if (shards.length === 1) return createApp({ ...dependencies, ...admit });
   const common = { ...dependencies, memorySize: dependencies.memorySize / (shards.length + 1) };
   const apps = shards.map((shard, index) =>
@@ -67,7 +69,11 @@ export function createShardedApp(
   };
 }
 
-/** @returns the shard that handles a path, or -1 for the collection, which spans all shards */
+/**
+ * Routes a URL path to a shard.
+ * @returns the shard's number, or -1 for the collection path (list and POST), which spans all
+ * shards
+ */
 function shardFor(pathname: string): number {
   if (pathname === path) return -1;
   // Decode percent-encoded digits, as the router does.
@@ -83,8 +89,9 @@ const acrossShards = (map: ShardMap, creates: Creates): Routes => ({
       const request = readListQuery(ctx.querystring, api.cursors);
       ctx.state.page = await api.read(ctx, listKey(request), fillMergedList(request, api.cursors));
     });
-    // A row on an unknown shard can exist only if that shard was added after this process started.
-    // `newest` reloads the shard map to check that.
+    // This process does not know the row's shard, which may have been added after the process
+    // started. Setting `newest` makes the read reload the shard map, to check whether that shard
+    // exists.
     const read: Api['read'] = (ctx, key, fill) => {
       ctx.state.mustShow = { newest: true };
       return api.read(ctx, key, fill);

@@ -8,8 +8,8 @@ import { guardFor, isStaleMap } from './routing-row.ts';
 
 const RETRY_MS = 20;
 /**
- * A shard map generation that every shard treats as outdated. A write sent with it inserts nothing,
- * and can only return the stored result of its idempotency key.
+ * A shard map generation (version) that every shard rejects as too old. A write sent with this
+ * generation inserts nothing, and can only return the result stored for its idempotency key.
  */
 const REPLAY_ONLY = -1;
 
@@ -31,11 +31,13 @@ export class Creates {
   }
 
   /**
-   * @param work an insert, which must pass `limits` on to the client
+   * Runs an insert on the shard that owns its idempotency key.
+   * @param work the insert, which must pass `limits` on to the MySQL client
    * @throws the error from `work`, or the reason of `limits.signal`
    */
   async run<T>(work: Work<T>, limits: WriteLimits): Promise<Written<T>> {
-    // Route by the unquoted key, which is the alias if the client sent a quoted key.
+    // Route by the unquoted idempotency key. If the client sent a quoted key, `alias` holds the
+    // unquoted form.
     const key = limits.alias ?? limits.once;
     await this.#map.refresh();
     for (;;) {
@@ -50,7 +52,11 @@ export class Creates {
     }
   }
 
-  /** @returns the original result, if a shard that previously owned the key has stored it */
+  /**
+   * Looks for the idempotency key on the shards that were responsible for the key before more
+   * shards were added.
+   * @returns the original request's result, if one of those shards has stored the key
+   */
   async #replay<T>(
     moves: readonly Handover[],
     work: Work<T>,
@@ -76,7 +82,8 @@ export class Creates {
 
   /**
    * Runs the insert on one shard.
-   * @returns undefined if that shard has a newer shard map, or is unknown to this process
+   * @returns undefined if the shard rejects the insert because `generation` (the shard map's
+   * version) is too old, or if this process is not configured with the shard
    */
   async #on<T>(
     { shard, generation }: { readonly shard: number; readonly generation: number },

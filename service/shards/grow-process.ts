@@ -1,6 +1,7 @@
 /*
- * The program for the last step of adding shards. It hands idempotency keys over to the new shards
- * (grow.ts), prints one line per change, and exits.
+ * The program for the last step of adding shards. API writes are routed to shards by idempotency
+ * key, and this program assigns each new shard a share of the keys (see grow.ts). It prints one
+ * line per routing change, and exits.
  */
 import { createLog } from '../../common/log.ts';
 import { readShards } from '../../config/shard-access.ts';

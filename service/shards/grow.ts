@@ -3,10 +3,12 @@ import { generationOf, handoversFor } from './map.ts';
 import { advance, type RoutingRow } from './routing-row.ts';
 
 /**
- * Detects a shard that was replaced by an empty cluster. All shards record the new shard count
- * before any idempotency keys are handed over, so a shard that lacks the count has lost data if
- * another shard has recorded a handover.
- * @param witness the other shard's routing row, which must be read first
+ * Detects a shard that was replaced by an empty cluster. Adding shards has two phases: first every
+ * shard records the new shard count, and then idempotency keys are reassigned to the new shards. So
+ * if one shard has reached the second phase, any shard that lacks the new count must have lost its
+ * data.
+ * @param witness another shard's `shard_routing` row, which must be read before the row being
+ * checked
  */
 export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow): boolean => {
   const newer = Math.max(witness.shard, shard);
@@ -14,9 +16,10 @@ export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow):
 };
 
 /**
- * Records the new shard count on all shards, and hands each new shard its share of the idempotency
- * keys. All shards must be migrated, and all web processes must have their addresses. It waits
- * through failovers, and can be interrupted and repeated at any time.
+ * Records the new shard count on all shards, and makes each new shard responsible for its share of
+ * the idempotency keys. Before the call, the schema migrations must have run on all shards, and all
+ * web processes must know every shard's address. If a shard fails over, this function waits for the
+ * new primary. It is safe to interrupt and call again at any time.
  */
 export async function grow(
   clients: readonly Client[],

@@ -2,14 +2,19 @@ import { type Client, Unavailable, systemClock } from '../../mysql-client/index.
 import { type Routing, type RoutingRow, advance, readRouting } from './routing-row.ts';
 
 /**
- * Maximum age of the cached shard map. With one second of caching in nginx, lists stay within their
- * staleness bound of two seconds.
+ * Maximum age of the cached shard map. With an old map, a list response can miss the rows of a new
+ * shard. This age plus nginx's one second of caching must stay within the two seconds of staleness
+ * that the API allows.
  */
 const FRESH_MS = 500;
 const RECONCILE_MS = 3000;
 const RETRY_MS = 100;
 
-/** This process's view of the shard map: the highest values seen in any shard's routing row. */
+/**
+ * This process's copy of the shard map, which assigns idempotency keys to shards. Each shard stores
+ * the shard count and the map's version (generation) in its `shard_routing` row. This class keeps
+ * the highest values that it has read.
+ */
 export class ShardMap {
   readonly #shards: readonly Client[];
   #known: Routing = { shards: 1, generation: 0 };
@@ -36,7 +41,10 @@ export class ShardMap {
     return this.#known.shards <= this.#shards.length;
   }
 
-  /** @throws Unavailable unless {@link isComplete}; nginx then tries another process */
+  /**
+   * Requires that this process is configured with every shard ({@link isComplete}).
+   * @throws Unavailable otherwise, so that nginx tries another process
+   */
   requireComplete(): void {
     if (this.isComplete) return;
     throw new Unavailable(
@@ -44,7 +52,11 @@ export class ShardMap {
     );
   }
 
-  /** Waits until a primary confirms {@link isComplete}. @throws the signal's reason */
+  /**
+   * Waits until a primary's shard map confirms that this process is configured with every shard
+   * ({@link isComplete}).
+   * @throws the signal's reason if the wait is aborted
+   */
   async untilComplete(signal: AbortSignal): Promise<void> {
     const isConfirmed = (): Promise<boolean> =>
       this.reload().then(
@@ -64,8 +76,8 @@ export class ShardMap {
   }
 
   /**
-   * Reads every shard's routing row, but waits only for the first, since each has the total shard
-   * count.
+   * Reads every shard's `shard_routing` row, but waits only for the first response, since each row
+   * has the total shard count.
    * @throws Unavailable when no primary responds
    */
   async reload(): Promise<void> {
@@ -76,7 +88,10 @@ export class ShardMap {
     this.#readAt = Math.max(this.#readAt, startedAt);
   }
 
-  /** Reads one shard's routing row. @throws when its primary does not respond */
+  /**
+   * Reads one shard's `shard_routing` row.
+   * @throws when the shard's primary does not respond
+   */
   async read(shard: number): Promise<void> {
     const db = this.#shards[shard];
     const row = db && (await readRouting(db));
@@ -97,8 +112,9 @@ export class ShardMap {
   }
 
   /**
-   * Advances a shard's outdated routing row to the highest known values. This also repeats a
-   * handover of idempotency keys that a restore or a failover with `--accept-loss` undid.
+   * Raises a shard's `shard_routing` row to the highest shard count and map version seen on any
+   * shard. A restore or a failover with `--accept-loss` can revert the row to older values. Without
+   * this update, the shard would again accept idempotency keys that now belong to newer shards.
    */
   async #reconcile(shard: number, db: Client): Promise<void> {
     if (this.#reconciling.has(shard)) return;

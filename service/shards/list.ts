@@ -26,8 +26,9 @@ const first =
       .map(({ row }) => row);
 
 /**
- * Finds the cursor for an offset. It reads that many index entries on each shard.
- * @returns undefined when there are fewer rows
+ * Converts a pagination offset to a keyset cursor that points after the skipped rows. Reads
+ * `offset` index entries from each shard.
+ * @returns undefined when all shards together have fewer than `offset` rows
  */
 async function skip(selectOnAll: Select, offset: number): Promise<Cursor | undefined> {
   let cursor = BEFORE_ALL;
@@ -41,7 +42,10 @@ async function skip(selectOnAll: Select, offset: number): Promise<Cursor | undef
   return cursor;
 }
 
-/** Builds a list page from all shards. A cursor page reads `limit + 1` rows on each. */
+/**
+ * Builds a list page from all shards. For a page that is requested by cursor, reads `limit + 1`
+ * rows from each shard.
+ */
 export const fillMergedList =
   (page: PageRequest, cursors: Cursors): Fill =>
   async (selectOnAll) => {
@@ -51,7 +55,7 @@ export const fillMergedList =
     const after = await skip(selectOnAll, page.start);
     if (after === undefined) return fillList(page, cursors)(() => Promise.resolve([]));
     const made = await fillList({ limit, after }, cursors)(select);
-    // Inserting or deleting any earlier row shifts this page, so the cached response depends on all
-    // rows from the start of the list.
+    // This page was requested by offset, so inserting or deleting any earlier row changes its
+    // contents. Make the cache invalidate the page on any change from the start of the list onward.
     return { ...made, extent: { ...made.extent, first: START } };
   };

@@ -25,10 +25,10 @@ export class KeyLookups {
   }
 
   /**
-   * Whether the shard has stored one of the keys. A replica suffices, so this works during a
-   * failover.
-   * @param generation the handover after which the shard no longer accepts these keys
-   * @returns undefined when no member that responded has applied that handover
+   * Whether this shard has stored any of the idempotency keys. A replica can answer, so the lookup
+   * works during a failover.
+   * @param generation the shard map version from which requests with these keys go to another shard
+   * @returns undefined if the queried members still have an older shard map
    */
   async has(keys: readonly string[], generation: number): Promise<boolean | undefined> {
     const hashes = keys.map((key) => hash('sha256', key, 'buffer'));

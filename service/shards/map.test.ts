@@ -13,7 +13,7 @@ test('the mapping from idempotency keys to shards is stable across releases', ()
   );
 });
 
-test('each step of adding a shard moves idempotency keys from one existing shard to the new shard, and no others', () => {
+test('each step of adding a shard moves idempotency keys only from one existing shard to the new shard', () => {
   for (const { generation, from, to } of handoversFor(6)) {
     const moved = KEYS.map((key) => [
       routeOf(key, generation - 1).owner,
@@ -39,7 +39,7 @@ test('a row id maps to the shard that owns its range, and the highest id is a sa
   assert.equal(idRange(MAX_ADDRESSABLE_SHARDS - 1).last, Number.MAX_SAFE_INTEGER);
 });
 
-test('an additional shard needs its own member and password variables, but inherits the CA instead of using plaintext', () => {
+test('an additional shard needs its own environment variables for members and password, but inherits the CA of shard 0', () => {
   const env = {
     MYSQL_SHARDS: '2',
     MYSQL_MEMBERS: 'mysql-0=a:1/2',
@@ -57,7 +57,7 @@ test('an additional shard needs its own member and password variables, but inher
   );
 });
 
-test('detects a wiped shard: its routing row lacks a shard to which another has already handed over keys', () => {
+test('a shard is detected as wiped if it lacks the new shard count after idempotency keys have started moving to the new shard', () => {
   const row = (shard: number, shards: number, generation: number) => ({
     shard,
     shards,

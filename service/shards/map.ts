@@ -1,10 +1,10 @@
 import { shardOf } from '../cache/shards.ts';
 
 /*
- * Maps ids and idempotency keys to shards. Adding shard T takes T handovers, in which each of the
- * shards 0 to T - 1 gives it a share of its keys. The generation is the total number of handovers
- * so far, so it identifies the whole map. Stored keys depend on these functions, so they must never
- * change.
+ * Maps ids and idempotency keys to shards. Adding shard T takes T handovers: each of the shards 0
+ * to T - 1 hands a share of its keys to shard T. The generation is the total number of handovers so
+ * far, and identifies the whole map. These functions must never change, because stored keys depend
+ * on them.
  */
 
 /** The size of each shard's id range. With 512 shards, all ids stay below 2^53. */
@@ -18,7 +18,11 @@ export const idRange = (shard: number): { readonly first: number; readonly last:
   last: (shard + 1) * IDS - 1,
 });
 
-/** The generation at which all handovers for the given number of shards are complete. */
+/**
+ * The version (generation) of the shard map once the given number of shards is in use. The version
+ * increases by one each time an existing shard transfers a share of its idempotency keys to a new
+ * shard.
+ */
 export const generationOf = (shards: number): number => (shards * (shards - 1)) / 2;
 
 /** One step of adding a shard: `from` transfers ownership of some idempotency keys to `to`. */

@@ -29,15 +29,17 @@ export interface MergedPagesOptions extends Pick<PagesOptions, 'store' | 'ttlS' 
 
 /**
  * Caches responses that combine rows from all shards. Each query runs on every shard, and the rows
- * are concatenated. A response has one position per shard, and is stale when any shard has a change
- * in its extent. If a shard is unreachable, the read fails instead of omitting that shard's rows.
+ * are concatenated. A cached response records each shard's replication position. It becomes stale
+ * when any shard has a later change in the range of rows that the response covers. If a shard is
+ * unreachable, the read fails instead of omitting that shard's rows.
  */
 export class MergedPages implements PageCache {
   readonly #options: MergedPagesOptions;
   readonly #parts: readonly Pages[];
   /**
-   * Each response's row range and replication position on every shard. The objects are kept because
-   * the change feeds memoize freshness checks by object identity.
+   * For each cached response, the row range and replication position per shard. These objects are
+   * reused instead of recreated, because each shard's change feed caches its freshness checks by
+   * object identity.
    */
   readonly #bases = new WeakMap<Basis, readonly (Basis | undefined)[]>();
 
@@ -58,7 +60,10 @@ export class MergedPages implements PageCache {
     return areSure.includes(false) ? 'may be old' : 'current';
   }
 
-  /** @throws Unavailable when a shard cannot be read before the signal is aborted */
+  /**
+   * Returns a response from the shared cache if it is up to date, and otherwise queries all shards.
+   * @throws Unavailable when a shard cannot be read before the signal is aborted
+   */
   async read(key: string, fill: Fill, context: ReadContext): Promise<PageRead> {
     const { shards, map, store, ttlS, metrics } = this.#options;
     const isSure = !(await this.#catchUp(context)).includes(false);
@@ -79,7 +84,11 @@ export class MergedPages implements PageCache {
     return page;
   }
 
-  /** @returns for each shard, whether its primary has confirmed that the feed is up to date */
+  /**
+   * Reads each shard's change feed (the log of changed rows that invalidates the cache) until the
+   * feed includes the writes that the request must see.
+   * @returns for each shard, whether the shard's primary has confirmed that the feed is up to date
+   */
   async #catchUp(must: MustShow): Promise<readonly boolean[]> {
     const { shards, map } = this.#options;
     const mayNeedMore = must.newest === true || byShard(must.seen).length > shards.length;

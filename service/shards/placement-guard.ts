@@ -14,15 +14,18 @@ const RETRY_MS = 50;
 const ER_NO_SUCH_TABLE = 1146;
 
 /**
- * Refuses requests for a resource that has rows outside its configured shard, because those rows
- * would appear to be lost. It keeps polling, because a process with the previous definition may
- * still be writing.
+ * Refuses requests for an API resource that has rows outside its configured shard, because those
+ * rows would appear to be lost. The guard keeps polling the shards, because a process with an older
+ * configuration may still write to another shard.
  */
 export class PlacementGuard {
   readonly #shards: readonly Client[];
   readonly #placed: readonly Resource[];
   readonly #log: Logger;
-  /** By resource and shard, whether the table had rows when the primary last responded. */
+  /**
+   * For each resource and shard, whether the resource's table had rows at the last successful poll
+   * of the shard's primary.
+   */
   readonly #hasRows = new Map<Resource, (boolean | undefined)[]>();
   #announced = 1;
 
@@ -44,7 +47,7 @@ export class PlacementGuard {
     if (this.#placed.length > 0) for (const shard of shards.keys()) void this.#follow(shard);
   }
 
-  /** Why resources are refused, as of the last poll. */
+  /** The reason for each API resource whose requests are refused, as of the last poll. */
   get refusals(): readonly string[] {
     return this.#placed.flatMap((resource) => this.#refusal(resource) ?? []);
   }
@@ -89,7 +92,11 @@ export class PlacementGuard {
     this.#announced = Math.max(this.#announced, shards);
   }
 
-  /** @throws Problem 503 with the reason */
+  /**
+   * Waits up to `waitMs` until the API resource can be served: its configured shard is in use, and
+   * no other shard is suspected of having its rows.
+   * @throws Problem with status 503 and the reason, if the request is refused
+   */
   async #admit(resource: Resource, waitMs: number): Promise<void> {
     const endsAt = performance.now() + waitMs;
     for (;;) {
@@ -115,13 +122,14 @@ export class PlacementGuard {
   #doubt(resource: Resource): string | undefined {
     const { name } = resource;
     const home = homeOf(resource);
-    // Do not use a new shard until the routing rows count it, because it may have no backup before
-    // that.
+    // Do not use a new shard until the shard count in the routing table includes it. Until then,
+    // the shard may have no backup.
     if (home >= Math.min(this.#announced, this.#shards.length))
       return `Resource ${name} is placed on shard ${home}, which is not in use yet. Retry the request`;
     const hasRows = this.#hasRows.get(resource) ?? [];
-    // If the resource already has rows on its own shard, this check passed when they were written,
-    // so do not wait for the other shards.
+    // Rows on the resource's configured shard prove that this check has passed before: they were
+    // written only after the other shards were found to have no rows of the resource. So do not
+    // wait for the other shards to respond.
     if (hasRows[home] === true) return undefined;
     const silent = this.#shards.findIndex((_, at) => at !== home && hasRows[at] === undefined);
     if (silent < 0) return undefined;

@@ -24,8 +24,10 @@ export const resourcesOn = (shard: number, all: readonly Routes[]): readonly Res
   all.map(({ resource }) => resource).filter((one) => !isPlaced(one) || homeOf(one) === shard);
 
 /**
+ * Validates the `shard` option of each resource.
  * @param shards the number of shards that this process knows
- * @throws ConfigError when a resource's `shard` does not exist or is not allowed
+ * @throws ConfigError if a resource names a shard that does not exist, or sets `shard` although its
+ * rows span all shards
  */
 export function checkPlacements(all: readonly Routes[], shards: number, env: Variables): void {
   const count = Math.max(shards, readConfig({ wanted: WANTED }, env).wanted);
@@ -44,13 +46,17 @@ export function checkPlacements(all: readonly Routes[], shards: number, env: Var
   if (problems.length > 0) throw new ConfigError(problems);
 }
 
-/** Returns a function that finds the placed resource with a route for a path. */
+/**
+ * Returns a function that maps a request path to the single-shard resource that serves the path, if
+ * any.
+ */
 export function placedByPath(all: readonly Routes[]): (path: string) => Resource | undefined {
   const layers = all
     .filter(({ resource }) => isPlaced(resource))
     .flatMap((routes) => {
-      // This router only matches paths, since a custom route need not begin with the resource's
-      // path. Its handlers never run.
+      // Register the resource's routes on a throwaway router, which only matches paths and never
+      // runs a handler. Comparing path prefixes would miss custom routes that do not begin with the
+      // resource's path.
       const router = new Router({ strict: true, sensitive: true });
       routes.add(router, {} as Api);
       return router.stack.map((layer) => ({ layer, resource: routes.resource }));

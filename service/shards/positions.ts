@@ -3,8 +3,8 @@ import { LOWEST, type Position } from '../../mysql-client/index.ts';
 import { SeenCookie } from '../http/headers.ts';
 
 /**
- * One replication position per shard. The HTTP layer passes it on as an opaque `Position`, from the
- * cookie to the cache and from a write to the cookie.
+ * Holds one replication position per shard. Extends `Position`, so that the HTTP code for
+ * read-your-writes cookies and caching can pass the value along without knowing about shards.
  */
 interface Positions extends Position {
   readonly byShard?: readonly (Position | undefined)[];
@@ -22,7 +22,10 @@ export const byShard = (positions: Positions | undefined): readonly (Position | 
 export const onShard = (shard: number, position: Position): Positions =>
   combined([...Array.from({ length: shard }, () => undefined), position]);
 
-/** Each shard has its own cookie, so that concurrent writes to two shards keep both positions. */
+/**
+ * Returns a shard's read-your-writes cookie. Each shard has its own cookie, so that concurrent
+ * writes to two shards do not overwrite each other's replication position.
+ */
 export const cookieOf = (secret: string, shard: number): SeenCookie =>
   new SeenCookie(secret, shard === 0 ? '' : `_${shard}`);
 
@@ -53,7 +56,11 @@ export class AllCookies {
     return combined(positions);
   }
 
-  /** @param position made by {@link onShard}, or a position of shard 0 */
+  /**
+   * Builds the read-your-writes cookie for the shard that handled a write.
+   * @param position the write's replication position, wrapped by {@link onShard} to identify the
+   * shard. An unwrapped position refers to shard 0
+   */
   write(position: Position, isHttps: boolean): string {
     const all = byShard(position);
     return cookieOf(this.#secret, Math.max(0, all.length - 1)).write(

@@ -18,8 +18,8 @@ export class NotThisShard extends Error {
 }
 
 /**
- * Triggers that reject ids outside the shard's range. Such a row would appear in lists, but could
- * never be found by its id.
+ * Triggers that reject IDs outside the shard's range. The API derives a row's shard from the ID, so
+ * a row with an out-of-range ID would appear in lists, but could not be fetched by ID.
  */
 function rangeTriggers(shard: number): Readonly<Record<string, string>> {
   const { first, last } = idRange(shard);
@@ -29,7 +29,8 @@ function rangeTriggers(shard: number): Readonly<Record<string, string>> {
         'Shard ${shard} has the ids ${first} to ${last}. After TRUNCATE, restart holdfast';
     END IF; END`;
   return {
-    // Check explicit ids before the insert, which would move AUTO_INCREMENT out of the range.
+    // Check an explicit ID in a BEFORE trigger, because inserting too high an ID would move
+    // AUTO_INCREMENT out of the shard's range.
     [`${TABLE}_range_given`]: `BEFORE INSERT ${refuse('NEW.id <> 0 AND ')}`,
     [`${TABLE}_range_generated`]: `AFTER INSERT ${refuse('')}`,
     [`${TABLE}_range_update`]: `BEFORE UPDATE ${refuse('')}`,
@@ -50,8 +51,9 @@ async function inspect(db: Client, signal: AbortSignal) {
 }
 
 /**
- * The migrations that make a migrated cluster a shard, or restore its id range after a TRUNCATE.
- * @throws NotThisShard
+ * Returns the schema migrations that turn a cluster into a shard, or restore the shard's ID range
+ * after a TRUNCATE. The API's tables must already exist.
+ * @throws NotThisShard if the cluster's data conflicts with the shard number
  */
 export async function shardMigrations(
   db: Client,
@@ -76,6 +78,6 @@ export async function shardMigrations(
       .map(([name, body]) => `CREATE TRIGGER IF NOT EXISTS ${name} ${body}`),
   ];
   const range = { name: `${TABLE}-range-${new Date().toISOString()}`, statements };
-  // Create the routing row last, because it enables inserts on this shard.
+  // Create the row in the routing table last, because that row enables inserts on this shard.
   return [...(statements.length > 0 ? [range] : []), routingMigration(shard)];
 }

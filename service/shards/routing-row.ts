@@ -6,13 +6,16 @@ import {
 } from '../../mysql-client/index.ts';
 
 /*
- * Each shard has one row in `shard_routing`. It records the number of shards, and how far
- * idempotency keys have been handed over to new shards (see map.ts).
+ * Each shard has one row in `shard_routing`. The row records the number of shards, and the version
+ * of the shard map, which assigns each idempotency key to a shard (see map.ts).
  */
 
-/** The content of a routing row. Both numbers only grow. */
+/** The content of a shard's row in `shard_routing`. Neither number ever decreases. */
 export interface Routing {
-  /** The number of shards announced so far. A shard gets no rows before it is announced. */
+  /**
+   * The total number of shards, as recorded on this shard. A new shard receives no rows until the
+   * recorded number includes it.
+   */
   readonly shards: number;
   /**
    * The version of the shard map: the number of completed handovers of idempotency keys. See
@@ -27,8 +30,8 @@ const QUERY_MS = 500;
 const RETRY_MS = 50;
 
 /**
- * How long idempotency keys are still looked up on their old shard after moving to a new one: their
- * 24-hour retention plus an hour.
+ * How long the previous shard is still searched for an idempotency key after a new shard has taken
+ * over the key. This is the keys' 24-hour retention plus one hour.
  */
 const LOOKUP_HOURS = 25;
 
@@ -54,26 +57,32 @@ export const routingMigration = (shard: number): Migration => ({
 });
 
 /**
- * SQL that refuses an insert if it was routed with an outdated shard map. Its lock makes a handover
- * wait for the insert's commit. A shard whose routing row is older than `generation` accepts the
- * insert, because it has not handed over any keys since.
+ * Builds SQL that rejects an insert that was routed with a stale shard map (the assignment of
+ * idempotency keys to shards). The SQL locks the `shard_routing` row, so the shard's keys cannot be
+ * reassigned until the insert commits.
+ * `generation` is the map version used for routing. A version newer than the shard's own is
+ * accepted: had the shard lost any keys, its own version would have been raised too.
  */
 export const guardFor = (shard: number, generation: number): string =>
   `CALL check_routing_v1(${shard}, ${generation})`;
 
-/** Whether a shard has refused an insert because it was routed with an outdated shard map. */
+/** Whether the error means that an insert was routed with an older shard map than the shard has. */
 export const isStaleMap = (error: unknown): boolean =>
   error instanceof Error && error.message === STALE_MAP;
 
 export interface RoutingRow extends Routing {
   readonly shard: number;
-  /** How much longer shards may still store idempotency keys that they have handed over. */
+  /**
+   * The remaining time during which idempotency keys that moved to a new shard may still be stored
+   * on their previous shard.
+   */
   readonly lookupMs: number;
 }
 
 /**
- * Reads the routing row on the primary, which shows only commits that a replica has acknowledged.
- * @returns undefined when the cluster is not prepared as a shard
+ * Reads the `shard_routing` row from the primary, which shows only commits that a replica has
+ * acknowledged.
+ * @returns undefined if the `shard_routing` table or its row does not exist
  * @throws when no primary responds
  */
 export async function readRouting({ topology }: Client): Promise<RoutingRow | undefined> {
@@ -99,8 +108,9 @@ export async function readRouting({ topology }: Client): Promise<RoutingRow | un
 }
 
 /**
- * Returns the number of shards recorded in the database. The number only grows, so any member can
- * prove that there are several, but only a primary can confirm that there is just one.
+ * Returns the number of shards recorded in the database. The number never decreases, so a value
+ * above 1 is accepted from any member. A value of 1 may be stale, so it is accepted only from the
+ * primary.
  */
 export async function announcedShards(db: Client): Promise<number> {
   for (;;) {
@@ -119,8 +129,10 @@ export async function announcedShards(db: Client): Promise<number> {
 }
 
 /**
- * Advances a shard's routing row. On the shard that gives up keys, this is the commit point of a
- * handover. All earlier handovers must be committed.
+ * Raises the shard count and the shard map's version (`generation`) in a shard's `shard_routing`
+ * row. Each version reassigns some idempotency keys from an existing shard to a new shard, and
+ * takes effect when this update commits on the existing shard. All earlier versions must already be
+ * in effect.
  * @returns whether the row has changed
  */
 export async function advance(

@@ -5,12 +5,15 @@ import type { PlacementGuard } from './placement-guard.ts';
 import { resourcesOn } from './placement.ts';
 
 /**
- * Timeout for finding a shard's primary, and again for querying it. Both must fit within the 3 s
- * timeout of the pod's startup probe.
+ * The timeout for each of two steps: finding a shard's primary, and querying that primary.
+ * Together, the steps must fit within the 3 s timeout of the pod's startup probe.
  */
 const SHARD_MS = 1000;
 const ER_ACCESS_DENIED = 1045;
-/** ER_BAD_FIELD_ERROR and ER_NO_SUCH_TABLE. */
+/**
+ * The errors that mean that a schema migration has not run: ER_BAD_FIELD_ERROR and
+ * ER_NO_SUCH_TABLE.
+ */
 const NOT_MIGRATED = new Set([1054, 1146]);
 
 const ROUTING = 'SELECT shard, shards FROM shard_routing WHERE id = 1';
@@ -18,9 +21,10 @@ const ROUTING = 'SELECT shard, shards FROM shard_routing WHERE id = 1';
 const errnoOf = (error: unknown): number => (error as DriverError | undefined)?.errno ?? 0;
 
 /**
- * Implements `/startupz`. A shard that is down does not fail the probe, so that processes can start
- * and serve the other shards. Evidence of misconfiguration does fail it, which stops a rollout.
- * @throws Problem 503 with the reason
+ * Implements `/startupz`. The probe passes even if a shard is down, so that the process can start
+ * and serve the other shards. The probe fails on evidence of a misconfiguration, which stops a
+ * rollout.
+ * @throws Problem with status 503 and the reason
  */
 export async function checkShards(
   shards: readonly Client[],
@@ -49,8 +53,9 @@ export async function checkShards(
 }
 
 /**
- * Queries the primary, or any member if there is no primary. A missing table is an error only on
- * the primary.
+ * Runs queries on a shard's primary, or on any member if the shard has no primary. Throws if the
+ * primary lacks a queried table. Without a primary, a missing table is treated as if the shard were
+ * down.
  * @returns undefined when the shard is down
  */
 async function queryShard(

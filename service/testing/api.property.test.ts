@@ -37,7 +37,7 @@ test('a price with two decimal places survives a round trip through DECIMAL', ()
   );
 });
 
-test('any timestamp is returned as the same instant, truncated to seconds', () => {
+test('the API returns a timestamp with any UTC offset as the same instant, truncated to seconds', () => {
   const moment = fc.integer({ min: Date.UTC(1001, 0, 1), max: Date.UTC(9998, 11, 31) });
   const offset = fc.integer({ min: -1439, max: 1439 });
   const twoDigits = (value: number): string => String(value).padStart(2, '0');
@@ -53,7 +53,7 @@ test('any timestamp is returned as the same instant, truncated to seconds', () =
   );
 });
 
-test('any cursor round-trips, and any modified cursor is rejected', () => {
+test('any pagination cursor decodes to the values that were encoded, and is rejected if one character is changed', () => {
   const min = new Date('1000-01-01T00:00:00Z');
   const max = new Date('9999-12-31T23:59:59Z');
   const date = fc.option(fc.date({ min, max, noInvalidDate: true }));
@@ -69,7 +69,7 @@ test('any cursor round-trips, and any modified cursor is rejected', () => {
   );
 });
 
-test('any JSON body is either rejected with a 4xx problem or round-trips unchanged', () => {
+test('any JSON request body is either rejected with a 4xx error, or yields a row that is unchanged by serializing and parsing it again', () => {
   const key = fc.constantFrom(...Object.keys(resource.fields), 'id', '__proto__', 'constructor');
   const value = fc.oneof(
     fc.jsonValue(),

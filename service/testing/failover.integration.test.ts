@@ -29,7 +29,10 @@ async function operator(member: TestMember, database = 'holdfast'): Promise<Conn
   return connection;
 }
 
-/** Promotes the next member. @param mayOpen delays opening it to clients until this settles */
+/**
+ * Promotes the next member.
+ * @param mayOpen the new primary accepts clients only after this promise settles
+ */
 async function takeOver(mayOpen?: Promise<unknown>): Promise<void> {
   const [old, next, other] = members;
   epoch += 1;
@@ -163,40 +166,44 @@ test('no request fails during a switchover that takes the primary offline', LIMI
   await replaceOld();
 });
 
-test('stale-role-reads: a frozen primary that was replaced is not used again', LIMIT, async () => {
-  const [frozen] = members;
-  const end = startLoad(URLS, { writers: 8, readers: 4 });
-  await sleep(300);
-  await frozen.freeze();
-  await sleep(500);
-  await takeOver();
-  for (const { name, metrics } of webs) {
-    await waitFor(`${name} to know the new primary`, async () =>
-      (await metrics()).includes(`holdfast_primary_epoch ${epoch}`),
-    );
-  }
-  await frozen.thaw();
-  // Statements buffered in the old primary's sockets now run, and wait forever for an ACK. Disable
-  // semisynchronous replication so that they become visible, and a read from this member would
-  // show.
-  await sleep(500);
-  const old = await operator(frozen);
-  await old.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
-  await old.query("INSERT INTO property (id, address) VALUES (1000000, 'of the old primary')");
-  await sleep(300);
-  const { failures, acknowledged } = await end();
-  assert.deepEqual(failures, []);
-  await assertOnce(acknowledged);
-  for (let round = 0; round < 20; round += 1) {
-    for (const url of URLS) assert.equal((await ask(url, `${API_PATH}/1000000`)).status, 404);
-  }
-  assert.equal((await keyed('after it all')).status, 201);
-  assert.equal(await count('after it all'), 1);
-  await replaceOld();
-});
+test(
+  'stale-role-reads: the API does not read from a frozen primary that resumes after a failover',
+  LIMIT,
+  async () => {
+    const [frozen] = members;
+    const end = startLoad(URLS, { writers: 8, readers: 4 });
+    await sleep(300);
+    await frozen.freeze();
+    await sleep(500);
+    await takeOver();
+    for (const { name, metrics } of webs) {
+      await waitFor(`${name} to know the new primary`, async () =>
+        (await metrics()).includes(`holdfast_primary_epoch ${epoch}`),
+      );
+    }
+    await frozen.thaw();
+    // Writes buffered in the old primary's sockets now run, and wait forever for a replica's
+    // acknowledgment. Disable semisynchronous replication to make those writes visible, so that the
+    // test can detect any API read from the old primary.
+    await sleep(500);
+    const old = await operator(frozen);
+    await old.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+    await old.query("INSERT INTO property (id, address) VALUES (1000000, 'of the old primary')");
+    await sleep(300);
+    const { failures, acknowledged } = await end();
+    assert.deepEqual(failures, []);
+    await assertOnce(acknowledged);
+    for (let round = 0; round < 20; round += 1) {
+      for (const url of URLS) assert.equal((await ask(url, `${API_PATH}/1000000`)).status, 404);
+    }
+    assert.equal((await keyed('after it all')).status, 201);
+    assert.equal(await count('after it all'), 1);
+    await replaceOld();
+  },
+);
 
 test(
-  'replay-acks: a retried write that a restarted primary recovered is not confirmed until a replica acknowledges it',
+  'replay-acks: if only the restarted primary has a write, retrying the write returns 503 until a replica acknowledges it',
   LIMIT,
   async () => {
     await cutReplicas();
@@ -204,7 +211,8 @@ test(
     const [primary, ...replicas] = members;
     await primary.kill('SIGKILL');
     await primary.start();
-    // Simulate a faulty operator, which reopens the primary although no replica acknowledges it.
+    // Simulate a faulty operator, which makes the primary writable although no replica is
+    // acknowledging commits.
     const connection = await operator(primary);
     await connection.query('SET GLOBAL rpl_semi_sync_source_enabled = ON');
     for (const closed of ['super_read_only', 'read_only', 'offline_mode'])
@@ -246,8 +254,8 @@ test(
     );
     await commitHangs(plain);
     const stopped = members[0].kill('SIGTERM');
-    // On SIGTERM, mysqld reports success to a direct client although no replica has the row. The
-    // API's writes must get 503 instead.
+    // On SIGTERM, mysqld reports a waiting commit as successful although no replica has the row.
+    // The direct MySQL client gets that false success, but writes through the API must get 503.
     const first = await Promise.race([lie, hung]);
     assert.equal(first[0]?.constructor.name, 'ResultSetHeader', 'the writes must still wait then');
     assert.deepEqual(new Set(statusesOf(await hung)), new Set([503]));

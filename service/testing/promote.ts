@@ -13,12 +13,12 @@ import { waitFor } from '../../proof/harness/wait.ts';
 import { NO_TALLY } from '../../proof/simulation/environment/operators.ts';
 
 /**
- * Promotes a member using the operator's code, without running an operator: fence, apply the relay
- * log, commit the epoch row, then open to clients.
- * @param to the member to promote. Since there is no election, it first fetches any commits that
- * only a follower has received, and may have acknowledged
- * @param followers the other members that still serve
- * @param mayOpen delays opening to clients until it settles. Default: no delay
+ * Promotes a member using the operator's code, without running an operator. The steps are: detach
+ * the replicas, apply the relay log, commit the row that records the promotion, and accept clients.
+ * @param to the member to promote. Because the test chooses this member, it may lack acknowledged
+ * commits, so it first fetches any that only `followers` have received
+ * @param followers the other members that are still running
+ * @param mayOpen the new primary accepts no clients until this promise settles. Default: no delay
  */
 export async function promote(
   to: MemberAddress,
@@ -28,8 +28,8 @@ export async function promote(
 ): Promise<void> {
   const members = [to, ...followers];
   const { context } = assemble({
-    // markInitialized runs after the epoch row commits and before clients are let in, so it can
-    // delay that.
+    // Wait for `mayOpen` inside markInitialized, which runs after the epoch row commits and before
+    // the new primary accepts clients.
     platform: {
       ...platformOf(members),
       initialized: () => false,

@@ -1,4 +1,5 @@
-// The order matters: the first scenarios need a short list, and the last one changes the primary.
+// The import order matters: the first scenarios need a table with few rows to list, and the last
+// scenario changes the primary.
 import './scenarios/api.ts';
 import './scenarios/cache.ts';
 import './scenarios/fuzz.ts';

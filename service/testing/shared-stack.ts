@@ -5,8 +5,8 @@ import { type ApiResponse, type Ask, ask } from './http.ts';
 import { startStack } from './stack.ts';
 
 /*
- * One stack for all scenarios that a test file imports, since starting it takes longer than most of
- * them. Each scenario leaves it healthy.
+ * All scenarios that a test file imports share one stack, because starting a stack takes longer
+ * than most scenarios. Each scenario leaves the stack healthy.
  */
 
 export const stack = await startStack();
@@ -17,14 +17,17 @@ export const webs = await Promise.all([stack.startWeb('web-0'), stack.startWeb('
 export const primary = await stack.connect(0, 'migration');
 export const operator = await stack.connect(0, 'operator');
 
-/** Adds a property. */
+/** Sends the POST request that creates a row in the `property` table. */
 export const post = (
   address: string,
   headers: Ask['headers'] = {},
   web = webs[0],
 ): Promise<ApiResponse> => ask(web.url, API_PATH, { method: 'POST', body: { address }, headers });
 
-/** Adds a property. @returns its ID */
+/**
+ * Creates a row in the `property` table through the API.
+ * @returns the row's ID
+ */
 export const create = async (address: string): Promise<number> =>
   ((await post(address)).json() as { readonly id: number }).id;
 

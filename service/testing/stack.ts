@@ -24,7 +24,9 @@ export type TestWeb = Awaited<ReturnType<typeof startWeb>>;
 
 type Settings = Readonly<Record<string, string>>;
 
-/** The directory of the service. A test may run a changed copy as its `source`. */
+/**
+ * The service's source directory. A test may pass a modified copy of this directory as `source`.
+ */
 export const SOURCE = join(import.meta.dirname, '..');
 
 /** Starts MySQL and Redis, with replication running and the first member as the primary. */
@@ -97,7 +99,7 @@ async function startWeb(guardian: Guardian, name: string, settings: Settings, so
     log: () => readFileSync(logFile, 'utf8'),
     /** Sends a signal. For SIGTERM and SIGKILL, resolves when the process has exited. */
     kill: (signal: TestSignal) => server.kill(signal),
-    /** Resolves with the exit code, or with null if a signal killed the process. */
+    /** Resolves with the process's exit code, or with null if a signal killed the process. */
     exitCode: async () => ((await server.ended) as readonly [number | null])[0],
   };
   await waitFor(`${name} to respond`, async () => {

@@ -109,8 +109,8 @@ function hasSlowTests(file: string): boolean {
 }
 
 /**
- * Creates the release check for a test file. It runs the whole file, because a slow test may depend
- * on earlier tests.
+ * Creates the release check's entry for a test file. The entry runs all tests in the file, not only
+ * the slow ones, because a slow test may depend on earlier tests.
  */
 function rowOf(file: string): Row {
   const place = file.endsWith('.cluster.test.ts') ? 'cluster' : 'local';

@@ -27,7 +27,7 @@ test('the release check reports a test file as passed only if none of its tests 
   assert.equal(await statuses(SKIPS + FAILS), 'file failed');
 });
 
-test('the release check reports each selected test separately, and fails one that does not exist', async () => {
+test('the release check reports each selected test separately, and reports a selected test that does not exist as failed', async () => {
   const source = FAILS + SKIPS + PASSES;
   assert.equal(await statuses(source, ['a', 'b', 'c']), 'b failed, c skipped, a passed');
   assert.equal(await statuses(source, ['a', 'd']), 'a passed, d failed');
@@ -38,7 +38,7 @@ test('the release check attributes a failed after() hook to the last test of the
   assert.equal(await statuses(source, ['a']), 'a passed, a failed');
 });
 
-test('the files listed for npm test exist, and the release check finds slow tests in imported modules', () => {
+test('every file in ESSENTIAL_FILES exists, and the release check includes a test file whose slow tests are defined in an imported module', () => {
   assert.deepEqual(new Set(ESSENTIAL_FILES).difference(new Set(testFiles())), new Set());
   assert.ok(ROWS.some(({ name }) => name === 'local/service/shards/shards'));
 });

@@ -8,7 +8,9 @@ import { serverTestOptions } from '../tiers.ts';
 import type { Result } from './results.ts';
 import type { Row } from './rows.ts';
 
-/** A process that prints nothing for this long is killed. It exceeds every test's timeout. */
+/**
+ * A process that prints nothing for this long is killed. The limit exceeds every test's timeout.
+ */
 const SILENCE_MS = 3_600_000;
 /** Matches a skipped test in TAP, and in the output of `npm run compatibility`. */
 const SKIPPED = /^(?: *ok \d+ .* # (?:SKIP|TODO)|\[\d+ s\] \w+: skipped\.) ?(.*)/m;

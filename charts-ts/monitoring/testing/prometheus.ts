@@ -19,7 +19,10 @@ export interface Series {
 }
 
 export interface Prometheus extends AsyncDisposable {
-  /** @throws Error when Prometheus rejects the query */
+  /**
+   * Runs an instant PromQL query.
+   * @throws Error when Prometheus rejects the query
+   */
   readonly query: (expr: string) => Promise<readonly Series[]>;
 }
 

@@ -169,8 +169,9 @@ export async function archived(
     };
     return Date.parse(backup.restorableUntil) > at;
   };
-  // The timeout is long because a binary log upload can contain the write but carry an earlier
-  // timestamp. Without another write, the next upload comes a minute later.
+  // The timeout allows for two binlog uploads. The first upload contains the test's last write, but
+  // may leave `restorableUntil` earlier than `at`. The second upload comes a minute later if
+  // nothing else is written.
   await waitFor('the last write to be archived', isArchived, 150_000, 500);
   return status;
 }

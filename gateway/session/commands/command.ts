@@ -8,13 +8,15 @@ import type { Prepared } from './prepared.ts';
 /** A client's command, in a form that can be sent to any member, any number of times. */
 export interface Command {
   readonly packet: Buffer;
-  /** Absent for a command that runs no SQL, such as COM_PING. */
+  /**
+   * The SQL statement that the command runs. Absent for a command without SQL, such as COM_PING.
+   */
   readonly statement?: Statement;
   /** For COM_STMT_PREPARE: the statement to prepare. */
   readonly preparing?: Statement;
   /**
-   * The only connection on which a KILL may run. On another member, its ID would hit another
-   * thread.
+   * For a KILL: the only connection on which the command may run. On another member, the same
+   * thread ID would belong to a different session.
    */
   readonly onlyOn?: Backend;
   /**
@@ -27,8 +29,9 @@ export interface Command {
 }
 
 /**
- * A command that raises one of the gateway's errors on the member, so that `SHOW WARNINGS` and
- * `ROW_COUNT()` are consistent with the error.
+ * Builds a SIGNAL statement that makes MySQL raise an error on the gateway's behalf. If the gateway
+ * sent the error itself, the client's next `SHOW WARNINGS` or `ROW_COUNT()` would not reflect the
+ * error.
  * @param message at most 128 characters
  */
 export const signal = (errno: number, sqlState: string, message: string): Command => ({
@@ -38,7 +41,10 @@ export const signal = (errno: number, sqlState: string, message: string): Comman
   statement: plainStatement('read'),
 });
 
-/** A command that raises the error that a separately run part of the client's statement caused. */
+/**
+ * Builds a command that raises a server error again. Used when the gateway ran part of the client's
+ * statement separately, and that part failed.
+ */
 export const resignal = ({ errno, packet, message }: ServerError): Command =>
   signal(
     errno,

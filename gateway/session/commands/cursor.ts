@@ -16,9 +16,9 @@ interface TransactionLog {
 const FETCH: Statement = { ...plainStatement('read'), isReadOnly: true };
 
 /**
- * The server-side cursor of one execution. Its rows exist on a single member. It continues on
- * another member only if a replay has repeated the execution and every fetch there, with the same
- * rows.
+ * The server-side cursor of one execution of a prepared statement. The cursor's rows exist on only
+ * one member. The cursor can move to another member only if the execution and every fetch are
+ * replayed there, and return the same rows.
  */
 export class Cursor {
   /** Whether the cursor is open from the client's point of view. */
@@ -28,14 +28,17 @@ export class Cursor {
   #logIndex = -1;
 
   /**
-   * Returns the `Statement` with which to log a fetch for replay, or undefined if the cursor was
-   * not opened in the logged transaction.
+   * Returns the `Statement` that represents a fetch from this cursor in the replay log. Returns
+   * undefined if the cursor was not opened in the transaction that the log covers.
    */
   statementIn({ entries }: TransactionLog): Statement | undefined {
     return entries[this.#logIndex]?.command.cursor === this ? FETCH : undefined;
   }
 
-  /** Records the response to the execution or to a fetch. Call this after updating the log. */
+  /**
+   * Records the response to the statement execution that opens the cursor, or to a fetch. Call this
+   * after adding the command to the transaction's replay log.
+   */
   observe(command: Command, { hasCursor }: Response, link: Link, log: TransactionLog): void {
     [this.#last, this.#logIndex] = [command, log.entries.length - 1];
     this.isOpen = hasCursor;
@@ -44,8 +47,9 @@ export class Cursor {
   }
 
   /**
-   * Records that a replay has repeated one of the cursor's commands with the same response.
-   * @returns whether more of the cursor's commands follow
+   * Records that one of the cursor's commands (the execution or a fetch) was replayed, and returned
+   * the original response.
+   * @returns whether the cursor has more commands to replay
    */
   replayed(command: Command, link: Link): boolean {
     if (command !== this.#last) return true;

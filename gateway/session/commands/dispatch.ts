@@ -31,8 +31,9 @@ import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
 
 /**
- * The gateway splits a multi-statement query around a statement that it serves itself, but only
- * below this size, because each part is classified again.
+ * The size of the largest multi-statement query that the gateway splits. A query is split if it
+ * contains a statement that the gateway must handle itself. The limit bounds the cost of parsing
+ * each part again.
  */
 const SPLIT_BYTES = 4096;
 
@@ -92,8 +93,8 @@ export class Commands {
 
   /**
    * Serves one client command.
-   * @returns the response packets that have not been streamed yet, if any
-   * @throws SessionEnded, ProtocolError
+   * @returns the response packets that have not been streamed to the client yet, if any
+   * @throws SessionEnded if the session cannot continue, or ProtocolError if a packet is invalid
    */
   serve(packet: Buffer): Reply {
     // Reconnect first, because the meaning of a statement can depend on the member's version.
@@ -121,7 +122,8 @@ export class Commands {
       case COM.statistics:
         return this.coordinator.serve({ packet });
       case REPLICATION.registerReplica:
-        // Send a ping instead, because the operator would count a registered client as a replica.
+        // Send a ping instead of COM_REGISTER_SLAVE, because the operator would count a registered
+        // client as a replica.
         return this.coordinator.serve({ packet: PING });
       case REPLICATION.dump:
       case REPLICATION.dumpGtid:

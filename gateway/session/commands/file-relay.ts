@@ -1,12 +1,16 @@
 import type { Wire } from '../../protocol/wire.ts';
 
 /**
- * A client that sends nothing for this long is closed, once the member has closed its connection.
+ * If the connection to the member is closed, a client that sends no file data for this long is
+ * disconnected.
  */
 const STALL_MS = 30_000;
 const END_OF_FILE = Buffer.alloc(0);
 
-/** A file ends with an empty payload. */
+/**
+ * Yields the chunks of the file that a client uploads, until the empty payload that marks the end
+ * of the file.
+ */
 async function* piecesOfFile(client: Wire): AsyncGenerator<Buffer> {
   for (let isEmpty = false; !isEmpty;) {
     isEmpty = true;

@@ -29,7 +29,10 @@ interface Thread {
 
 class NoSuchSession extends Error {}
 
-/** @throws NoSuchSession, or as {@link MemberPool.run} */
+/**
+ * Finds the MySQL thread for a client's connection ID on one member.
+ * @throws NoSuchSession, or the same errors as {@link MemberPool.run}
+ */
 async function threadOn(pool: MemberPool, connectionId: number, user: string): Promise<Thread> {
   const { sets } = await pool.run(`CALL ${FIND_SESSION}(?)`, [connectionId], { deadlineMs: 5000 });
   const rows = sets.flat();
@@ -40,9 +43,9 @@ async function threadOn(pool: MemberPool, connectionId: number, user: string): P
 }
 
 /**
- * Finds the session that is marked with a connection ID. After a failover, waits for sessions that
- * have not reconnected yet. Retries a failed lookup for as long as that member responds to the
- * topology's polls.
+ * Finds the member and MySQL thread of the session whose client-visible connection ID is `id`.
+ * After a failover, waits for sessions that have not reconnected yet. If the query fails on a
+ * member, retries as long as that member responds to the gateway's status polls.
  * @throws SessionEnded, ServerError
  */
 async function findSession(
@@ -71,10 +74,10 @@ async function findSession(
 }
 
 /**
- * Serves a KILL with a connection ID that a gateway assigned in its handshake. The target session
- * may belong to another gateway, and run on another member. The member checks the privileges of the
- * client's account.
- * @throws as {@link RecoveryCoordinator.serve}
+ * Handles a KILL whose connection ID was assigned by a gateway during the handshake. The session to
+ * kill may belong to another gateway, and run on another member. MySQL itself checks that the
+ * client's account may kill that session.
+ * @throws the same errors as {@link RecoveryCoordinator.serve}
  */
 export async function killSession(
   coordinator: RecoveryCoordinator,
@@ -84,8 +87,9 @@ export async function killSession(
   const packets = await findAndKill(coordinator, statement, kill);
   const [first] = packets.payloads();
   if (first?.[0] !== HEADER.error || first.readUInt16LE(1) !== ERRNO.noSuchThread) return packets;
-  // Wait and retry once: the target session may just have disconnected from its member, which its
-  // gateway reports only with its next heartbeat.
+  // The session to kill was not found, but it may exist and have just lost its connection to MySQL.
+  // The gateway that owns the session reports such a disconnect only in its next heartbeat. Wait
+  // for that heartbeat, and search once more.
   await sleep(2 * HEARTBEAT_MS);
   return findAndKill(coordinator, statement, kill);
 }
@@ -98,7 +102,8 @@ async function findAndKill(
   const thread = await findSession(coordinator, id, 'anywhere');
   if (thread === 'moving') return coordinator.serve(MOVING);
   const { connector, link, recorder } = coordinator;
-  // If no session was found, send the original ID, so that the member returns its usual error.
+  // If no session was found, send the client's connection ID unchanged, so that MySQL returns its
+  // usual "Unknown thread id" error.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
   if (thread === undefined || thread.member.name === link.backend.member.name)
     return coordinator.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });
@@ -113,9 +118,10 @@ async function findAndKill(
 }
 
 /**
- * Serves a KILL with a member's own connection ID. Refuses it as ambiguous if another session read
- * that ID from `CONNECTION_ID()` on its previous member.
- * @throws as {@link RecoveryCoordinator.serve}
+ * Handles a KILL of a connection ID that MySQL assigned, as opposed to one that a gateway assigned.
+ * Refuses the KILL if a session read that ID from `CONNECTION_ID()` and has since moved to another
+ * member. On the new member, the ID could belong to an unrelated session.
+ * @throws the same errors as {@link RecoveryCoordinator.serve}
  */
 export async function killThread(
   coordinator: RecoveryCoordinator,

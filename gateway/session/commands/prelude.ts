@@ -15,7 +15,10 @@ import type { Assignment, Step } from './step.ts';
 export interface Steps {
   /** Statements that set the session's `timestamp`. */
   readonly clock: readonly Assignment[];
-  /** Statements that restore the previous statement's results, and therefore run last. */
+  /**
+   * Statements that restore the results of the client's previous statement, such as `ROW_COUNT()`.
+   * They run last, because any other statement would overwrite those results.
+   */
   readonly setup: readonly Step[];
 }
 
@@ -32,8 +35,9 @@ interface Needs extends Pick<Steps, 'clock'> {
 }
 
 /**
- * Plans the gateway's statements that must run before a client's statement, so that it sees the
- * correct time and the results of the client's previous statement.
+ * Plans the statements that the gateway runs before a client's statement. These extra statements
+ * set the time that `NOW()` returns, and restore results of the client's previous statement, such
+ * as `ROW_COUNT()`.
  */
 export class Prelude {
   readonly #programs: StoredPrograms;
@@ -45,8 +49,10 @@ export class Prelude {
   }
 
   /**
+   * Decides which statements the gateway must run before the client's command.
    * @param statement the statement that the command runs or prepares
-   * @returns a promise only if the statement may read earlier results
+   * @returns the plan. If `statement` might read an earlier result such as `FOUND_ROWS()`, planning
+   * can require a query, and a promise is returned instead
    * @throws ConnectionLost, SessionEnded, ServerError
    */
   plan(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
@@ -59,7 +65,8 @@ export class Prelude {
     const { state, foundRowsQuery } = this.#recorder;
     const { catalog } = this.#programs;
     let uses = usesOf(statement, catalog, state.schema);
-    // Dynamic SQL may read `FOUND_ROWS()` without showing it in the statement's text.
+    // Assume that dynamic SQL reads `FOUND_ROWS()`, because the statement's text would not show
+    // such a call.
     if (foundRowsQuery !== undefined && runsHiddenSql(statement)) uses = [...uses, 'foundRows'];
     const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
     const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
@@ -71,8 +78,9 @@ export class Prelude {
   }
 
   /**
-   * Fetches results of earlier statements that this statement reads, if a failover has lost them or
-   * the gateway's `SET timestamp` would clear them.
+   * Fetches results of earlier statements if the client's next statement reads them:
+   * - `LAST_INSERT_ID()` or `FOUND_ROWS()`, if the value was lost in a failover.
+   * - The warnings, if the gateway is about to run `SET timestamp`, which clears warnings.
    */
   async #fetchResults(link: Link, { uses, clock }: Needs): Promise<void> {
     const { state, previous } = this.#recorder;
@@ -90,8 +98,8 @@ export class Prelude {
       command.statement?.kind === 'write' &&
       state.isPlainAutocommit &&
       (state.pin ?? statement.pin) === undefined &&
-      // Do not wrap a write that reads the warnings in a transaction, because BEGIN would clear
-      // them.
+      // If the write reads the previous statement's warnings, do not wrap the write in a
+      // transaction: BEGIN would clear the warnings.
       !readsWarnings(uses);
     if (clock.length > 0 || wraps) previous.overwritten();
     const plan = previous.plan(statement, uses, state, isUnlisted);
@@ -115,7 +123,7 @@ export class Prelude {
       return [];
     let { time } = statement;
     const isBatch = statement.kind === 'batch';
-    // A view can also read the current time.
+    // Also check the catalog, because the statement may read the current time through a view.
     if (
       (isBatch || time === undefined) &&
       catalog.may('time', { kind: 'read', names: statement.names }, state.schema)

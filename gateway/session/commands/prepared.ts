@@ -32,7 +32,8 @@ interface ExecuteCommand {
 }
 
 /**
- * A prepared statement. Its ID on the member changes in a failover, but the client's ID does not.
+ * A prepared statement. After a failover, it gets a new statement ID on the new member, but the
+ * client keeps using the original ID.
  */
 export class Prepared {
   isClosed = false;
@@ -76,7 +77,11 @@ export class Prepared {
     return this.#longData.splice(0);
   }
 
-  /** @param sent COM_STMT_EXECUTE. @throws ProtocolError */
+  /**
+   * Builds the command for one execution of the prepared statement.
+   * @param sent the client's COM_STMT_EXECUTE packet
+   * @throws ProtocolError
+   */
   execution(sent: Buffer): ExecuteCommand {
     const fields = new Fields(sent);
     fields.skip(PARAMETERS_OFFSET);
@@ -84,8 +89,8 @@ export class Prepared {
     this.cursor = cursor;
     let packet = sent;
     if (this.parameters > 0) {
-      // Add the parameter types to every execution. Clients send them only when they change, so a
-      // new primary would never see them.
+      // Add the parameter types to every execution. A client sends the types only the first time
+      // and when they change, so a new primary would otherwise not know them after a failover.
       fields.skip(Math.ceil(this.parameters / 8));
       const { offset } = fields;
       if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.parameters));
@@ -109,8 +114,9 @@ export class Prepared {
   }
 
   /**
-   * Returns the statement's ID on a connection, after preparing it there if necessary.
-   * @throws SessionEnded
+   * Returns the statement's ID on a connection. Prepares the statement on that connection first if
+   * necessary.
+   * @throws SessionEnded if the statement cannot be prepared again with the same meaning
    */
   async idOn(backend: Backend, state: SessionState): Promise<number> {
     if (backend === this.#backend) return this.#id;
@@ -128,7 +134,10 @@ export class Prepared {
     return this.#id;
   }
 
-  /** Deallocates the statement on its member. A replay can still prepare it again. */
+  /**
+   * Deallocates the statement on the member. If a transaction that used the statement is replayed
+   * after a failover, the statement is prepared again.
+   */
   close(): void {
     this.isClosed = true;
     this.#backend?.send([join([COM.closeStatement], integer(this.#id, 4))]);

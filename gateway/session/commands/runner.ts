@@ -61,16 +61,21 @@ const nextGtid = ({ entry, commits }: Link): string =>
   `${entry.serverUuid}:${entry.tag}:${commits.value + 1}`;
 
 /**
- * Runs a session's commands on its current member. A response is recorded in one synchronous step,
- * after which nothing may throw ConnectionLost: the command would run again.
+ * Runs a session's commands on the member that the session is connected to.
+ * If a command throws ConnectionLost, the gateway may retry the command on a new connection. So
+ * each response is applied to the session's state in one synchronous step, and later code must not
+ * throw ConnectionLost: a completed command would run twice.
  */
 export class Runner {
   inFlight: Situation['inFlight'] = 'nothing';
-  /** Set while a commit is in flight. Records its success, and returns the client's response. */
+  /**
+   * A callback that is set while a commit is in flight. It records that the commit succeeded, and
+   * returns the response for the client.
+   */
   ifCommitted: (() => readonly Buffer[]) | undefined;
   /**
-   * Whether an autocommit write, wrapped in a transaction, is in flight. As on a direct connection,
-   * it finishes even if its client disconnects.
+   * Whether an autocommit write that the gateway wrapped in a transaction is in flight. The write
+   * finishes even if the client disconnects, as it would on a direct connection to MySQL.
    */
   isWrapping = false;
   readonly meter: WriteMeter;
@@ -128,8 +133,10 @@ export class Runner {
   }
 
   /**
-   * Whether a statement may be sent again after a failover. The read port does not count commits,
-   * and on the primary only the session's read-only setting prevents them.
+   * Whether a statement is safe to send again after a failover. KILL never is.
+   * The other risk is a session of the gateway's read-only port that runs on the primary. A
+   * statement could override that session's read-only mode and commit. The gateway tracks no
+   * commits on that port, so repeating such a statement could apply a write twice.
    */
   #isRepeatable(link: Link, statement: Statement | undefined): boolean {
     if (statement?.kill !== undefined) return false;
@@ -147,8 +154,9 @@ export class Runner {
     const { state } = this.#recorder;
     const { tracking } = state;
     const { setsTracking, readsTracking, pin, uses } = statement;
-    // Refuse this combination: the extra statements that emulate `session_track_*` would overwrite
-    // the row count and the warnings.
+    // The gateway emulates the client's `session_track_*` variables by running extra statements,
+    // which overwrite ROW_COUNT() and the warnings. So refuse a statement that uses those variables
+    // and also reads ROW_COUNT() or the warnings.
     if (uses.includes('rowCount') || readsWarnings(uses))
       return this.#plain(link, MIXED_TRACKING, NO_STEPS);
     const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
@@ -307,15 +315,19 @@ export class Runner {
     if (statement === undefined) return undefined;
     const { kind, pin, callsRoutine } = statement;
     if (kind === 'commit') {
-      // The COMMIT of a transaction that only read needs no confirming ping. If a function in a
-      // view did write, the commit reports a GTID, and is then confirmed anyway.
+      // A member that is shutting down can return OK for an unreplicated commit. So the gateway
+      // follows each COMMIT with a ping, to check that the member is still serving. Skip the ping
+      // if the transaction appears to have only read. If it did write, for example through a
+      // function in a view, the COMMIT response has a GTID, which also triggers the check.
       const isEmpty = log.showsOnlyReads && state.pin === undefined;
       return state.isInTransaction && !isEmpty ? 'pipelined' : undefined;
     }
     if (kind === 'ddl' || kind === 'other') return 'after';
     if ((state.pin ?? pin) === undefined) return undefined;
-    // This session is pinned to its member, possibly because the client turned off GTID tracking.
-    // So confirm every statement that may commit with a follow-up command.
+    // This session is pinned (it cannot move to another member), possibly because the client turned
+    // off GTID tracking. The gateway then cannot see which statements commit. So after any
+    // statement that might commit, check that the member is still serving: a member that is
+    // shutting down can return OK for an unreplicated commit.
     const mayCommit = state.isInTransaction
       ? kind === 'begin' || kind === 'set'
       : kind !== 'read' || callsRoutine === true;
@@ -323,8 +335,10 @@ export class Runner {
   }
 
   /**
-   * Whether a statement may have acquired a lock that was freed only because the primary is closing
-   * its connections one by one. Such a statement must run again after the lock holder's replay.
+   * Whether a statement might have acquired a lock out of turn. A primary that goes offline closes
+   * its connections one by one, so a waiting statement can get the lock of a session that was just
+   * closed. The statement must then run again on the new primary, after the closed session's
+   * transaction has been replayed.
    */
   #mayHaveOvertaken({ entry }: Link, { status, tracked }: Response, elapsedMs: number): boolean {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
@@ -332,7 +346,10 @@ export class Runner {
     return isUncommitted && entry.isWriter && this.inFlight === 'statement';
   }
 
-  /** Whether a write has found the primary's disk full, in a session that a failover would not close. */
+  /**
+   * Whether a write failed because the primary's disk is full, and could be retried on a new
+   * primary. A retry needs a session that can survive a failover.
+   */
   #maySucceedElsewhere({ entry }: Link, { statement }: Command, response: Response): boolean {
     if (!reportsFullDisk(response) || statement?.kind !== 'write') return false;
     const isPinned = (this.#recorder.state.pin ?? statement.pin) !== undefined;
@@ -349,8 +366,9 @@ export class Runner {
   }
 
   /**
-   * Reads the session's commit count from the primary. An uncounted commit would be mistaken for a
-   * later commit in flight.
+   * Rereads from the primary how many commits this session has made. After a failover, the gateway
+   * concludes that an interrupted commit succeeded if the new primary shows a higher count. If the
+   * gateway's own count were too low, a lost commit would look successful.
    */
   async #recount({ commits, entry, primary }: Link): Promise<void> {
     commits.isExact = false;
@@ -360,7 +378,8 @@ export class Runner {
       const count = parseCommits(sets[0]?.[0]?.['commits']);
       if (count >= commits.value) [commits.value, commits.isExact] = [count, true];
     } catch {
-      // Leave the count marked as inexact. The GTID of the session's next commit corrects it.
+      // Leave the commit count marked as inexact. It is corrected from the GTID of the session's
+      // next commit.
     }
   }
 

@@ -5,10 +5,11 @@ import { COM, ERRNO } from '../../protocol/constants.ts';
 import type { LoggedCommand } from '../transaction/log.ts';
 
 /*
- * A replay needs the gateway's temporary (scratch) table to restore `ROW_COUNT()`, and to clear a
- * forced ID that a statement did not use. The table is costly: MySQL creates a tablespace for each
- * such session, serially and with disk syncs. Creating it inside the transaction also causes a
- * warning that the gateway must hide.
+ * To replay a transaction, the gateway may need a temporary (scratch) table in the session. The
+ * table is used to restore `ROW_COUNT()`, and to clear a `SET insert_id` value that a replayed
+ * statement did not consume. The table is costly: MySQL creates a tablespace for each session that
+ * has one, serially and with disk syncs. Creating the table inside the transaction also causes a
+ * warning that the gateway must hide from the client.
  */
 
 const readsRowCount = ({ statement: { uses, isReadOnly } }: LoggedCommand): boolean =>
@@ -38,15 +39,20 @@ const isLikelyToNeedScratch = (entry: LoggedCommand): boolean =>
   readsRowCount(entry) || (reportsId(entry) && hasExplicitId(entry));
 
 /**
- * Whether to create the temporary table before the transaction. Creating it later causes a warning,
- * which would change the checksum of a `ROLLBACK TO`.
+ * Whether to create the gateway's temporary table before replaying the transaction. If the table
+ * were created inside the transaction, a later `ROLLBACK TO` would return an extra warning. The
+ * replay would then fail, because each response must match the original response.
  */
 export function needsScratchFirst(entries: readonly LoggedCommand[]): boolean {
   const rollsBack = entries.some(({ statement }) => statement.names.has('rollback'));
   return entries.some(rollsBack ? mayNeedScratch : isLikelyToNeedScratch);
 }
 
-/** @throws ServerError, ConnectionLost */
+/**
+ * Clears an AUTO_INCREMENT ID that the gateway set with `SET insert_id`, but that no statement
+ * consumed. Clearing needs the gateway's temporary table, which is created if it is missing.
+ * @throws ServerError if MySQL returns an error; ConnectionLost if the connection fails
+ */
 export async function clearInsertId(backend: Backend): Promise<void> {
   const clear = `CALL ${CLEAR_INSERT_ID}()`;
   try {

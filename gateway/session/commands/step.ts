@@ -4,7 +4,10 @@ import type { Response } from '../../protocol/response.ts';
 /** A statement that the gateway sends before a client's command. */
 export interface Step {
   readonly packet: Buffer;
-  /** Checks whether the response is as intended. By default, any response but an error is. */
+  /**
+   * Returns whether the response shows that the step succeeded. By default, every response except
+   * an error is accepted.
+   */
   readonly accepts?: (response: Response) => boolean;
 }
 
@@ -14,7 +17,10 @@ export type Assignment = Required<Step>;
 /** The length of the command byte plus the keyword `SET`. */
 const SET_BYTES = 4;
 
-/** Merges two assignments into one SET. MySQL evaluates all values before it assigns any. */
+/**
+ * Merges two assignments into one SET. The second cannot see the effect of the first, because MySQL
+ * evaluates all values before it assigns any.
+ */
 export const together = (first: Assignment, second: Assignment): Assignment => ({
   packet: join(first.packet, ',', second.packet.subarray(SET_BYTES)),
   accepts: (response) => first.accepts(response) && second.accepts(response),

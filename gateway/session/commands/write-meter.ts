@@ -4,8 +4,8 @@ import type { Response } from '../../protocol/response.ts';
 import type { Command } from './command.ts';
 
 /**
- * The flow control cost of a commit, a byte of SQL and a millisecond of execution. One changed row
- * costs 1.
+ * The weights with which flow control estimates the cost of a write: per commit, per byte of SQL
+ * and per millisecond of execution. The unit is the cost of one changed row.
  */
 const COST = { commit: 10, byte: 1 / 1024, millisecond: 10 };
 
@@ -14,8 +14,8 @@ function costOf(command: Command, { affectedRows }: Response, elapsedMs: number)
   if (kind !== 'write' && kind !== 'batch' && kind !== 'other') return 0;
   let bytes = command.packet.length;
   for (const { length } of command.longData ?? []) bytes += length;
-  // A procedure or a multi-statement query reports only its last row count, so also estimate its
-  // cost from its duration.
+  // A CALL or a multi-statement query reports only the row count of its last statement, so also
+  // estimate the cost from the duration.
   const estimate = kind === 'write' ? 0 : elapsedMs * COST.millisecond;
   return Math.max(Number(affectedRows), estimate) + bytes * COST.byte;
 }
@@ -48,7 +48,11 @@ export class WriteMeter {
     this.#mayHoldRowLocks = isOpen && !(hasCommitted && (kind === 'commit' || kind === 'begin'));
   }
 
-  /** The cost of the commits since {@link paid}. Undefined while the session may hold row locks. */
+  /**
+   * The cost of the session's commits for which flow control has not yet throttled the session.
+   * {@link paid} resets the cost. Undefined while the session might hold row locks, because a delay
+   * would then block other sessions.
+   */
   get due(): Charge | undefined {
     if (this.#committed === 0 || this.#mayHoldRowLocks) return undefined;
     return { cost: this.#committed, sinceMs: performance.now() - this.#paidAt };

@@ -17,13 +17,16 @@ import { ConnectionSetup, type Identity } from './setup.ts';
 
 const RETRY_MS = 20;
 const MAX_BACKOFF_MS = 1000;
-/** The timeout of one attempt. A frozen member accepts connections but never responds. */
+/**
+ * The timeout of one connection attempt. It is needed because a frozen member accepts connections
+ * but never responds.
+ */
 const ATTEMPT_MS = 10_000;
 const PROBE_MS = 2000;
 
 /**
- * Errors to retry: the member is going offline, or the procedures are still being installed or
- * replicated.
+ * Errors after which a connection attempt is retried. They mean that the member is going offline,
+ * or that the gateway's stored procedures are still being installed or replicated.
  */
 const TRANSIENT = new Set<number>([
   ERRNO.serverShutdown,
@@ -33,7 +36,10 @@ const TRANSIENT = new Set<number>([
   ERRNO.procedureAccessDenied,
 ]);
 
-/** Connection limit errors. A new login fails with them, but an existing session retries. */
+/**
+ * The errors for an exceeded connection limit. A client's first login fails with such an error, but
+ * a session that is reconnecting retries.
+ */
 const FULL = new Set<number>([
   ERRNO.tooManyConnections,
   ERRNO.tooManyUserConnections,
@@ -51,7 +57,7 @@ interface Visit {
   readonly schema?: Buffer;
 }
 
-/** Opens the connections of one logged-in client. */
+/** Opens the connections to MySQL members on behalf of one client. */
 export class Connector {
   /** The optional capability flags that the client has chosen. COM_SET_OPTION changes them. */
   choices: number;
@@ -60,7 +66,10 @@ export class Connector {
   readonly identity: Identity;
   readonly context: Context;
   readonly #setup: ConnectionSetup;
-  /** Set once a member has accepted the client's login. The gateway initiates all later logins. */
+  /**
+   * The client's credential, set once a member has accepted the client's login. All later logins,
+   * as after a failover, are made by the gateway on the client's behalf.
+   */
   #credential: Credential | undefined;
   #hasConnected = false;
   #wasReset = false;
@@ -78,9 +87,10 @@ export class Connector {
   }
 
   /**
-   * Waits for a member and logs in there.
-   * @param priority in the member's queue of logins
-   * @throws ServerError when the login is refused; SessionEnded after the hold time
+   * Waits until a suitable member is available, and logs in to it.
+   * @param priority the login's priority in the queue of logins for that member
+   * @throws ServerError if the login is refused
+   * @throws SessionEnded if no member is available within `holdMs`
    */
   async open<T>(
     schema: Buffer,
@@ -117,7 +127,11 @@ export class Connector {
     }
   }
 
-  /** Resets a connection, which needs no login, or replaces one that is lost. @throws as {@link open} */
+  /**
+   * Resets the connection to the member without logging in again. If that connection is lost, opens
+   * a new one.
+   * @throws the same errors as {@link open}
+   */
   async reset<T>(link: Link, schema: Buffer, finish: Finish<T>): Promise<T> {
     const { backend, primary } = link;
     this.#wasReset = true;
@@ -130,7 +144,10 @@ export class Connector {
     }
   }
 
-  /** Uses a short-lived connection of the account. @throws ServerError, ConnectionLost */
+  /**
+   * Runs `work` on a short-lived connection that logs in with the client's account.
+   * @throws ServerError, ConnectionLost
+   */
   async visit<T>(
     member: Member,
     work: (backend: Backend) => Promise<T>,
@@ -147,14 +164,22 @@ export class Connector {
     }
   }
 
-  /** Whether a member still serves clients, in which case it closed the connection on purpose. */
+  /**
+   * Tries to log in to a member, to test whether the member still serves clients. If a session has
+   * lost its connection to a member that still serves, that connection was closed on purpose and
+   * not by a failure.
+   */
   isServing(member: Member): Promise<boolean> {
     return this.visit(member, () => Promise.resolve(true), { timeoutMs: PROBE_MS }).catch(
       (error: unknown) => !isTransient(error),
     );
   }
 
-  /** Every login with the client's account goes through here. @throws as {@link Backend.logIn} */
+  /**
+   * Logs in to a member with the client's account. Always use this method for that, because it
+   * keeps the gateway's reconnects from locking the account through FAILED_LOGIN_ATTEMPTS.
+   * @throws the same errors as {@link Backend.logIn}
+   */
   async authenticate(backend: Backend, login: BackendLogin): Promise<void> {
     if (this.#credential !== undefined)
       return this.#credential.guard(backend.member, () => backend.logIn(login));
@@ -169,8 +194,8 @@ export class Connector {
   }
 
   /**
-   * Waits for a primary. While there is none, a read-port session accepts a recent enough replica
-   * in its place.
+   * Waits for a primary. If there is none, a session on the gateway's read-only port gets a replica
+   * instead, provided that the replica's data is recent enough.
    * @throws the signal's reason
    */
   async #waitForPrimary(signal: AbortSignal): Promise<Primary> {
@@ -186,7 +211,8 @@ export class Connector {
   }
 
   /**
-   * Checks that the client and the chosen member are still there after the wait in the login queue.
+   * Called after waiting in the login queue. Throws if the client has disconnected, or if the
+   * chosen member can no longer be used.
    */
   #throwIfObsolete({ epoch, pool }: Primary, member: Member): void {
     const { topology, replicas } = this.context;
@@ -195,24 +221,34 @@ export class Connector {
     if (!isUsable || isReplaced(topology, epoch)) throw new ConnectionLost();
   }
 
-  /** @throws the error, unless another attempt may succeed */
+  /**
+   * Prepares to retry a failed connection attempt.
+   * @throws `error` if a retry cannot succeed
+   */
   async #beforeRetry(error: unknown, primary: Primary): Promise<void> {
     const errno = error instanceof ServerError ? error.errno : 0;
     if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
     else if (!isTransient(error) && !(this.#hasConnected && FULL.has(errno))) throw error;
   }
 
-  /** @throws ConnectionLost if the caller should retry; ServerError */
+  /**
+   * Chooses the member to connect to: the primary or, for a read-only session, preferably a
+   * replica.
+   * @throws ConnectionLost if the caller should retry
+   * @throws ServerError
+   */
   async #choose(primary: Primary): Promise<Member> {
     const { replicas, tags, tickets } = this.context;
     if (!this.identity.isReadOnly) {
-      // This opens the gateway's own connection before its clients can use up `max_connections`.
+      // These calls open the gateway's own connection to the primary. Make them first, before
+      // client sessions can use up `max_connections`.
       await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);
       return primary.pool.member;
     }
     if (isStandIn(primary)) return primary.pool.member;
-    // Acquire the gateway's lease in the background, so that its readers are also killed if the
-    // gateway is lost. They need not wait for it.
+    // Acquire this gateway's lease on the primary, so that its read-only sessions are also killed
+    // if the gateway dies. Do so in the background, because a read-only session can start without
+    // the lease.
     tags.poolFor(primary).catch(() => undefined);
     while (!replicas.exist && replicas.areExpected) await sleep(RETRY_MS);
     return replicas.next() ?? primary.pool.member;
@@ -226,8 +262,8 @@ export class Connector {
       schema,
       ca: this.context.ca,
     });
-    // Repeat the client's earlier COM_RESET_CONNECTION, because it discards settings that a login
-    // makes, such as the collation and, in MySQL 8.4, IGNORE_SPACE.
+    // The client sent COM_RESET_CONNECTION earlier, so send it on this new connection too. A reset
+    // discards some settings from the login, such as the collation and, in MySQL 8.4, IGNORE_SPACE.
     if (this.#wasReset) await backend.reset();
   }
 
@@ -265,7 +301,10 @@ export class Connector {
     }
   }
 
-  /** Grants the gateway's procedures to an account whose password the member has verified. */
+  /**
+   * Grants the client's account the privilege to call the gateway's stored procedures. The member
+   * must already have verified the account's password.
+   */
   async #admit(primary: Primary): Promise<void> {
     if (isStandIn(primary)) return sleep(10 * RETRY_MS);
     const user = this.identity.account.user.toString();

@@ -15,8 +15,8 @@ const ended = (): SessionEnded =>
   new SessionEnded('it was idle for longer than wait_timeout', 'member_closed');
 
 /**
- * Enforces a session's `wait_timeout` across a failover. The member normally enforces it, but a new
- * member would count from the reconnection.
+ * Enforces a session's `wait_timeout` across a failover. MySQL normally enforces the timeout, but
+ * the new primary would count idle time only from the gateway's reconnection.
  */
 export class IdleTimeout {
   readonly #client: Wire;
@@ -51,9 +51,9 @@ export class IdleTimeout {
   }
 
   /**
-   * Forwards the error packet with which a member announces the timeout.
+   * If the member has sent its `wait_timeout` error, forwards that error to the client.
    * @param isBusy whether the client is waiting for a response
-   * @throws SessionEnded if the member has sent that packet
+   * @throws SessionEnded after forwarding the error
    */
   passOn(backend: Backend, isBusy: boolean): void {
     const packet = backend.take();

@@ -14,8 +14,8 @@ import type { InitialState } from './setup.ts';
 
 const PING = Buffer.of(COM.ping);
 /**
- * A follow-up command that shows that the member is still serving after a commit. Unlike a ping, it
- * keeps `ROW_COUNT()`, but its response has no status flags.
+ * COM_STATISTICS, sent after a commit to confirm that the member is still serving. Unlike a ping,
+ * this command preserves `ROW_COUNT()`, but its response has no status flags.
  */
 const STATISTICS = Buffer.of(COM.statistics);
 const OF_STEP: Reading = { type: COM.query, status: 0 };
@@ -23,15 +23,18 @@ const NONE: readonly never[] = [];
 
 export interface Exchange {
   /**
-   * Gateway statements to run before the command. They are pipelined in the same write, unless
-   * there are `setup` steps.
+   * The gateway's own statements to run before the client's command. Unless there are `setup`
+   * steps, the statements and the command are sent in one socket write.
    */
   readonly before?: readonly Step[];
   /** Steps that run after `before`, and must succeed before the command is sent. */
   readonly setup?: readonly Step[];
   /**
-   * Confirms the response with a follow-up command, even if it reports no commit. `pipelined` saves
-   * a round trip, but the member cannot notice a closed connection while it has unread data.
+   * If set, a follow-up command checks that the member is still serving, even if the client's
+   * command commits nothing.
+   * - `after` sends the follow-up once the response has arrived.
+   * - `pipelined` sends both commands together, which saves a round trip. However, MySQL cannot
+   * detect a disconnect while the unread follow-up is in its socket buffer.
    */
   readonly confirm?: 'pipelined' | 'after' | undefined;
   readonly sink?: Sink;
@@ -43,8 +46,8 @@ export class Link {
   readonly backend: Backend;
   readonly entry: InitialState;
   /**
-   * The primary when the connection was made. If there was none, a reader has a replica here
-   * instead.
+   * The member that was the primary when this connection was opened. For a read-only session that
+   * connected while there was no primary, this field holds a replica.
    */
   readonly primary: Primary;
   readonly commits: CommitCount;
@@ -53,11 +56,15 @@ export class Link {
   /** The gateway, not the member, has closed the connection. */
   isAbandoned = false;
   /**
-   * When the gateway closed the idle connection before a switchover. The session may return to the
-   * same member.
+   * The time at which the gateway closed this idle connection to prepare for a switchover. If set,
+   * the session is allowed to reconnect even if the primary has not changed.
    */
   releasedAt: number | undefined;
-  /** The client's most recent statement, unless it is known that the member cannot finish it. */
+  /**
+   * The client's most recent statement on this connection. After a failover, the gateway uses it to
+   * decide whether a write may have committed. Cleared if the statement cannot finish, because its
+   * `LOAD DATA LOCAL` upload was interrupted.
+   */
   started: Command['statement'];
   /** Relays a file for `LOAD DATA LOCAL`. Undefined during a replay. */
   sendFile: Reading['sendFile'];
@@ -80,7 +87,8 @@ export class Link {
   }
 
   abandon(): void {
-    // If the member has ended the connection, `Wire` closes the socket later, after the failover.
+    // If the member has already ended the connection, leave the socket alone. `Wire` closes it
+    // after the failover.
     if (this.backend.isClosed) return;
     this.isAbandoned = true;
     this.backend.destroy();
@@ -90,9 +98,10 @@ export class Link {
    * Sends a command and reads its response.
    *
    * A member that is shutting down responds with OK to an unreplicated commit, but does not respond
-   * to any later command. So a commit counts only once a further response has confirmed it. A ping
-   * follows every error, because an error packet has no status flags.
-   * @throws ConnectionLost, SessionEnded
+   * to any later command. So a commit counts only once the member has responded to a follow-up
+   * command. After an error, a ping fetches the status flags, which an error packet lacks.
+   * @throws ConnectionLost if the member is lost or is shutting down
+   * @throws SessionEnded if one of the gateway's own statements fails
    */
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
     const { backend } = this;
@@ -140,8 +149,8 @@ export class Link {
     const errno = response.error?.errno;
     if (errno === ERRNO.serverShutdown) this.#fail();
     if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined)) return;
-    // Treat an interrupted statement as a lost connection, because `offline_mode` interrupts a
-    // statement just before it closes the connection.
+    // Treat a "query interrupted" error as a lost connection. When `offline_mode` is turned on,
+    // MySQL interrupts the running statement and then closes the connection.
     if (errno === ERRNO.interrupted) this.#fail();
     this.backend.destroy();
     throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);

@@ -17,8 +17,8 @@ const TRACK = `${TRACK_ALL}, completion_type = NO_CHAIN`;
 const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
   @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}`;
 /**
- * A new session reports the autocommit status flag even if autocommit is globally off, until the
- * session changes the variable.
+ * Toggles autocommit so that MySQL sends the correct autocommit status flag. In a new session, the
+ * flag is on until the variable first changes, even if autocommit is globally off.
  */
 const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 
@@ -39,7 +39,10 @@ export interface Identity {
 /** The state that a member reports for a connection that is new or was reset. */
 export interface InitialState extends Source {
   readonly epoch: number;
-  /** Whether the session may commit. A writer's tag is empty if the gateway uses no GTID tags. */
+  /**
+   * Whether the session is allowed to commit writes. Such a session normally has a GTID tag, but
+   * `tag` is empty if the gateway runs without GTID tags.
+   */
   readonly isWriter: boolean;
   /** The pool from which a writer's GTID tag was taken. */
   readonly tagPool: TagPool | undefined;
@@ -56,8 +59,9 @@ export interface InitialState extends Source {
 }
 
 /**
- * An SQL argument that evaluates to `value`, and also sets a marker variable in the session before
- * the procedure runs.
+ * Builds a stored procedure argument that evaluates to `value`, and also creates a user variable
+ * named `mark` + `value`. The variable's name labels the session on the member. MySQL evaluates
+ * arguments first, so the label exists before the procedure runs.
  */
 const marking = (mark: string, value: string): string =>
   value === '' ? "''" : `@${mark}${value} := '${value}'`;
@@ -68,15 +72,16 @@ function integerOf(value: unknown): number {
 }
 
 /**
- * Initializes each connection of one session, including session tracking, and holds their GTID
- * tags.
+ * Initializes each connection that one client session opens to a member, which includes turning on
+ * session tracking. Also holds the GTID tags of those connections.
  */
 export class ConnectionSetup {
   readonly #context: Context;
   readonly #identity: Identity;
   /**
-   * The session's tags, of which the last is in use. No other session may use an earlier tag until
-   * its commits are counted.
+   * The GTID tags that identify this session's commits. The current connection uses the last tag.
+   * The tag of an earlier connection stays reserved until the gateway has counted the commits with
+   * that tag.
    */
   readonly #held: { readonly pool: TagPool; readonly tag: Tag }[] = [];
 
@@ -85,7 +90,12 @@ export class ConnectionSetup {
     this.#identity = identity;
   }
 
-  /** @throws ServerError, ConnectionLost, ProtocolError, SessionEnded */
+  /**
+   * Initializes a connection to a member after a login or a reset. If needed, also reserves a GTID
+   * tag, which identifies the session's commits.
+   * @throws ServerError, ConnectionLost or ProtocolError if a setup query fails
+   * @throws SessionEnded if the session cannot continue
+   */
   async enter(backend: Backend, primary: Primary): Promise<InitialState> {
     const { tags, usesTags } = this.#context;
     const { isReadOnly } = this.#identity;
@@ -107,15 +117,18 @@ export class ConnectionSetup {
     }
   }
 
-  /** Releases the tags of earlier connections, whose commits have been counted. */
+  /**
+   * Releases the GTID tags of the session's earlier connections to members. Call this only after
+   * counting the commits with those tags, because other sessions can reuse a released tag.
+   */
   releaseEarlier(): void {
     for (const { pool, tag } of this.#held.splice(0, this.#held.length - 1))
       pool.release(tag.name, undefined);
   }
 
   /**
-   * Releases all tags.
-   * @param commits the commit count of the current tag, as for {@link TagPool.release}
+   * Returns all of the session's GTID tags to their pools.
+   * @param commits the number of commits with the current tag. See {@link TagPool.release}.
    */
   release(commits?: number): void {
     this.releaseEarlier();
@@ -123,7 +136,10 @@ export class ConnectionSetup {
     last?.pool.release(last.tag.name, commits);
   }
 
-  /** @throws ServerError */
+  /**
+   * Refuses the client's login, and logs the reason.
+   * @throws ServerError ("Access denied"), always
+   */
   refuse(reason: string): never {
     const { user } = this.#identity.account;
     this.#context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
@@ -142,8 +158,9 @@ export class ConnectionSetup {
     const { epoch } = primary;
     const ticket = tag === '' ? '' : (await tickets.signerFor(primary))(tag, backend.connectionId);
     const owner = `${marking(PROCESS_MARK, lease.process)}, '${tagPool?.survey.lease?.id ?? ''}'`;
-    // If the gateway uses TLS to the member but the client does not, MySQL's own REQUIRE SSL check
-    // passes wrongly, so the login procedure must check instead.
+    // MySQL sees only the gateway's connection. If that connection uses TLS and the client's does
+    // not, MySQL would wrongly admit an account with REQUIRE SSL. The gateway's login procedure
+    // must then enforce the requirement.
     const addsTls = ca !== '' && !account.isEncrypted;
     const responses = await backend.queries([
       `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking(TAG_MARK, tag)}, '${ticket}', ${owner})`,
@@ -190,7 +207,8 @@ export class ConnectionSetup {
   }
 
   /**
-   * Admits a session whose password has expired. MySQL lets it do nothing but change the password.
+   * Admits a session whose password has expired. MySQL allows such a session only to change the
+   * password.
    */
   async #enterExpired({ pool, epoch, serverUuid }: Primary): Promise<InitialState> {
     const user = this.#identity.account.user.toString();

@@ -15,7 +15,10 @@ import { Recorder } from '../transaction/recorder.ts';
 import { changeMember } from './read-member.ts';
 import { isLoss, SessionTransfer } from './transfer.ts';
 
-/** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
+/**
+ * Keeps a session connected to a live member. Decides when a command may run, and when the session
+ * moves to another member.
+ */
 export class RecoveryCoordinator {
   readonly recorder: Recorder;
   readonly connector: Connector;
@@ -32,7 +35,10 @@ export class RecoveryCoordinator {
   /** Whether a command that has not started yet is waiting for the recovery. */
   #isAwaited = false;
   #isStopped = false;
-  /** The command in flight has asked the client for a file, which the client does not send twice. */
+  /**
+   * Whether the running command has requested a LOAD DATA LOCAL file. The client sends the file
+   * only once, so the command cannot be replayed.
+   */
   #hasRequestedFile = false;
 
   constructor(connector: Connector, client: Wire, state: SessionState, link: Link) {
@@ -73,7 +79,8 @@ export class RecoveryCoordinator {
       (isInTransaction && !this.#transfer.aborted.hasStandIn) || this.link.cursors.size > 0;
     // A switchover need not wait for a read outside a transaction, which can simply be retried.
     if (this.connector.identity.isReadOnly) return !isOpen;
-    // A switchover also waits for a named lock or a temporary table, which is often short-lived.
+    // Make a switchover wait while the session holds a named lock or a temporary table. Such state
+    // cannot move to the new primary, but sessions often release it soon.
     const mayRelease = pin !== undefined && !isPinnedForGood;
     return this.#runner.inFlight === 'nothing' && !isOpen && !mayRelease;
   }
@@ -107,15 +114,17 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Sends the rest of a response, after any delay that flow control imposes on its commit.
-   * @returns undefined if the response was sent immediately
+   * Sends the remaining packets of a response to the client. If the command committed a write, flow
+   * control may delay the packets.
+   * @returns a promise if the packets are delayed, or undefined if they were sent immediately
    */
   respond(packets: Packets, isDraining: () => boolean): Promise<void> | undefined {
     const { meter } = this.#runner;
     const { due } = meter;
     const { state } = this.recorder;
-    // Do not delay a session that may hold locks. That includes any session that has used XA,
-    // because a prepared XA transaction keeps its locks outside of the session.
+    // Skip the flow control delay if the session might hold locks, because the delay would block
+    // other sessions too. Any session that has used XA might hold locks: after XA PREPARE, the
+    // transaction is detached from the session but keeps its locks.
     if (due !== undefined && !state.handles.hasLockedTables && !state.hasUsedXa) {
       const delay = this.#context.flow.delay(due, () => isDraining() || this.#mustRespond());
       if (delay !== undefined) return this.#respondAfter(delay, packets);
@@ -126,8 +135,9 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Reconnects a session that lost its member while idle, before its next command.
-   * @throws as {@link settled}
+   * Reconnects a session that lost its member connection while idle. Called before the session's
+   * next command.
+   * @throws the same errors as {@link settled}
    */
   attach(): Promise<void> {
     this.#context.metrics.heldStatements.inc();
@@ -148,8 +158,8 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Closes a connection from an earlier epoch, which a frozen or isolated primary would never
-   * close.
+   * Closes the session's connection to its member if the connection predates the promotion numbered
+   * `epoch`. A frozen or isolated old primary would never close the connection itself.
    */
   leaveBefore(epoch: number): void {
     if (this.link.entry.epoch < epoch) this.link.abandon();
@@ -179,7 +189,10 @@ export class RecoveryCoordinator {
     return this.link;
   }
 
-  /** The final commit count of the session's tag, or undefined if a commit may be unreported. */
+  /**
+   * Counts the transactions committed with this session's GTID tag, the label by which the gateway
+   * recognizes the session's commits. Returns undefined if the gateway may have missed a commit.
+   */
   #finalCommits(): number | undefined {
     const { commits, backend } = this.link;
     const { state, usedNames } = this.recorder;
@@ -194,8 +207,9 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Sends a delayed response. The session stays busy meanwhile, so that the client learns of its
-   * commit before a recovery can close the connection.
+   * Sends a commit's response after a flow control delay. Marks the session as busy meanwhile, so
+   * that no recovery starts. A recovery could close the client's connection before the client
+   * learns that the commit succeeded.
    */
   async #respondAfter(delay: Promise<void>, packets: Packets): Promise<void> {
     this.#isBusy = true;
@@ -219,8 +233,8 @@ export class RecoveryCoordinator {
   async #runToEnd(command: Command): Promise<Packets> {
     let wasHeld = false;
     for (;;) {
-      // Do not run the statement of a disconnected client, which may already have retried it
-      // elsewhere.
+      // Do not run the statement if the client has disconnected, because the client may already
+      // have retried the statement on another connection.
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
       const { committed, aborted } = this.#transfer;
       this.#transfer.committed = undefined;
@@ -242,8 +256,9 @@ export class RecoveryCoordinator {
       } catch (error) {
         if (!isLoss(error)) throw error;
         this.link.backend.destroy();
-        // A LOAD DATA LOCAL cannot be replayed, because the client sends its file only once. Unless
-        // the load has committed, the client gets error 1213, even in autocommit mode.
+        // Mark the transaction as not replayable, because the client sends a LOAD DATA LOCAL file
+        // only once. If the LOAD DATA did not commit, the client then gets the retryable deadlock
+        // error 1213, even in autocommit mode.
         if (this.#hasRequestedFile) this.recorder.log.abandon();
       } finally {
         this.#hasRequestedFile = false;
@@ -256,7 +271,8 @@ export class RecoveryCoordinator {
    */
   #holdFor(command: Command): Promise<void> | undefined {
     const { link } = this;
-    // A member sends unsolicited data only to announce that it is closing the connection.
+    // Treat unread data from the member as a lost connection, and start a recovery. Between
+    // commands, MySQL sends data only when it is about to close the connection.
     if (this.#recovery !== undefined || link.backend.isClosed || link.backend.hasUnread)
       return this.#recover();
     const { hold } = this.#context.switchover;
@@ -276,8 +292,9 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Whether a command may be held. A `KILL` or a ping is not held, because an open transaction may
-   * be waiting for it.
+   * Whether the gateway is allowed to hold a command back during a switchover or failover. A `KILL`
+   * or a ping is never held: the gateway waits for open transactions, and an application may not
+   * finish its transaction until the `KILL` or ping returns.
    */
   #isNewWork({ statement, onlyOn }: Command): boolean {
     return statement !== undefined && onlyOn === undefined;
@@ -293,9 +310,11 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Handles the loss of an idle session's connection. An open transaction must be replayed before
-   * other sessions lock its rows, and a client must learn that it has lost a lock. Any other
-   * session is detached, and reconnects later.
+   * Handles an idle session's loss of its connection to a member. Normally the session reconnects
+   * later. Recovery starts at once in two cases:
+   * - The session has an open transaction, which must be replayed before other sessions lock the
+   * same rows.
+   * - The session held a lock, and the client must learn that the lock is lost.
    */
   #recoverWhileIdle(): void {
     if (this.#isBusy || this.#isStopped || this.isDetached) return;
@@ -332,8 +351,8 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Starts or joins the session's recovery. A rejected promise is kept, so that no later command
-   * runs.
+   * Starts the session's recovery, or returns the recovery in progress. A failed recovery's promise
+   * stays stored, so that every later command fails too.
    */
   #recover(): Promise<void> {
     return (this.#recovery ??= this.#move());

@@ -4,7 +4,10 @@ import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 
-/** How long a reader that cannot move to another member waits for its replica to catch up. */
+/**
+ * How long a read-port session waits for its lagging replica to catch up, if the session cannot
+ * move to another member.
+ */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 20;
 
@@ -17,10 +20,11 @@ async function waitForReplica({ replicas, holdMs }: Context, link: Link): Promis
 }
 
 /**
- * Moves a read-port session to a better member, between two transactions. Prefers a fresh replica
- * to the primary, and the primary to a stale replica.
- * @returns undefined if the command can run now; otherwise a promise that resolves when it can, or
- * when the connection is abandoned
+ * Moves a session on the gateway's read-only port to a better member, between transactions. An
+ * up-to-date replica is best, then the primary, then a lagging replica.
+ * @returns undefined if the command can run now. Otherwise, a promise that resolves when the
+ * current member has caught up, or when the session has disconnected from that member in order to
+ * move
  */
 export function changeMember(
   context: Context,
@@ -29,7 +33,8 @@ export function changeMember(
   { statement, cursor }: Command,
 ): Promise<void> | undefined {
   const { replicas } = context;
-  // A fetch stays on its member even if that lags, because an open cursor's rows are already fixed.
+  // Fetch from an open cursor on the same member even if the member lags, because the cursor's rows
+  // are already fixed.
   if (cursor?.isOpen === true) return undefined;
   const isUsable = link.isOnPrimary || replicas.has(link.backend.member);
   const hasBetter = link.isOnPrimary ? replicas.exist : replicas.isLeaving(link.backend.member);

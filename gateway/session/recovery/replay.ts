@@ -16,15 +16,16 @@ import type { SessionState } from '../state/state.ts';
 import { changesIn, Digest, type LoggedCommand } from '../transaction/log.ts';
 
 /**
- * Other sessions do not wait for the replay of reads that follow a transaction's last lock, if
- * those reads took longer than this.
+ * Limits how long the replay of a transaction's final, nonlocking reads holds up other sessions.
+ * Other sessions wait for those reads only until the reads' original durations add up to this
+ * limit. The remaining reads are replayed while other sessions run.
  */
 const SLOW_MS = 500;
 
 /**
  * Runs a command again.
  * @returns the response, and whether the client would have received the same bytes
- * @throws ServerError, ConnectionLost, SessionEnded
+ * @throws ServerError, ConnectionLost or SessionEnded if the command cannot be replayed
  */
 export async function repeat(
   link: Link,
@@ -32,7 +33,8 @@ export async function repeat(
   { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
   setup: readonly Step[] = [],
 ): Promise<{ readonly response: Response; readonly isSame: boolean; readonly digest: string }> {
-  // Forget any cursor that an earlier replay attempt restored, because this command replaces it.
+  // Forget any cursor that an earlier replay attempt restored, because this command replaces that
+  // cursor.
   if (command.prepared?.cursor !== undefined) link.cursors.delete(command.prepared.cursor);
   const digest = new Digest();
   const response = await link.exchange(command, state, {
@@ -70,8 +72,10 @@ export interface ReplayOptions {
   readonly catalog: Catalog;
   readonly onProgress: () => void;
   /**
-   * Called once, when the rest of the replay no longer has to precede other sessions.
-   * @returns false if another session may have held the transaction's locks in the meantime
+   * Stops making other sessions wait for this replay. Called once, when at most nonlocking reads
+   * remain to be replayed.
+   * @returns false if another session could have locked the transaction's rows between the failover
+   * and the replay
    */
   readonly yieldPrecedence: (hasLocks: boolean) => Promise<boolean>;
 }
@@ -88,8 +92,9 @@ export class Replay {
   /** Whether the transaction has no write, no locking read, and no call that could do either. */
   onlyReads = false;
   /**
-   * The checksum of a `SKIP LOCKED` or `NOWAIT` result that differed in the replay. A later attempt
-   * may still match.
+   * If a `SKIP LOCKED` or `NOWAIT` statement returned a different result in the replay, the
+   * checksum of the new result. Such results depend on other sessions' locks, so replaying again
+   * later may still produce the original result.
    */
   contested: string | undefined;
   readonly #options: ReplayOptions;
@@ -101,8 +106,9 @@ export class Replay {
   }
 
   /**
+   * Replays the transaction's logged commands.
    * @returns why the caller must roll the transaction back, or undefined on success
-   * @throws as {@link repeat}
+   * @throws the same errors as {@link repeat}
    */
   async run(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
     const { state } = this.#options;
@@ -115,8 +121,9 @@ export class Replay {
   }
 
   /**
-   * Adopts the user variables that the replay has set. Like any value that the client has not seen,
-   * they may differ from the first execution.
+   * Reads the user variables after the replay, and saves them in the gateway's copy of the session
+   * state. A variable is allowed to have a different value than before the failover, as long as the
+   * client never read the old value.
    */
   async #adoptVariables(): Promise<AbortReason | undefined> {
     const { link, state } = this.#options;
@@ -162,8 +169,9 @@ export class Replay {
   }
 
   /**
-   * Whether the replay order is likely to affect a statement. A single row is usually found by its
-   * key, without a gap lock.
+   * Whether a statement's result is likely to depend on the order in which transactions are
+   * replayed. That is unlikely for a single-row statement, which usually finds its row by key and
+   * takes no gap lock.
    */
   #isSensitive(entry: LoggedCommand): boolean {
     const { statement, insertId, hasOneRow } = entry;
@@ -172,8 +180,9 @@ export class Replay {
   }
 
   /**
-   * Replays a statement in the replay order. If the result differs, the transaction keeps its turn,
-   * because it may have locked another transaction's rows.
+   * Replays one statement, after waiting for earlier statements of other replayed transactions. If
+   * the result differs from the original, later statements keep waiting, because this statement may
+   * have locked rows that another transaction needs.
    */
   async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
     const { link, state } = this.#options;

@@ -23,19 +23,25 @@ const ABORTS: Readonly<Record<AbortReason, string>> = {
   replay_late: 'other sessions were admitted before its replay had regained its locks',
 };
 
-/** Whether a statement of the gateway's own has failed because the connection is being closed. */
+/**
+ * Whether an error means that the connection to the member is lost or is being closed. Use this
+ * only for statements that the gateway itself has issued.
+ */
 export const isLoss = (error: unknown): boolean =>
   error instanceof ConnectionLost ||
   (error instanceof ServerError &&
     (error.errno === ERRNO.serverShutdown || error.errno === ERRNO.interrupted));
 
 /**
- * Moves a session to another member: resolves the command in flight, and restores the session's
- * state and transaction.
+ * Moves a session to another member. Determines the outcome of the command in flight, and restores
+ * the session's state and open transaction.
  */
 export class SessionTransfer {
   link: Link;
-  /** The response to the commit that was in flight, until the client gets it. */
+  /**
+   * The response to a commit that was in flight during the failover. It is kept here until it is
+   * sent to the client.
+   */
   committed: readonly Buffer[] | undefined;
   readonly aborted: AbortedTransaction;
   /** The last epoch in which the open transaction had its locks. */
@@ -53,6 +59,8 @@ export class SessionTransfer {
   }
 
   /**
+   * Reconnects the session to a member, restores its state, and replays its open transaction if
+   * possible.
    * @param priority the session's priority in the login queue
    * @throws SessionEnded, ServerError
    */
@@ -94,11 +102,12 @@ export class SessionTransfer {
     const { state, previous, usedNames, clock } = this.#recorder;
     old.backend.onClose = undefined;
     old.backend.destroy();
-    // Fail early if the session must be closed regardless of its commit count.
+    // Throw before reconnecting if the session must be closed whether or not its last commit
+    // reached the new primary.
     this.#decide(old, 0);
     if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
-    // A member that still serves clients closed this connection on purpose. End the session,
-    // because reconnecting would undo a KILL or `wait_timeout`.
+    // If the member still serves clients, it closed this connection on purpose, by KILL or
+    // `wait_timeout`. Respect that, and end the session instead of reconnecting.
     else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
       throw new SessionEnded('its member has closed the connection', 'member_closed');
 
@@ -129,13 +138,16 @@ export class SessionTransfer {
     runner.settle();
     previous.moved();
     clock.stoppedAt = undefined;
-    // Check again that the session can continue, because the committed write may have taken a named
-    // lock.
+    // Check again that the session can continue. The write that was in flight has committed, and
+    // may have taken a named lock, which cannot move to another member.
     if (recovery === 'committed') this.#decide(old, 0);
     return recovery;
   }
 
-  /** @throws SessionEnded */
+  /**
+   * Checks that the session may continue on its new connection to a member.
+   * @throws SessionEnded if the session must be closed instead
+   */
   #checkSuccessor(
     { entry: old, backend, releasedAt }: Link,
     { entry, backend: { version } }: Link,
@@ -150,28 +162,36 @@ export class SessionTransfer {
     )
       this.#recorder.state.keepDefaults(old);
     if (this.#connector.identity.isReadOnly) return;
-    // There was no failover, so the primary closed the connection on purpose. Continuing would undo
-    // a KILL, and the statement in flight could still commit.
+    // If the epoch has not advanced, there was no failover, so the primary closed the connection on
+    // purpose. End the session: continuing would defeat a KILL, and the statement in flight could
+    // still commit.
     if (entry.epoch <= old.epoch && releasedAt === undefined)
       throw new SessionEnded('the primary has closed the connection', 'member_closed');
   }
 
-  /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
+  /**
+   * Counts the session's commits that exist on the new primary, but for which the gateway never
+   * received a response.
+   * @throws SessionEnded if the commits cannot be counted
+   */
   #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
-    // A session reconnects in the same epoch only if the gateway disconnected it while idle, so it
-    // has no unconfirmed commit.
+    // An unchanged epoch means that there was no failover. The session is then reconnecting only
+    // because the gateway closed its member connection while it was idle, so no commit was in
+    // flight.
     if (old.tagPool === undefined || entry.epoch === old.epoch) return 0;
     const { survey, successor } = old.tagPool;
     if (successor === undefined || entry.tagPool === undefined)
       throw new SessionEnded('its commits cannot be counted', 'response_lost');
-    // If this gateway was presumed lost and its lease revoked, trust neither the commit count nor
-    // the locks: a replacement gateway may have used the session's GTID tag, and other sessions may
-    // have held its locks.
+    // Each gateway registers on the primary with a lease. A changed lease ID means that this
+    // gateway was presumed dead, and its lease was revoked. Commits are counted by the session's
+    // GTID tag, which a replacement gateway may have reused, so mark the count as inexact. Other
+    // sessions may also have taken the open transaction's locks in the meantime.
     if (survey.lease !== undefined && survey.lease.id !== successor.lease?.id)
       [commits.isExact, this.heldEpoch] = [false, -1];
     if (old.tag === '') return 0;
-    // If the same member was elected again, the session's previous thread may still exist and
-    // commit under its GTID tag.
+    // End the session if its statement in flight may still be running. That is possible if the same
+    // member became primary again, and the session's old server thread still exists there. That
+    // thread could commit after the session's commits have been counted.
     const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
     if (isAlive && this.#runner.inFlight !== 'nothing')
       throw new SessionEnded('its statement may still be running', 'response_lost');
@@ -179,11 +199,16 @@ export class SessionTransfer {
     const current = commitsIn(entry.tagPool.survey, old);
     if (final === undefined || current === undefined)
       throw new SessionEnded('its GTIDs are not consecutive');
-    // Use the lower count, because a later forced failover may have lost some of the commits.
+    // Both values count the session's commits: `final` on the old primary's immediate successor,
+    // and `current` on the present primary. Use the lower count, because a forced failover between
+    // those two primaries may have lost commits.
     return Math.min(final, current) - commits.value;
   }
 
-  /** @throws SessionEnded */
+  /**
+   * Decides how the session recovers on another member, for example by replaying its transaction.
+   * @throws SessionEnded if the session must be closed instead
+   */
   #decide({ commits }: Link, extraCommits: number): Recovery['kind'] {
     const { state, log } = this.#recorder;
     const recovery = decideRecovery({
@@ -198,8 +223,9 @@ export class SessionTransfer {
   }
 
   /**
-   * Restores the session as it was before its open transaction.
-   * @param mayHaveMore a failed replay may have left state
+   * Restores the session state from just before the open transaction began.
+   * @param mayHaveMore whether a failed replay may have left extra state in the session. If true,
+   * the restored state is always read back and compared with the recorded state.
    */
   async #restore(mayHaveMore = false): Promise<void> {
     const { state, log, previous } = this.#recorder;
@@ -245,8 +271,10 @@ export class SessionTransfer {
       return previous.adopt(replay.previous);
     }
     await link.backend.query('ROLLBACK');
-    // Retry a differing `SKIP LOCKED` or `NOWAIT` after the other replays, because overlapping
-    // statements may have acquired their locks in a different order than they began.
+    // If a replayed `SKIP LOCKED` or `NOWAIT` statement returned a different result, replay this
+    // transaction again after those of the other sessions. The difference may be due only to
+    // ordering: statements are replayed in the order in which they began, which may not be the
+    // order in which they originally got their locks.
     const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
     if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
       await this.#restore();

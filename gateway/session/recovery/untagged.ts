@@ -8,10 +8,12 @@ import type { Link } from '../connection/link.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 
 /*
- * Recovery without GTID tags, where no member can show whether a session's last command committed.
+ * Recovers sessions whose commits have no GTID tag. The gateway normally gives each session its own
+ * tag, and looks for that tag on the new primary to learn whether the session's last command
+ * committed. Without a tag, that check is impossible.
  */
 
-/** A session at the moment when it lost its member. */
+/** A session at the moment when its connection to the MySQL member was lost. */
 interface Interrupted {
   readonly runner: Pick<Runner, 'inFlight' | 'isWrapping'>;
   readonly recorder: Pick<Recorder, 'state' | 'log'>;
@@ -45,9 +47,10 @@ function mayHaveCommitted(statement: Statement | undefined, session: Interrupted
 }
 
 /**
- * Lets a writer without a tag continue only if its command in flight cannot have committed, and the
- * new primary has its last commit.
- * @throws SessionEnded
+ * Checks whether a read-write session can continue after a failover, when no GTID tag identifies
+ * the session's commits. There are two conditions: the interrupted command cannot have committed,
+ * and the new primary has the session's last commit.
+ * @throws SessionEnded if either condition fails
  */
 export function checkUntagged(old: Link, next: Link, session: Interrupted): void {
   if (!old.entry.isWriter || old.entry.tag !== '' || old.entry.epoch === next.entry.epoch) return;

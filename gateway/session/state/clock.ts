@@ -9,18 +9,18 @@ const reportedTime = ({ tracked }: Response): string | undefined =>
   tracked.variables.find(([name]) => name === 'timestamp')?.[1].toString();
 
 /**
- * Manages a session's `timestamp` variable. MySQL does not report the time that a statement used,
- * so the gateway stops the session's clock just before the statement, and a replay sets the same
- * time.
+ * Manages a session's `timestamp` variable, so that a replayed statement sees the same time as the
+ * original. MySQL does not report the time that a statement used. The gateway therefore fixes
+ * `timestamp` just before the statement, and sets the same value for a replay.
  */
 export class Clock {
   /**
    * The Unix time, in seconds, to which the gateway has fixed the session's `timestamp`. Undefined
-   * if the clock is running, or the client has set it.
+   * if `timestamp` follows real time, or if the client has set the variable itself.
    */
   stoppedAt: string | undefined;
 
-  /** The steps that let the clock run again. */
+  /** Returns the statements that make the session's `timestamp` follow real time again. */
   resume(): readonly Assignment[] {
     if (this.stoppedAt === undefined) return [];
     const accepts = ({ error }: Response): boolean => {
@@ -30,12 +30,15 @@ export class Clock {
     return [{ packet: RESUME, accepts }];
   }
 
-  /** The steps that stop the clock at the member's current time. */
+  /** Returns the statements that fix the session's `timestamp` at the member's current time. */
   stop(): readonly Assignment[] {
     return [...this.resume(), this.#stopping(STOP)];
   }
 
-  /** The steps that set the clock to an earlier value of {@link stoppedAt}. */
+  /**
+   * Returns the statements that set the session's `timestamp` to an earlier value of {@link
+   * stoppedAt}.
+   */
   repeat(time: string | undefined): readonly Assignment[] {
     if (time === undefined) return this.resume();
     return time === this.stoppedAt ? [] : [this.#stopping(queryPacket(`SET timestamp = ${time}`))];

@@ -2,8 +2,8 @@ import type { Statement } from '../../decide/statement.ts';
 import type { Response } from '../../protocol/response.ts';
 
 /**
- * The table locks and SQL prepared statements of a session, which only the statements' text
- * reveals.
+ * A session's table locks and `PREPARE` statements. The gateway can track these only by parsing the
+ * SQL text.
  */
 export interface Handles {
   readonly hasLockedTables: boolean;
@@ -19,8 +19,9 @@ export function heldBy({ hasLockedTables, prepared }: Handles): string | undefin
 }
 
 /**
- * Returns a session's table locks and `PREPARE` names after a query. If the query fails after its
- * first statement, assumes that it acquired all that it names, and released none.
+ * Returns whether a session holds table locks after a query, and the names of the session's
+ * `PREPARE` statements. If a multi-statement query fails partway, this function assumes that every
+ * lock and `PREPARE` in the query took effect, and that none was released.
  */
 export function handlesAfter(
   before: Handles,

@@ -51,8 +51,8 @@ interface Row {
 const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
 
 /**
- * Selects one row. The query deliberately fails after that row, because a query that completes
- * would change `FOUND_ROWS()`.
+ * Selects one row without changing the client's `FOUND_ROWS()`. Any SELECT that completes would
+ * overwrite that value, so the query deliberately fails after sending the row.
  */
 function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
   return readRow(backend, columns, [
@@ -63,8 +63,8 @@ function select(backend: Backend, columns: readonly string[], first?: string): P
 }
 
 /**
- * Like {@link select}, but without a derived table, which MySQL refuses after `XA END`. Returns
- * only bytes, because the UNION changes data types.
+ * Like {@link select}, but uses a UNION instead of a derived table, because MySQL refuses derived
+ * tables after `XA END`. Returns raw bytes, because a UNION changes data types.
  */
 export async function selectBytes(backend: Backend, column: string): Promise<Buffer | undefined> {
   const sql = `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${column}
@@ -72,7 +72,10 @@ export async function selectBytes(backend: Backend, column: string): Promise<Buf
   return (await readRow(backend, [column], [sql])).values[0];
 }
 
-/** @param queries statements of which the last returns the row and then fails */
+/**
+ * Runs the queries, and reads one row.
+ * @param queries the last query must return the row and then fail, as in {@link select}
+ */
 async function readRow(
   backend: Backend,
   columns: readonly string[],
@@ -128,7 +131,8 @@ async function readVariables(
 
 async function readInventory(backend: Backend, report: Report, role: string): Promise<Inventory> {
   const holding = (held: string): Inventory => ({ ...EMPTY_INVENTORY, held });
-  // Every session has the gateway's own user variables, so null means that they are not visible.
+  // Null means that the Performance Schema does not show this session's state. It cannot mean "no
+  // variables", because the gateway sets user variables in every session.
   if (report.hasLocks === null || report.variables === null)
     return holding('state that the Performance Schema does not show');
   if (report.hasTemporaryTables !== 0) return holding(TEMPORARY_TABLE);
@@ -145,13 +149,13 @@ async function readInventory(backend: Backend, report: Report, role: string): Pr
 }
 
 /**
- * Reads a session's locks, temporary tables, roles and user variables. This clears the warnings,
- * and sets `ROW_COUNT()` to 0.
+ * Reads a session's locks, temporary tables, roles and user variables. As a side effect, clears the
+ * session's warnings and sets `ROW_COUNT()` to 0.
  * @param status the session's status flags
- * @param mayCommit false if the session has savepoints or characteristics for a transaction that
- * has not begun
+ * @param mayCommit false if a COMMIT would discard state that was set up for the next transaction:
+ * savepoints, or SET TRANSACTION characteristics
  * @returns undefined if the member refuses the inspection
- * @throws ConnectionLost, ServerError
+ * @throws ConnectionLost or ServerError if communication with the member fails
  */
 export async function inspect(
   backend: Backend,
@@ -166,7 +170,8 @@ export async function inspect(
     ['@holdfast.report', `JSON_ARRAY(${facts})`].map(asBytes),
     `SET @holdfast.report = ${INSPECT}(${isOpen || mayCommit})`,
   );
-  // Without autocommit, dropping the gateway's temporary table begins a transaction.
+  // End any transaction that the inspection itself began. The inspection drops a temporary table of
+  // its own, which begins a transaction if autocommit is off.
   if (!isOpen && row.status & STATUS.inTransaction) await backend.query('COMMIT');
   const [report, others] = row.values.map((value): unknown => value && JSON.parse(String(value)));
   if (report === undefined || !Array.isArray(others)) return undefined;

@@ -15,7 +15,10 @@ import { Warnings } from './warnings.ts';
 /** The offset of the warning count in the response to COM_STMT_PREPARE. */
 const PREPARE_WARNINGS_OFFSET = 10;
 
-/** Whether the session trackers fully describe any state change that the response reports. */
+/**
+ * Whether MySQL's session tracking data in the response fully describes how the session's state
+ * changed. Also true if nothing changed.
+ */
 export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean =>
   !tracked.hasChanged || kind === 'set' || kind === 'begin';
 
@@ -35,11 +38,11 @@ export class Inspector {
   isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
     const { isPinnedForGood, inventory, schema } = this.#state;
     if (isPinnedForGood) return false;
-    // Inspect after preparing a statement that assigns a user variable: that alone creates the
-    // variable, whose type then affects other statements.
+    // Query the session's state after the client prepares a statement that assigns a user variable.
+    // Preparing already creates the variable, and the variable's type affects other statements.
     if (command.statement === undefined) return command.preparing?.assignsVariable === true;
-    // Do not inspect after COM_INIT_DB: it runs no SQL, and must keep the previous statement's
-    // warnings.
+    // Do not query the session's state after COM_INIT_DB. That command runs no SQL, and the
+    // previous statement's warnings must be preserved.
     if (command.packet[0] === COM.initDb) return false;
     const statement = executedForm(command.statement, response);
     const { kind, leavesState, variables } = statement;
@@ -49,8 +52,8 @@ export class Inspector {
       return kind !== 'read' && kind !== 'write'
         ? true
         : catalog.may('leavesState', statement, schema);
-    // MySQL creates an undefined user variable when a write reads it, which changes the session's
-    // state.
+    // If a write statement reads an undefined user variable, MySQL creates the variable. So the
+    // gateway must query the session's state after such a statement too.
     const createsVariable =
       (kind !== 'read' || statement.callsRoutine === true) &&
       variables?.isSubsetOf(inventory.variables) === false;
@@ -58,15 +61,17 @@ export class Inspector {
   }
 
   /**
-   * Inspects the session after a command. Call this before the response is recorded.
-   * @throws ConnectionLost, ServerError
+   * Queries the session's state on the member after a command. Call this method before updating
+   * `SessionState` with the command's response.
+   * @throws ConnectionLost if the connection to the member fails
+   * @throws ServerError if MySQL rejects a query
    */
   async after({ backend }: Link, command: Command, response: Response): Promise<Finding> {
     const { handles, hasNextTransaction } = this.#state;
     const statement = command.statement && executedForm(command.statement, response);
     const open = statement === undefined ? handles : handlesAfter(handles, statement, response);
-    // Do not inspect after a diagnostic statement, because the next statement may read more of the
-    // same diagnostics area.
+    // Do not query the session's state after a diagnostic statement such as SHOW WARNINGS. The
+    // query would clear the diagnostics area, which the client's next statement may still read.
     if ((statement?.pin ?? heldBy(open)) !== undefined || statement?.isDiagnostic === true)
       return {};
     const header =

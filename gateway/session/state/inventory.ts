@@ -5,7 +5,10 @@ export interface UserVariable {
   readonly assignment: string;
 }
 
-/** The session state that session tracking does not report, as a member last described it. */
+/**
+ * The session state that MySQL's session tracking does not report, as the gateway last read it from
+ * a member.
+ */
 export interface Inventory {
   /** The user variables, by lowercase name. */
   readonly variables: ReadonlyMap<string, UserVariable>;
@@ -18,7 +21,10 @@ export interface Inventory {
 export const TEMPORARY_TABLE = 'a temporary table';
 
 export const EMPTY_INVENTORY: Inventory = { variables: new Map() };
-/** The inventory of a session that a statement may have changed since its last inspection. */
+/**
+ * A placeholder inventory, used when a statement may have changed the session state and the gateway
+ * has not read the new state yet.
+ */
 export const UNINSPECTED: Inventory = {
   ...EMPTY_INVENTORY,
   held: 'state that the gateway has not read',

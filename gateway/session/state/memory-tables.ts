@@ -15,15 +15,17 @@ const ROLLED_BACK = signal(
 );
 
 /**
+ * The state of a MEMORY table that is emulated with InnoDB.
  * - `written`: the open transaction has changed the table.
  * - `undone`: a rollback may have removed changes that a MEMORY table would have kept.
  */
 type Condition = 'committed' | 'written' | 'undone';
 
 /**
- * Tracks the temporary tables of a session that were declared as MEMORY, but created with InnoDB.
- * Applications rely on rollbacks not affecting MEMORY tables, so the gateway refuses statements on
- * a table that a rollback may have changed.
+ * Tracks a session's temporary tables that the client declared as MEMORY, but that the gateway
+ * created with InnoDB. A rollback undoes changes to an InnoDB table, but applications expect a
+ * MEMORY table to keep them. The gateway therefore refuses statements on a table that a rollback
+ * may have changed.
  */
 export class MemoryTables {
   readonly #coordinator: RecoveryCoordinator;
@@ -34,7 +36,10 @@ export class MemoryTables {
     this.#coordinator = coordinator;
   }
 
-  /** Replaces the MEMORY engine in a query or a statement to prepare, and remembers the tables. */
+  /**
+   * Replaces the MEMORY engine of temporary tables with InnoDB, in a query or in a statement being
+   * prepared. Remembers the affected tables.
+   */
   substitute(sent: Buffer, statement: Statement, dialect: Dialect): Buffer {
     if (this.#tables.size >= MAX_TABLES) return sent;
     const { packet, tables } = withTemporaryEngine(sent, statement, dialect);
@@ -44,8 +49,8 @@ export class MemoryTables {
   }
 
   /**
-   * Like {@link RecoveryCoordinator.serve}, but also tracks the command's effect on tables that
-   * were declared as MEMORY.
+   * Runs a client's command through {@link RecoveryCoordinator.serve}, and tracks the command's
+   * effect on tables that were declared as MEMORY.
    */
   serve(command: Command): Promise<Packets> {
     const { statement } = command;
@@ -76,8 +81,9 @@ export class MemoryTables {
     const last = packets.payloads().at(-1);
     const errno = last?.[0] === HEADER.error ? last.readUInt16LE(1) : undefined;
     for (const name of kind === 'read' && programs.length === 0 ? [] : used) {
-      // A failed write counts as undone, because a real MEMORY table would have kept the rows
-      // written before the error.
+      // After a failed write, mark the table as `undone`, as after a rollback. The table really
+      // uses InnoDB, which undoes the whole statement. The MEMORY table that the client declared
+      // would have kept the rows written before the error.
       if (verb === undefined) tables.set(name, errno === undefined ? 'written' : 'undone');
       else if (errno !== undefined) break;
       else if (verb === 'drop') tables.delete(name);
@@ -107,8 +113,8 @@ export class MemoryTables {
   /** Records the end of a transaction, or a rollback to a savepoint. */
   #settle(hasRollback: boolean, errno: number | undefined): void {
     const { isInTransaction, pin } = this.#coordinator.recorder.state;
-    // Any temporary table pins its session to the member, so without a pin there are none left to
-    // track.
+    // Forget all tables if the session has no `pin` (a reason why it cannot move to another
+    // member). Any temporary table would set `pin`, so the session has no temporary tables left.
     if (pin === undefined) this.#tables.clear();
     const isRolledBack = hasRollback || (errno !== undefined && !isInTransaction);
     if (!isRolledBack && isInTransaction) return;
@@ -117,7 +123,10 @@ export class MemoryTables {
   }
 }
 
-/** Recognizes a single `DROP TABLE` or `TRUNCATE`, whose outcome is the same with both engines. */
+/**
+ * Recognizes a single `DROP TABLE` or `TRUNCATE` statement. These have the same outcome with MEMORY
+ * and InnoDB.
+ */
 function emptyingVerb(packet: Buffer, { names }: Statement): 'drop' | 'truncate' | undefined {
   const [verb] = names;
   if (verb !== 'truncate' && !(verb === 'drop' && names.has('table'))) return undefined;

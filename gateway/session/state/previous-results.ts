@@ -15,28 +15,33 @@ const WITH_ROWS: Step = { packet: queryPacket('SHOW WARNINGS LIMIT 0') };
 const WITHOUT_ROWS: Step = { packet: Buffer.of(COM.ping) };
 
 /**
- * Sets `ROW_COUNT()` to 1 without a table, so it works in a read-only transaction. It also sets
- * `FOUND_ROWS()` to 1.
+ * A statement that sets `ROW_COUNT()` to 1. It writes to no table, and so works in a read-only
+ * transaction. As a side effect, `FOUND_ROWS()` becomes 1.
  */
 const WITH_ONE_ROW: Step = { packet: queryPacket('SELECT 1 LIMIT 1 INTO @holdfast.report') };
 
 /**
- * Makes session tracking report `LAST_INSERT_ID()`. The ID in an OK packet is not enough, because
- * it may be explicit instead of generated.
+ * Makes session tracking report `LAST_INSERT_ID()`. The insert ID in an OK packet is not a
+ * substitute, because it may be a value that the client supplied instead of a generated one.
  */
 export const REPORT_LAST_INSERT_ID = 'SET last_insert_id = LAST_INSERT_ID()';
 export const reportedInsertId = ({ tracked }: Response): string | undefined =>
   tracked.variables.find(([name]) => name === 'last_insert_id')?.[1].toString();
 
 /**
- * How to serve a statement that may read earlier results: run `setup` steps first, `respond` from
- * saved warnings, or raise an error `instead`.
+ * How to serve a statement that may read the previous statement's results:
+ * - `setup`: first run these steps, which restore the results.
+ * - `respond`: send this response, built from the saved warnings.
+ * - `instead`: run this command in place of the statement, to raise an error.
  */
 export type Plan =
   | { readonly setup: readonly Step[] }
   | { readonly respond: Packets }
   | { readonly instead: Command }
-  /** The statement reads the named result, which a failover has lost. */
+  /**
+   * The statement reads a value that was lost in a failover. `lost` names the value, such as
+   * `FOUND_ROWS()`.
+   */
   | { readonly lost: string };
 
 const NO_SETUP: Plan = { setup: [] };
@@ -58,8 +63,9 @@ const NO_ROW_COUNT: Plan = {
 };
 
 /**
- * Restoring `ROW_COUNT()` takes time for each row. Above this count, it is restored only for a
- * statement that is known to read it.
+ * The largest `ROW_COUNT()` that the gateway restores as a precaution, for a statement that only
+ * might read it. Larger values take longer to restore, so they are restored only for a statement
+ * that is known to read `ROW_COUNT()`.
  */
 const MAX_PRECAUTIONARY_ROWS = 1000n;
 
@@ -73,9 +79,13 @@ export function usesOf(statement: Statement, catalog: Catalog, schema: Buffer): 
 }
 
 /**
- * Whether a statement may run a routine that the gateway has not listed yet. A write does not count:
- * the procedure that restores `ROW_COUNT()` keeps metadata locks until the end of the transaction,
- * and these turn off MySQL's retry after a deadlock.
+ * Whether a statement may call a stored routine that the gateway has not analyzed yet. Such a
+ * routine might read `ROW_COUNT()`, so the gateway first restores the value that the client
+ * expects.
+ *
+ * Returns false for writes, to skip that precaution. The procedure that restores `ROW_COUNT()`
+ * holds metadata locks until the transaction ends. With those locks held, MySQL would not
+ * automatically retry the write after a deadlock.
  */
 export const mayCallUnlisted = (statement: Statement, catalog: Catalog, schema: Buffer): boolean =>
   statement.callsRoutine === true &&
@@ -85,9 +95,9 @@ export const mayCallUnlisted = (statement: Statement, catalog: Catalog, schema: 
     .some(({ kind }) => kind === 'function' || kind === 'procedure');
 
 /**
- * The results of the client's previous statement, such as `ROW_COUNT()` and the warnings. The
- * gateway's own statements overwrite them, and a failover loses them. They are restored on the
- * member before a statement that may read them.
+ * Tracks the results of the client's previous statement, such as `ROW_COUNT()` and the warnings.
+ * The member loses these results when the gateway runs a statement of its own, or at a failover.
+ * The gateway therefore restores the results before any client statement that may read them.
  */
 export class PreviousResults {
   /** The `ROW_COUNT()` that the client expects, or undefined if it is unknown. */
@@ -102,7 +112,10 @@ export class PreviousResults {
   hasUsedScratch = false;
   /** The current `ROW_COUNT()` on the member, or undefined if it is unknown. */
   #actualRowCount: bigint | undefined = 0n;
-  /** The command that last cleared the warnings, and what it reported. */
+  /**
+   * `#source` is the command that last reset the warnings. `#reported` is the warning count and
+   * error in its response.
+   */
   #source: Command | undefined;
   #reported: Pick<Response, 'warnings' | 'error'> = { warnings: 0 };
   #warnings: Warnings | 'onMember' | 'lost' = 'onMember';
@@ -113,7 +126,11 @@ export class PreviousResults {
     return this.rowCount !== this.#actualRowCount && (this.rowCount ?? 0n) > MAX_PRECAUTIONARY_ROWS;
   }
 
-  /** Corrects the warning count in the OK packet of a command that runs no SQL. */
+  /**
+   * Corrects the warning count in the OK packet of a COM_PING or COM_INIT_DB. Clients expect the
+   * count of their previous statement there. The member's count can be wrong, because a failover or
+   * one of the gateway's own statements may have cleared the warnings.
+   */
   repeatWarningCount({ packet }: Command, { packets, error }: Response): void {
     const type = packet[0];
     if (
@@ -131,7 +148,8 @@ export class PreviousResults {
     const isPrepare = packet[0] === COM.prepare;
     const hasSql = isPrepare || packet[0] === COM.query || packet[0] === COM.execute;
     if (error !== undefined || hasSql) this.#lastCount = error === undefined ? warnings : 1;
-    // A `GET DIAGNOSTICS CONDITION` that fails adds its error to the conditions, and responds with OK.
+    // Diagnostic statements normally leave the warnings unchanged. The exception is a failed `GET
+    // DIAGNOSTICS CONDITION`, which responds with OK but adds its error to the warnings.
     const hasAdded =
       warnings > 0 && statement?.leavesState === true && statement.uses.includes('conditions');
     if (error !== undefined || hasAdded || (hasSql && statement?.isDiagnostic !== true)) {
@@ -141,14 +159,18 @@ export class PreviousResults {
     }
     if (error === undefined && (isPrepare || packet[0] === COM.statistics)) return;
     this.rowCount = affectedRows;
-    // The gateway sends a ping after each error, which sets `ROW_COUNT()` to 0.
+    // After each error the gateway sends a ping, and the ping resets the member's `ROW_COUNT()` to
+    // 0.
     this.#actualRowCount = error === undefined ? affectedRows : 0n;
     if (statement === undefined || error !== undefined) return;
     const hasCalledQuery = runsHiddenSql(statement) && packets.firstByte !== HEADER.ok;
     if (statement.isQuery === true || hasCalledQuery) this.isFoundRowsLost = false;
   }
 
-  /** Records that a gateway statement, which affects no rows, overwrites the member's results. */
+  /**
+   * Records that one of the gateway's own statements has reset `ROW_COUNT()` to 0 on the member.
+   * @param kept the client's warnings, if they were saved before that statement
+   */
   overwritten(kept?: Warnings): void {
     this.#actualRowCount = 0n;
     if (kept !== undefined) [this.#warnings, this.#lastCount] = [kept, kept.count];
@@ -164,8 +186,10 @@ export class PreviousResults {
   }
 
   /**
-   * Saves the warnings, and then runs a gateway statement that affects no rows.
-   * @throws ServerError, ConnectionLost
+   * Runs one of the gateway's own statements, which must affect no rows. First saves the warnings
+   * of the client's previous statement.
+   * @throws ServerError if MySQL rejects a statement, or ConnectionLost if the connection to the
+   * member fails
    */
   async interpose(backend: Backend, sql: string): Promise<Response> {
     await this.keep(backend);
@@ -185,7 +209,10 @@ export class PreviousResults {
     this.#warnings = 'lost';
   }
 
-  /** Adopts the results that a replay has left on the member. */
+  /**
+   * After a transaction was replayed on a new primary, copies from `replayed` the state in which
+   * the replay left `ROW_COUNT()`, `FOUND_ROWS()` and the warnings.
+   */
   adopt(replayed: PreviousResults): void {
     this.#actualRowCount = replayed.#actualRowCount;
     this.hasUsedScratch ||= replayed.hasUsedScratch;
@@ -195,8 +222,8 @@ export class PreviousResults {
   }
 
   /**
-   * Checks whether a statement has set a lost `LAST_INSERT_ID()` again. Until then, the value is 0
-   * on the member.
+   * Checks whether a statement has set `LAST_INSERT_ID()` since a failover lost the previous value.
+   * The new primary reports 0 until a statement sets a value.
    */
   async checkLastInsertId(backend: Backend, state: SessionState): Promise<void> {
     const value = reportedInsertId(await this.interpose(backend, REPORT_LAST_INSERT_ID));
@@ -204,15 +231,17 @@ export class PreviousResults {
   }
 
   /**
-   * Plans how to restore the earlier results that a statement reads.
-   * @param uses those results, from {@link usesOf}
-   * @param isUnlisted whether the statement may call a routine that the gateway does not know yet
+   * Plans how to restore the results of the client's previous statement, such as `ROW_COUNT()`,
+   * before `statement` runs.
+   * @param uses the results that `statement` reads, from {@link usesOf}
+   * @param isUnlisted whether `statement` may call a stored routine that the gateway has not
+   * analyzed yet
    */
   plan(statement: Statement, uses: readonly Use[], state: SessionState, isUnlisted = false): Plan {
     const mayRead = isUnlisted && !this.isCostlyToRestore;
     if (uses.length === 0 && !mayRead) return NO_SETUP;
-    // A query overwrites FOUND_ROWS() anyway, so the gateway may change it unless the query reads
-    // it.
+    // Restoring ROW_COUNT() to 1 can also set FOUND_ROWS() to 1. Allow that side effect if the
+    // client's statement is a query that overwrites FOUND_ROWS() without reading it.
     this.mayFindOneRow ||= statement.isQuery === true && !uses.includes('foundRows');
     if (
       state.status & STATUS.inReadOnlyTransaction &&
@@ -256,8 +285,10 @@ export class PreviousResults {
   }
 
   /**
-   * The row count, if it can be restored. Restoring it can write to the temporary table, which must
-   * not begin the client's transaction.
+   * Returns the `ROW_COUNT()` that the client expects, or undefined if the gateway cannot recreate
+   * that value on the member. Recreating the value may need a write to the gateway's temporary
+   * table. The gateway cannot write in a read-only transaction, or when the write would start a
+   * transaction because autocommit is off.
    */
   #restorableRowCount({ status }: SessionState): bigint | undefined {
     const canWrite =

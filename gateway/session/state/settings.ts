@@ -1,7 +1,7 @@
 import { SCHEMA_COLLATION } from '../../decide/statement.ts';
 import type { Tracked } from '../../protocol/response.ts';
 
-/** The key of `SET NAMES … COLLATE` among the variables. */
+/** The key under which a `SET NAMES … COLLATE` is stored in the map of variable assignments. */
 const NAMES = 'names';
 const CONNECTION = ['character_set_connection', 'collation_connection'];
 const PARSING = [
@@ -21,13 +21,16 @@ function literalOf(name: string, value: Buffer): string {
 
 const isCollation = (name: string): number => Number(name.startsWith('collation_'));
 
-/** The system variables that a session has set. It is immutable. */
+/** An immutable record of the system variables that a session has set. */
 export class Settings {
-  /** The assignments that affect the meaning of a statement's text, joined for comparison. */
+  /**
+   * The assignments that affect how MySQL parses a statement, such as `sql_mode`. They are joined
+   * into one string for easy comparison.
+   */
   readonly parsing: string;
   /**
-   * The assignments by variable name, in the order of their last change, because one variable can
-   * reset another.
+   * The SQL assignment for each variable name, ordered by when the variable last changed. The order
+   * matters when the session is restored, because setting one variable can reset another.
    */
   readonly #assignments: ReadonlyMap<string, string>;
 
@@ -40,7 +43,10 @@ export class Settings {
     return this.#assignments.get('collation_connection') === SCHEMA_COLLATION;
   }
 
-  /** @param collation an assignment that session tracking does not report */
+  /**
+   * Returns a copy of these settings with the given variables changed.
+   * @param collation a collation assignment that session tracking does not report
+   */
   with(variables: Tracked['variables'], collation?: string): Settings {
     const assignments = new Map(this.#assignments);
     const append = (name: string, assignment: string): void => {

@@ -11,8 +11,9 @@ import { Settings } from './settings.ts';
 import { Tracking } from './tracking.ts';
 
 /**
- * A session that sets one of these variables cannot move to another member. They apply only once,
- * or record the gateway's own statements, or change how those statements behave.
+ * A session that sets one of these variables cannot be restored on another member after a failover.
+ * Some, such as `insert_id`, are consumed by a later statement. Others, such as `profiling`, would
+ * record or affect the statements that the gateway itself runs in the session.
  */
 const UNRESTORABLE =
   /^(?:session_track_|gtid_|pseudo_|rand_seed|rbr_)|^(?:timestamp|insert_id|identity|last_insert_id|sql_log_bin|completion_type|resultset_metadata|sql_auto_is_null|optimizer_trace|profiling)$/;
@@ -24,8 +25,9 @@ const HARMLESS =
   /^(?:(?:sql_auto_is_null|profiling)=OFF|completion_type=NO_CHAIN|resultset_metadata=FULL)$/;
 
 /**
- * In these character sets, a byte of a multibyte character can look like a backslash, so statements
- * cannot be classified.
+ * In these character sets, a byte of a multibyte character can look like a backslash, so the
+ * gateway cannot parse statements reliably. A session that uses one is therefore closed at a
+ * failover.
  */
 const UNSAFE_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]);
@@ -43,7 +45,8 @@ export class SessionState {
   schema: Buffer;
   waitTimeoutSeconds: number;
   /**
-   * Undefined if a statement may have changed `LAST_INSERT_ID()` since the gateway last read it.
+   * The session's `LAST_INSERT_ID()`. Undefined if a statement may have changed the value since the
+   * gateway last read it.
    */
   lastInsertId: string | undefined = '0';
   /**
@@ -54,6 +57,7 @@ export class SessionState {
   readonly tracking: Tracking;
   handles = NO_HANDLES;
   /**
+   * Whether the session depends on its connection ID.
    * - `stored`: a statement may have stored the value of `CONNECTION_ID()`.
    * - `lost`: the ID has changed since it was stored.
    */
@@ -68,11 +72,17 @@ export class SessionState {
   readonly #threadIds = new Set<number>();
   #sqlMode: string;
   #pin: string | undefined;
-  /** The global defaults with which the session began, if a later member has different defaults. */
+  /**
+   * The global variable values with which the session began. Set only if the session has moved to a
+   * member whose global values differ.
+   */
   #defaults: Settings | undefined;
   #nextTransaction = '';
 
-  /** @param choices the client's capabilities */
+  /**
+   * Creates the state of a session that has just begun.
+   * @param choices the client's capability flags
+   */
   constructor(schema: Buffer, collation: number, entry: InitialState, choices: number) {
     this.tracking = new Tracking(this, (choices & CAPABILITY.sessionTrack) !== 0, entry.tracking);
     this.status = entry.status;
@@ -94,7 +104,10 @@ export class SessionState {
     return isOn && !this.isInTransaction && this.#nextTransaction === '';
   }
 
-  /** Whether `SET TRANSACTION` has given characteristics to the next or the open transaction. */
+  /**
+   * Whether a `SET TRANSACTION`, such as for the isolation level, applies to the next or the open
+   * transaction.
+   */
   get hasNextTransaction(): boolean {
     return this.#nextTransaction !== '';
   }
@@ -108,12 +121,15 @@ export class SessionState {
     return this.#pin ?? heldBy(this.handles) ?? this.inventory.held;
   }
 
-  /** Whether the session stays pinned to its member until the connection is reset. */
+  /**
+   * Whether the session is pinned (cannot move to another member) in a way that only a connection
+   * reset undoes.
+   */
   get isPinnedForGood(): boolean {
     return this.#pin !== undefined;
   }
 
-  /** The state on which the meaning of a prepared statement depends. */
+  /** Returns the session state that affects how MySQL interprets a statement when preparing it. */
   parsingOf({ variables = new Set() }: Statement): string {
     const { settings, inventory } = this.snapshot;
     const types = variables
@@ -158,13 +174,20 @@ export class SessionState {
     this.snapshot = { ...this.snapshot, inventory: inspection?.inventory ?? UNINSPECTED };
   }
 
-  /** The characteristics of `SET TRANSACTION` end with their transaction. */
+  /**
+   * Records the end of a transaction, and forgets any `SET TRANSACTION`, which applies to only one
+   * transaction.
+   */
   endTransaction(status: number): void {
     this.status = status;
     this.#nextTransaction = '';
   }
 
-  /** @param value undefined if the ID may have changed, but the member has not reported it */
+  /**
+   * Records the session's `LAST_INSERT_ID()`.
+   * @param value undefined if the ID may have changed, but the member has not reported the new
+   * value
+   */
   setLastInsertId(value: string | undefined): void {
     if (value !== undefined && value !== '0') this.isLastInsertIdLost = false;
     this.lastInsertId = this.isLastInsertIdLost ? undefined : value;
@@ -175,7 +198,10 @@ export class SessionState {
     if (isStored) this.connectionId = 'stored';
   }
 
-  /** A session keeps the global values with which it began, even if its next member has others. */
+  /**
+   * Saves the global variable values with which the session began, so that they can be restored on
+   * a member whose global values differ.
+   */
   keepDefaults({ sqlMode, isolation, status }: InitialState): void {
     this.#defaults ??= new Settings().with([
       ['sql_mode', Buffer.from(sqlMode)],
@@ -190,7 +216,10 @@ export class SessionState {
     if (this.connectionId === 'stored') this.connectionId = 'lost';
   }
 
-  /** The statements that restore the session on a new connection, which already has the schema. */
+  /**
+   * The statements that restore the session on a new connection. That connection must already have
+   * selected the default database.
+   */
   restoration({ settings, inventory }: Snapshot = this.snapshot): readonly string[] {
     return [
       ...(this.#defaults?.restoration() ?? []),
@@ -230,8 +259,8 @@ export class SessionState {
     if (isNewSchema) this.schema = schema;
     for (const [name, value] of variables) this.#noteVariable(name, value);
     settings = settings.with(variables, collation);
-    // A procedure or an EXECUTE can set a collation along with the character set, which session
-    // tracking does not report. So use the collation that was read from the member.
+    // A procedure or an EXECUTE can set a collation along with the character set. Session tracking
+    // does not report that collation, so use the value that the gateway has read from the member.
     const setsCharacterSet = variables.some(([name]) => name === 'character_set_connection');
     if (finding !== undefined && setsCharacterSet && collation === undefined) {
       const actual = finding.inspection?.collation;

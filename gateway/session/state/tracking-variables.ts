@@ -13,8 +13,9 @@ export const TRACK_IN_TRANSACTION = `session_track_system_variables = '*', sessi
   session_track_state_change = ON, session_track_transaction_info = CHARACTERISTICS`;
 
 /**
- * The session tracking settings that the gateway needs. They report everything that a client can
- * request except `ALL_GTIDS`.
+ * The `session_track_*` settings that the gateway needs. With these settings, MySQL also reports
+ * every session change that a client could ask to track, except for `session_track_gtids =
+ * ALL_GTIDS`.
  */
 export const TRACK_ALL = `${TRACK_IN_TRANSACTION}, session_track_gtids = OWN_GTID`;
 
@@ -33,7 +34,9 @@ export const TRACKING_SQL = `CAST(CONCAT_WS(';', @@${NAMES.join(', @@')}) AS BIN
 
 const NO_ASSIGNMENT = ' @holdfast.report = NULL ';
 
-/** Removes the `session_track_*` assignments from a query or a statement to prepare. */
+/**
+ * Removes the `session_track_*` assignments from the SQL in a COM_QUERY or COM_STMT_PREPARE packet.
+ */
 export const withoutTracking = (packet: Buffer, { setsTracking }: Statement): Buffer =>
   setsTracking?.ranges.reduceRight(
     (rest, [start, end]) =>
@@ -43,11 +46,14 @@ export const withoutTracking = (packet: Buffer, { setsTracking }: Statement): Bu
 
 const isOn = (value: string | undefined): boolean => value !== '0' && value !== 'OFF';
 
-/** A client's values of `session_track_*`. It is immutable. */
+/** An immutable set of a client's `session_track_*` values. */
 export class TrackingVariables {
   /** The most recently parsed instance, cached because nearly all sessions have the same values. */
   static #last: TrackingVariables | undefined;
-  /** Whether the client tracks more than the schema and the variables that a statement sets. */
+  /**
+   * Whether the client has enabled any session tracking beyond changes of the default schema and
+   * assignments to system variables.
+   */
   readonly areDetailed: boolean;
   /** The values, in the order of {@link NAMES}. */
   readonly #values: readonly string[];
@@ -66,7 +72,10 @@ export class TrackingVariables {
     return (this.#last = new TrackingVariables([...values.splice(0, VARIABLES), values.join(';')]));
   }
 
-  /** @throws ConnectionLost, SessionEnded */
+  /**
+   * Queries the `session_track_*` values of a connection to a member.
+   * @throws ConnectionLost if the connection is lost, or SessionEnded if the query fails
+   */
   static async read(backend: Backend): Promise<TrackingVariables> {
     const text = await selectBytes(backend, TRACKING_SQL);
     if (text === undefined) throw new SessionEnded('reading its session_track variables failed');

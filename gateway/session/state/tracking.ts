@@ -18,7 +18,10 @@ import { Warnings } from './warnings.ts';
 const NO_TRANSACTION = changeOf(TRACKER.transaction, '________');
 const NO_CHARACTERISTICS = changeOf(TRACKER.characteristics, '');
 
-/** A sort key that gives MySQL's order, in which the transaction characteristics come last. */
+/**
+ * Returns a key that sorts session state changes as MySQL sends them, with the transaction
+ * characteristics last.
+ */
 const keyOf = ({ type, name }: Change): string =>
   type === TRACKER.characteristics ? 'last' : `${type}${name}`;
 
@@ -36,20 +39,23 @@ export interface Evaluation {
 }
 
 /**
- * Emulates session tracking as the client has configured it. The member reports everything to the
- * gateway. The client gets only the changes that it has requested, and only for its own commands.
+ * Emulates MySQL session tracking with the client's settings. The member reports all session state
+ * changes to the gateway. The gateway forwards only the kinds that the client requested, and only
+ * for the client's own commands.
  */
 export class Tracking {
   readonly #session: Session;
   /** Whether the client has CLIENT_SESSION_TRACK. */
   readonly #isCapable: boolean;
   /**
-   * The client's `session_track_*` values, which the gateway emulates. Undefined if they are in
-   * effect on the member itself.
+   * The `session_track_*` values that the client has chosen. Normally the member uses the gateway's
+   * values, and the gateway emulates the client's. Undefined if the member uses the client's values
+   * directly.
    */
   #variables: TrackingVariables | undefined;
   /**
-   * Changes that wait for the next OK packet, because a result set or an error cannot carry them.
+   * Session state changes to send in the next OK packet, because a result set or an error packet
+   * cannot carry them.
    */
   #pending: Map<string, Change> | undefined;
   #transaction = NO_TRANSACTION;
@@ -61,15 +67,19 @@ export class Tracking {
     this.#variables = variables;
   }
 
-  /** Which changes the scanner must collect from a response for this client. */
+  /**
+   * Which session state changes the response parser must collect for this client. Undefined if the
+   * client does not support session tracking.
+   */
   get detail(): Detail | undefined {
     if (!this.#isCapable) return undefined;
     return this.#variables?.areDetailed === false ? 'settings' : 'all';
   }
 
   /**
-   * Adds the session state changes that the client tracks to the OK packets. Compute the response's
-   * replay checksum before calling this.
+   * Adds the session state changes that the client tracks to a response's OK packets. Compute the
+   * response's checksum before calling this method, which modifies the response. After a failover,
+   * that checksum shows whether a replayed statement returned the same result.
    */
   report(packets: Packets, reports: readonly Report[]): Packets {
     let additions: Map<number, readonly Change[]> | undefined;
@@ -91,13 +101,17 @@ export class Tracking {
     return this.report(Packets.of([okPacket(status)]), [{ okAt: 0, changes }]).payloads();
   }
 
-  /** Reports the GTID of a commit that the response to the client's command does not include. */
+  /**
+   * Reports a commit's GTID to the client in the next OK packet. Use this when the response to the
+   * client's own command lacks the GTID.
+   */
   committed(gtid: string): void {
     if (this.detail === 'all') this.#add(changeOf(TRACKER.gtids, gtid));
   }
 
   /**
-   * Reports the end of a transaction that the response to the client's command does not include.
+   * Tells the client, in the next OK packet, that its transaction has ended. Use this when the
+   * response to the client's own command does not say so.
    */
   endTransaction(): void {
     if (this.detail !== 'all') return;
@@ -113,22 +127,26 @@ export class Tracking {
 
   /**
    * Returns the statements that temporarily set the client's `session_track_*` values on the
-   * member. {@link takeBack} restores the gateway's.
+   * member. {@link takeBack} restores the gateway's own values.
    */
   lend(variables = this.#variables): readonly Step[] {
     const packet = variables?.packet(this.#session.isInTransaction);
     return packet === undefined ? [] : [{ packet }];
   }
 
-  /** @throws ServerError, ConnectionLost */
+  /**
+   * Restores the gateway's `session_track_*` values on the member, after {@link lend}.
+   * @throws ServerError, ConnectionLost
+   */
   async takeBack(backend: Backend): Promise<void> {
     if (this.#variables === undefined) return;
     await backend.query(`SET ${this.#session.isInTransaction ? TRACK_IN_TRANSACTION : TRACK_ALL}`);
   }
 
   /**
-   * Sets the client's `session_track_*` values on the member permanently. Only for a session that
-   * can no longer move to another member.
+   * Returns the statements that permanently replace the gateway's `session_track_*` values on the
+   * member with the client's values. The gateway can then no longer track the session's state, so
+   * use this only for a session that already cannot move to another member.
    */
   handOver(variables = this.#variables): readonly Step[] {
     this.#variables = undefined;
@@ -136,8 +154,8 @@ export class Tracking {
   }
 
   /**
-   * Runs a client's `session_track_*` assignments on the member to validate and evaluate them, and
-   * then restores the gateway's values.
+   * Runs a client's `session_track_*` assignments on the member, so that MySQL validates and
+   * evaluates them. Then restores the `session_track_*` values that the gateway needs.
    * @throws ServerError, ConnectionLost, SessionEnded
    */
   async evaluate(backend: Backend, { sql, isLast }: TrackingAssignments): Promise<Evaluation> {
@@ -153,12 +171,17 @@ export class Tracking {
     return { response, warnings, variables, isLast };
   }
 
-  /** @param rest the successful response to the other assignments of the same statement */
+  /**
+   * Adopts the client's new `session_track_*` values, as returned by {@link evaluate}.
+   * @param rest the successful response to the other assignments of the same SET statement
+   */
   adopt({ response, variables, isLast }: Evaluation, rest: Response): void {
     this.#variables &&= variables;
     for (const change of response.reports[0]?.changes ?? []) this.#keep(change);
-    // The last assignment of a SET decides whether MySQL reports a state change. If that was a
-    // `session_track_*` assignment, drop the flag that the other assignments reported.
+    // The gateway has split the client's SET in two: the `session_track_*` assignments, and the
+    // rest. In MySQL, only the last assignment of a SET determines whether the "state changed" flag
+    // is sent. So if a `session_track_*` assignment came last, drop the flag that the rest
+    // produced.
     for (const report of isLast ? rest.reports : [])
       report.changes = report.changes.filter(({ type }) => type !== TRACKER.change);
   }

@@ -3,12 +3,15 @@ import { isNamedBy, keyOf, type Hazard } from '../../decide/programs.ts';
 import type { Statement } from '../../decide/statement.ts';
 import type { StoredPrograms } from '../../programs.ts';
 
-/** The set of recent names is rotated above this size. Most sessions use fewer distinct names. */
+/**
+ * The number of identifiers above which `Names` moves its `#recent` set to `#older`, to limit
+ * memory use. Most sessions never reach this number.
+ */
 const GENERATION_NAMES = 500;
 
 /**
- * Collects the names in a session's statements, to find a stored program among them that can leave
- * untracked session state.
+ * Collects the identifiers in a session's statements, and checks whether any of them refers to a
+ * stored program that can change session state without the gateway noticing.
  */
 class Names {
   readonly #programs: StoredPrograms;
@@ -16,14 +19,14 @@ class Names {
   readonly #beganAt: number;
   #recent = new Set<string>();
   /**
-   * Older names are kept until the programs are listed again, since they may refer to a new
-   * program.
+   * The previous contents of `#recent`. They are kept until the gateway reloads its list of stored
+   * programs, because an identifier may refer to a new program that is not on the list yet.
    */
   #older = new Set<string>();
   #rotatedAt = 0;
   #found: string | undefined;
 
-  /** @param kinds the programs that the statements can run */
+  /** @param kinds the kinds of stored programs that the collected statements can run */
   constructor(programs: StoredPrograms, ...kinds: readonly Hazard['kind'][]) {
     [this.#programs, this.#kinds, this.#beganAt] = [programs, kinds, performance.now()];
   }
@@ -55,9 +58,9 @@ class Names {
 }
 
 /**
- * The names in the statements since the gateway last read the session's state. They show whether
- * the session may have run a state-changing stored program that the gateway did not know at the
- * time.
+ * The identifiers that a session's statements have used since the gateway last read the session's
+ * state. If the gateway later discovers a stored program that changes session state, the
+ * identifiers show whether the session may have run that program.
  */
 export class UsedNames {
   readonly #read: Names;
@@ -79,15 +82,18 @@ export class UsedNames {
     (kind === 'read' ? this.#read : this.#written).add(names, schema);
   }
 
-  /** Records that an inspection has read the state that all earlier statements left. */
+  /**
+   * Forgets the identifiers used by earlier reads and writes. Call this after the gateway has
+   * queried the session's state, because the effects of those statements are then known.
+   */
   inspected(): void {
     this.#read.clear();
     this.#written.clear();
   }
 
   /**
-   * A stored program that may have left state in the session, such as `trigger shop.audit`,
-   * according to the most recent list.
+   * Returns a stored program that may have changed the session's state, such as `trigger
+   * shop.audit`. The result is based on the gateway's latest list of stored programs.
    */
   statefulProgram(): string | undefined {
     return this.#read.hazard() ?? this.#written.hazard() ?? this.#called.hazard();

@@ -35,11 +35,16 @@ export const hasWarnings = ({ warnings, error }: Reported): boolean =>
 
 const isError = (row: Buffer): boolean => conditionOf(row).level === 'Error';
 
-/** A rollback warns that it cannot undo the creation or the drop of a temporary table. */
+/**
+ * MySQL's warning codes for a rollback that could not undo CREATE TEMPORARY TABLE (1751) or DROP
+ * TEMPORARY TABLE (1752).
+ */
 const TEMPORARY_TABLE_WARNINGS = new Set([1751, 1752]);
 
 /**
- * Removes the warnings about the gateway's temporary table from a response and from the member.
+ * Hides MySQL's warning that a rollback could not undo the creation or drop of a temporary table,
+ * when that table is the gateway's own. Clears the warning both from the client's response and from
+ * the MySQL session.
  * @throws ServerError, ConnectionLost
  */
 export async function dropScratchWarnings(backend: Backend, response: Response): Promise<void> {
@@ -70,7 +75,8 @@ export class Warnings {
   }
 
   /**
-   * @returns undefined if the response has no warnings and no error
+   * Reads the warnings and errors of the last statement with SHOW WARNINGS.
+   * @returns undefined if the statement's response has no warnings and no error
    * @throws ServerError, ConnectionLost
    */
   static async read(backend: Backend, reported: Reported): Promise<Warnings | undefined> {
@@ -84,8 +90,9 @@ export class Warnings {
   }
 
   /**
-   * Whether all conditions are listed, and none is an error. A stored procedure can pass only such
-   * conditions to its caller.
+   * Whether the saved SHOW WARNINGS list is complete and contains no error. The gateway restores
+   * `ROW_COUNT()` and the warning count together by calling a stored procedure, which works only
+   * for such a list.
    */
   get areListedWarnings(): boolean {
     return this.count === this.#rows.length && !this.#rows.some(isError);
@@ -98,7 +105,10 @@ export class Warnings {
     return Packets.of([...this.#header, end, ...rows.slice(offset, offset + limit), end]);
   }
 
-  /** A statement that raises the same number of warnings and errors, if that is possible. */
+  /**
+   * Builds a statement that raises as many warnings and errors as the client's statement did, or
+   * returns undefined if that is impossible.
+   */
   withSameCounts(): Step | undefined {
     const errors = Math.max(this.#rows.filter(isError).length, this.#error === undefined ? 0 : 1);
     if (errors > 1) return undefined;
@@ -112,9 +122,10 @@ export class Warnings {
   }
 
   /**
-   * A statement that raises the same condition, if that is possible. SIGNAL can raise only one
-   * condition, and cannot raise a note.
-   * @param needsSqlState whether the SQLSTATE must match. It is known only from an error packet
+   * Builds a SIGNAL statement that raises the saved warning or error again, or returns undefined if
+   * that is impossible. SIGNAL can raise only one condition, and cannot raise a note.
+   * @param needsSqlState whether the SQLSTATE must match the original, which is known only for an
+   * error
    */
   withSameConditions(needsSqlState: boolean): Step | undefined {
     const [row] = this.#rows;

@@ -16,8 +16,8 @@ const ROLLED_BACK = signal(
 );
 
 /**
- * Serves a client whose transaction a failover has rolled back, until the client has certainly
- * learned of the rollback.
+ * Handles a client's statements after a failover has rolled back the client's transaction, until
+ * the client is certain to know of the rollback.
  */
 export class AbortedTransaction {
   readonly #programs: Context['programs'];
@@ -49,9 +49,11 @@ export class AbortedTransaction {
   }
 
   /**
-   * Opens an empty transaction in place of the aborted one. Some drivers send no COMMIT if the last
-   * status flags, such as a ping's, show no transaction.
-   * @param status the session's status flags on its previous member
+   * Opens an empty placeholder transaction after a failover has aborted the client's transaction.
+   * The status flags in responses, including ping responses, then still show an open transaction.
+   * Some drivers skip COMMIT if the flags show none, and would never get the error that reports the
+   * abort.
+   * @param status the session's status flags before the failover
    */
   async openStandIn({ backend }: Link, status: number): Promise<void> {
     const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
@@ -60,8 +62,9 @@ export class AbortedTransaction {
   }
 
   /**
-   * Like {@link Runner.run}. The abort state changes only after a response, so a command can be
-   * retried if the connection is lost.
+   * Runs a command like {@link Runner.run}, but can return error 1213 instead, to tell the client
+   * that a failover aborted its transaction. `#abort` is updated only after the member responds, so
+   * the command can be retried if the connection is lost.
    */
   async run(link: Link, command: Command): Promise<Packets> {
     const abort = this.#abort;
@@ -88,7 +91,9 @@ export class AbortedTransaction {
     await link.backend.query('ROLLBACK AND NO CHAIN NO RELEASE');
     recorder.endTransaction();
     recorder.state.tracking.endTransaction();
-    // A real rollback would have warned about the temporary tables, so a plain OK would be wrong.
+    // MySQL's ROLLBACK warns if the transaction created or dropped a temporary table. The new
+    // primary never ran the aborted transaction, and would return OK without that warning. So
+    // return error 1213 if the transaction might have done either.
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
     const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
     const lasts = step === 'report' && link.entry.isWriter;
@@ -98,14 +103,16 @@ export class AbortedTransaction {
 
   async #reachOfPrograms(statement: Statement): Promise<Reach> {
     const { schema } = this.#recorder.state;
-    // Ignore statements that neither call a routine nor read a table: SHOW CREATE FUNCTION or an
-    // alias can name a program without running it.
+    // A statement can mention a stored program without running it, as in SHOW CREATE FUNCTION or an
+    // alias. So ignore statements that neither call a routine nor read a table.
     if (statement.callsRoutine !== true && statement.reach !== 'tables') return 'nothing';
     if (statement.callsRoutine === true && statement.reach !== 'rows')
       await this.#programs.refresh();
     const { catalog } = this.#programs;
-    // Without a call, the matching name may be just a column's. The client may then ignore the
-    // first error, so return `commit`, which keeps the transaction marked as aborted.
+    // The statement names a stored program that writes. For an explicit call, return `rows`: one
+    // error is enough to tell the client of the abort. Otherwise the name might only be a column in
+    // a read, and clients can ignore errors from reads. So return `commit`, which keeps the
+    // transaction marked as aborted after the first error.
     if (catalog.writesFor(statement, schema))
       return statement.callsRoutine === true ? 'rows' : 'commit';
     const named = catalog.namedBy(statement.names, schema.toString());
@@ -115,8 +122,8 @@ export class AbortedTransaction {
   async #send(link: Link, command: Command): Promise<Packets> {
     link.started = command.statement;
     const packets = await this.#runner.run(link, command);
-    // The empty placeholder transaction needs no replay log, because another failover opens a new
-    // one.
+    // Record nothing for replay while the open transaction is only the empty placeholder for the
+    // aborted one. After another failover, the gateway simply opens a new placeholder.
     if (this.hasStandIn) this.#recorder.log.clear();
     return packets;
   }

@@ -2,9 +2,10 @@ import { intervalOf, type Source } from '../../decide/commits.ts';
 import { SessionEnded } from '../../errors.ts';
 
 /**
- * An SQL expression for the text that follows a source's UUID and tag in `gtid_executed`, starting
- * with its intervals. It uses string functions, because MySQL is slow to parse a set with thousands
- * of tags.
+ * Builds an SQL expression that finds the transaction numbers of one server UUID and GTID tag in
+ * `gtid_executed`. The result starts with those numbers, such as `1-42`, and may continue with
+ * other tags. The expression uses string functions, because MySQL is slow to parse a GTID set with
+ * thousands of tags.
  */
 export function commitsSql({ serverUuid, tag }: Source): string {
   const after = (text: string, separator: string): string =>
@@ -15,10 +16,10 @@ export function commitsSql({ serverUuid, tag }: Source): string {
 }
 
 /**
- * Parses how many transactions with a session's GTID tag a member has. MySQL numbers them without
- * gaps.
+ * Returns how many of a session's commits a member has. The session's GTIDs have their own tag, and
+ * MySQL numbers each tag's GTIDs from 1 without gaps, so the highest number is the count.
  * @param text the value of {@link commitsSql}
- * @throws SessionEnded
+ * @throws SessionEnded if the numbers are not consecutive
  */
 export function parseCommits(text: unknown): number {
   if (text === '') return 0;
@@ -30,14 +31,17 @@ export function parseCommits(text: unknown): number {
 type Counted = Source & { readonly isWriter: boolean };
 
 /**
- * Counts the commits of a session on one member whose responses the gateway has accepted for the
- * client.
+ * Counts one session's commits on one member. A commit is counted once the gateway has received
+ * MySQL's response and decided to forward that response to the client.
  */
 export class CommitCount {
   value: number;
   /** False while the session may have commits that are not counted. */
   isExact = true;
-  /** For a writer without a tag, whose count stays 0: the last GTID set that was reported. */
+  /**
+   * For a read-write session without a GTID tag, the last GTID set that MySQL reported. Commits are
+   * counted by tag, so `value` stays 0 for such a session.
+   */
   lastUntagged: string | undefined;
   readonly #source: Counted;
 
@@ -46,7 +50,10 @@ export class CommitCount {
     this.value = value;
   }
 
-  /** @returns false if the reported GTIDs do not continue the count */
+  /**
+   * Advances the commit count to include the GTIDs that MySQL reported in a response.
+   * @returns false if those GTIDs do not continue the session's sequence of transaction numbers
+   */
   add(gtids: string): boolean {
     if (this.#source.tag === '') {
       if (!this.#source.isWriter || !/^[\da-f-]{36}:[\d:-]+$/.test(gtids)) return false;

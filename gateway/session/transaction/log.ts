@@ -16,11 +16,15 @@ const LOG_BYTES = KEEPABLE_BYTES;
 /** The estimated memory overhead of an entry, in addition to its packets. */
 const ENTRY_BYTES = 512;
 const NAME_BYTES = 32;
-/** A response up to this size is its own checksum, because hashing costs more than keeping it. */
+/**
+ * A response up to this size is stored verbatim in place of a checksum, because storing it is
+ * cheaper than hashing it.
+ */
 const VERBATIM_BYTES = 256;
 
 /**
- * These errors make a transaction unreplayable: a replay would wait again, with a different result.
+ * Timeout errors, which make a transaction unreplayable: a replayed statement would wait again, and
+ * could have a different result.
  */
 const TIMEOUTS = new Set<number>([
   ERRNO.lockWaitTimeout,
@@ -28,7 +32,10 @@ const TIMEOUTS = new Set<number>([
   ERRNO.executionTimeout,
 ]);
 
-/** Statement kinds that cannot commit inside a transaction, except by setting `autocommit`. */
+/**
+ * The kinds of statements that the gateway can rerun on a new primary. None of these kinds commits
+ * an open transaction, except for a statement that sets `autocommit`.
+ */
 const REPLAYABLE = new Set<StatementKind>(['begin', 'read', 'write', 'batch', 'set']);
 
 const checksumOf = (bytes: Buffer): string =>
@@ -71,7 +78,8 @@ export interface LoggedCommand extends Execution, Outcome {
   /** The system variables that the statement set, from {@link changesIn}. */
   readonly changes: string;
   /**
-   * Whether the statement changed exactly one row, or returned exactly one with a locking clause.
+   * Whether the statement changed exactly one row, or was a locking read (such as FOR UPDATE) that
+   * returned exactly one row.
    */
   readonly hasOneRow: boolean;
   /** The `statement_id` on the member that ran the statement most recently. */
@@ -88,8 +96,8 @@ export const changesIn = ({ tracked }: Response): string =>
         .join();
 
 /**
- * Whether a result has exactly one row. Besides the column definitions, it then has four packets:
- * the column count, the row and two EOF packets.
+ * Whether a result set has exactly one row. Such a result set has four packets besides the column
+ * definitions: the column count, the row and two EOF packets.
  */
 const isOneRow = (packets: Packets): boolean =>
   packets.payloads().length === (packets.firstByte ?? 0) + 4;
@@ -134,7 +142,11 @@ export class TransactionLog {
     return this.#state === 'replayable' && this.#entries.every(reads);
   }
 
-  /** @param digest covers the packets of the response that were already streamed to the client */
+  /**
+   * Adds an executed command to the log, or marks the transaction as unreplayable if the command
+   * cannot be logged.
+   * @param digest the checksum of the response packets that were already streamed to the client
+   */
   add(execution: Execution, response: Response, digest: Digest): void {
     if (this.#state === 'unreplayable') return;
     const { command, statement, rowCountBefore, elapsedMs, before, time } = execution;
@@ -148,7 +160,8 @@ export class TransactionLog {
     }
     this.#bytes += bytes;
     this.#state = 'replayable';
-    // The fields are listed because object spreading would cost more than computing the checksum.
+    // List the fields explicitly for speed: an object spread here would take longer than computing
+    // the response's checksum.
     this.#entries.push({
       command,
       statement,

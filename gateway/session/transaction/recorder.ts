@@ -29,22 +29,25 @@ export interface Observations {
   readonly finding: Finding | undefined;
 }
 
-/** Records everything in a session's responses that a recovery needs. Performs no I/O. */
+/**
+ * Records everything from a session's responses that is needed to recover the session after a
+ * failover. Performs no I/O.
+ */
 export class Recorder {
   readonly state: SessionState;
   readonly log: TransactionLog;
   readonly usedNames: UsedNames;
   readonly previous = new PreviousResults();
   readonly clock = new Clock();
-  /** The previous statement, if it had `SQL_CALC_FOUND_ROWS` and was in no transaction. */
+  /** The previous statement, if it used `SQL_CALC_FOUND_ROWS` outside a transaction. */
   foundRowsQuery: Pick<LoggedCommand, 'command' | 'digest'> | undefined;
   /**
-   * Whether the transaction may have created or dropped a temporary table, so a rollback would
-   * warn.
+   * Whether the transaction may have created or dropped a temporary table. MySQL issues a warning
+   * when such a transaction is rolled back.
    */
   hasTemporaryTables = false;
   readonly #programs: Context['programs'];
-  /** The open transaction may have changed `LAST_INSERT_ID()`. */
+  /** Whether the open transaction may have changed `LAST_INSERT_ID()`. */
   #hasInserted = false;
   /** `LAST_INSERT_ID()` at the end of the transaction, once the member has reported it. */
   #reportedInsertId: string | undefined;
@@ -93,8 +96,9 @@ export class Recorder {
   }
 
   /**
-   * Records an autocommit write that the gateway has wrapped in a transaction. A recovery would run
-   * the write again until it commits, so its changes to the session are deferred.
+   * Records an autocommit write that the gateway has wrapped in a transaction, and not committed
+   * yet. A failover before the commit would rerun the write, which needs the session state from
+   * before the write. So the write's changes to that state are not recorded yet.
    * @returns a function that records those changes
    */
   recordUncommitted({ statement }: Command, response: Response, finding?: Finding): () => void {
@@ -107,7 +111,10 @@ export class Recorder {
     };
   }
 
-  /** Records a command whose transaction has ended, and whose results the member no longer has. */
+  /**
+   * Records a command's response, and the end of the command's transaction. Also notes that the
+   * member can no longer report the command's `ROW_COUNT()` and warnings.
+   */
   recordEnd(command: Command, response: Response, kept?: Warnings): void {
     this.previous.observe(command, response);
     this.previous.overwritten(kept);
@@ -123,22 +130,27 @@ export class Recorder {
   }
 
   /**
-   * Whether a statement is a rollback whose temporary-table warnings can only be about the
-   * gateway's own table.
+   * Whether a ROLLBACK's warning about temporary tables was caused by the gateway. That is the case
+   * if, during the transaction, the gateway used its own temporary (scratch) table and the client
+   * used none.
    */
   isWarnedOfScratch(statement: Statement | undefined): boolean {
     const isRollback = statement?.names.values().next().value === 'rollback';
     return isRollback && this.previous.hasUsedScratch && !this.hasTemporaryTables;
   }
 
-  /** Discards the reported `LAST_INSERT_ID()`, which a replay may have changed. */
+  /**
+   * Called after the transaction was replayed. Discards the `LAST_INSERT_ID()` that the member
+   * reported, because the replay may have changed the value.
+   */
   replayed(): void {
     this.#reportedInsertId = undefined;
   }
 
   /**
-   * The steps to send before a COMMIT or a ROLLBACK.
-   * @param clock the steps that set the clock for that statement
+   * Returns the statements that the gateway sends before a COMMIT or ROLLBACK. If the transaction
+   * may have changed `LAST_INSERT_ID()`, they also make the member report the new value.
+   * @param clock the statements that set the session's `timestamp` for the COMMIT or ROLLBACK
    */
   beforeEnd(clock: readonly Assignment[] = []): readonly Assignment[] {
     this.#reportedInsertId = undefined;
@@ -173,15 +185,18 @@ export class Recorder {
     if (overwritten !== undefined) previous.overwritten(overwritten.warnings);
     previous.mayFindOneRow = inspection?.foundRows === '1';
     [this.#hasInserted, this.#reportedInsertId] = [true, inspection?.lastInsertId];
-    // Forget the names used so far only outside a transaction, because a replay starts from the
-    // session state that was known before the transaction.
+    // `usedNames` shows which stored programs may have changed the session's state unnoticed. The
+    // gateway has just read that state, so the names are no longer needed. Keep them inside a
+    // transaction, though: after a failover, the transaction is replayed from the state known
+    // before it began.
     if (inspection !== undefined && !state.isInTransaction && log.state === 'none')
       usedNames.inspected();
   }
 
   /**
-   * Records a statement outside a transaction. Without autocommit, a savepoint can precede the
-   * statement that opens its transaction.
+   * Records a statement that ran outside a transaction. With autocommit off, a SAVEPOINT does not
+   * open a transaction, but belongs to the one that follows. So even a statement outside a
+   * transaction may be saved for replay after a failover.
    */
   #recordOutside(execution: Execution, response: Response, digest: Digest): void {
     const { command, statement } = execution;
@@ -209,8 +224,9 @@ export class Recorder {
     const { error, status, insertId } = response;
     if (!this.state.isPinnedForGood)
       this.usedNames.add(statement, this.state.schema, finding !== undefined);
-    // A failed write may still have changed `LAST_INSERT_ID()` if it reached a table. Without
-    // autocommit, it has then opened a transaction.
+    // A write that fails after accessing a table may still have changed `LAST_INSERT_ID()`. With
+    // autocommit off, a table access opens a transaction, so the status flags show whether the
+    // write got that far. With autocommit on, assume that it did.
     const hasBegun =
       (status & (STATUS.inTransaction | STATUS.autocommit)) !== 0 ||
       error?.errno === ERRNO.deadlock;

@@ -11,19 +11,19 @@ import { isTransient } from '../connection/connector.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
 /*
- * When ALTER TABLE adds an AUTO_INCREMENT column, each member numbers the rows in the order in which it
- * stores them. Without a primary key, concurrent inserts make that order differ, and a failover
- * would then change every row's ID.
+ * When ALTER TABLE adds an AUTO_INCREMENT column, each member numbers the rows in its own storage
+ * order. In a table without a primary key, concurrent inserts make that order differ between
+ * members. A failover would then change the rows' IDs, so the gateway compares the order first.
  */
 
 const SCAN_MS = 600_000;
 const WAIT_S = 10;
 const RETRY_MS = 250;
-/** A cluster has three members. */
+/** The number of replicas: a cluster has three members, one of which is the primary. */
 const REPLICAS = 2;
 /**
- * If the row order check fails with one of these errors, the ALTER TABLE may run: it will get the
- * same error, or find a temporary table.
+ * Errors of the row order check that do not block the ALTER TABLE. Either the ALTER TABLE will fail
+ * with the same error, or it names a temporary table, which the check cannot see.
  */
 const NO_TABLE = new Set<number>([
   ERRNO.noDatabase,
@@ -44,7 +44,10 @@ const UNKNOWN = signal(
   `Cannot read this keyless table on all members to compare its row order. ${REMEDY}`,
 );
 
-/** @throws ServerError, ConnectionLost */
+/**
+ * Runs a query, and returns the number of its rows and their SHA-256 digest.
+ * @throws ServerError, ConnectionLost
+ */
 async function scan(
   backend: Backend,
   ...sql: readonly (Buffer | string)[]
@@ -52,7 +55,8 @@ async function scan(
   const hash = createHash('sha256');
   let rows: number | undefined;
   const add = (packets: readonly Buffer[]): void => {
-    // The first batch begins with the column count, the definitions and an EOF packet.
+    // Skip the result set's header in the first batch of packets: the column count, the column
+    // definitions and an EOF packet.
     const own = packets.slice(
       rows === undefined ? packets.findIndex(([first]) => first === HEADER.eof) + 1 : 0,
     );
@@ -89,7 +93,11 @@ function inspect<T>(
   return connector.visit(member, prepared, { timeoutMs: SCAN_MS, schema: state.schema });
 }
 
-/** @throws ServerError; ConnectionLost while a member is missing or lags */
+/**
+ * Whether all members store the table's rows in the same order.
+ * @throws ServerError
+ * @throws ConnectionLost if a member is unavailable or lags
+ */
 async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Promise<boolean> {
   const rowsOf = (backend: Backend): ReturnType<typeof scan> =>
     scan(backend, 'SELECT * FROM ', table, ' USE INDEX ()');
@@ -108,8 +116,8 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Pro
     return (await rowsOf(backend)).digest === expected.digest;
   };
   const matches = replicas.map(({ member }) =>
-    // Make every error retryable, because a lagging replica may not have the account or the schema
-    // yet.
+    // Convert every error to ConnectionLost, so that the check is retried. Even a login error may
+    // be temporary, because a lagging replica may not have the client's account or database yet.
     inspect(coordinator, member, isSame).catch((cause: unknown) => {
       throw new ConnectionLost(`Reading from ${member.name} failed`, { cause });
     }),
@@ -119,9 +127,10 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Pro
 
 /**
  * Checks that all members would assign the same AUTO_INCREMENT values to a table's rows.
- * @param table the name as spelled in the statement
- * @returns undefined if they would; otherwise the error to raise instead of the statement
- * @throws as {@link RecoveryCoordinator.settled}
+ * @param table the name as spelled in the ALTER TABLE statement
+ * @returns undefined if the values would match; otherwise a command that raises an error, to run
+ * instead of the ALTER TABLE
+ * @throws the same errors as {@link RecoveryCoordinator.settled}
  */
 export async function refusalToNumber(
   coordinator: RecoveryCoordinator,

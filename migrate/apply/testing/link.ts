@@ -15,8 +15,9 @@ const ACCOUNT = `CREATE USER IF NOT EXISTS applier;
   GRANT ALL ON app.* TO applier; GRANT ALL ON holdfast_follow.* TO applier`;
 
 /**
- * Prepares two servers for a replication test: creates the database `app` on both, and stores the
- * origin's current position on the destination.
+ * Prepares two servers for a test that replicates from `origin` to `destination`. Creates the
+ * database `app` on both. Stores the current binary log position of `origin` on `destination`, as
+ * the point where replication starts.
  */
 export async function link(origin: PlainServer, destination: PlainServer, schema = 'DO 0') {
   const end = new AbortController();

@@ -80,7 +80,7 @@ export async function rowCases(
     });
 
   await t.test(
-    'applies rows when only one side has a generated invisible primary key',
+    'applies row changes when a table has a generated invisible primary key on only one of the two servers',
     async () => {
       using pair = await link(origin, destination);
       const tables = (keyed: string, keyless: string): string => `SET sql_log_bin = OFF;

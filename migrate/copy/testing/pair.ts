@@ -29,8 +29,8 @@ export async function migration(source: PlainServer, cluster: PlainServer, seed:
     signal,
     copy: run,
     /**
-     * Runs the copy, and pauses it between two writes to run `action` once `query` returns a row on
-     * the cluster.
+     * Runs the copy. As soon as `query` returns a row on the cluster, pauses the copy between two
+     * writes, runs `action`, and resumes.
      */
     async copyAround(query: string, action: () => Promise<unknown>): Promise<void> {
       const interrupt = async (): Promise<void> => {

@@ -24,8 +24,8 @@ export class Link implements Disposable {
   }
 
   /**
-   * Holds the next connection that sends this text. Until it is released, the server receives
-   * neither the text nor a close.
+   * Pauses the next connection that sends `text`. Until `release` is called, the server sees
+   * neither the text nor a client disconnect.
    */
   hold(text: string): Promise<Held> {
     return new Promise((resolve) => this.#traps.set(text, resolve));

@@ -1,4 +1,5 @@
-// Parts of the statements at which `Link.hold` can pause a cutover.
+// SQL fragments that identify the steps of a cutover. Tests pass one to `Link.hold` to pause the
+// cutover at that statement.
 export const FENCE = 'READ ONLY = 1';
 export const LAST_FENCE = `_b\` ${FENCE}`;
 export const APPLY = "GET_LOCK('holdfast.follow'";

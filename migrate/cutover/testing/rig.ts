@@ -23,7 +23,7 @@ import type { MigrationStatus } from '../../state.ts';
 import type { Sides } from '../control.ts';
 import { Link } from './link.ts';
 
-/** Disables TLS, so that a Link proxy can match statement text. */
+/** Disables TLS, so that the test's TCP proxy (Link) can recognize statements in the traffic. */
 export const NO_TLS = '--tls-version=';
 /**
  * MySQL errors that mean the application cannot write to a server: access denied (three codes),
@@ -145,7 +145,7 @@ export class Rig implements AsyncDisposable {
     assert.equal(this.status?.broken, null);
   }
 
-  /** Connects to a side with the application's account. */
+  /** Connects to the source or the cluster with the application's account. */
   logIn(side: Server['kind']): Promise<SqlSession> {
     const account = { user: this.#name, password: 'application' };
     return connectSql({ ...this.#servers[side].login, ...driverOptions(undefined), ...account });
@@ -157,8 +157,8 @@ export class Rig implements AsyncDisposable {
   }
 
   /**
-   * Returns, for each of the two test databases, the servers on which the application can write to
-   * it. `source source` means that both are writable only on the source.
+   * Lists the servers on which the application can write to each of the two test databases. For
+   * example, `source source` means that both databases are writable only on the source.
    */
   async writable(): Promise<string> {
     const open: string[] = [];

@@ -15,7 +15,7 @@ const ZONE = `REPLACE mysql.time_zone VALUES (1, 'N'); REPLACE mysql.time_zone_n
   REPLACE mysql.time_zone_transition_type VALUES (1, 0, 3600, 0, 'A'), (1, 1, -1800, 1, 'B');
   REPLACE mysql.time_zone_transition VALUES (1, 1600000000, 1); SET time_zone = @@server_uuid`;
 
-/** Scripts that the follower must apply, leaving both sides equal. */
+/** Scripts that the migration must replicate, so that the source and the copy end up equal. */
 export const APPLIED: Readonly<Record<string, string>> = {
   'tables and indexes': `${T}; ${PARTITIONED}; ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE t;
     CREATE UNIQUE INDEX i USING BTREE ON app.t (n); CREATE INDEX j ON t (n, id); DROP INDEX i ON t;
@@ -111,7 +111,10 @@ export const APPLIED: Readonly<Record<string, string>> = {
 
 const MIXED = /it also involves the database other/;
 
-/** Scripts whose last statement must stop the follower, each with the expected error. */
+/**
+ * Scripts whose last statement must stop the follower (the program that applies the source's
+ * binlog), each with the expected error.
+ */
 export const STOPPED: readonly (readonly [string, RegExp])[] = [
   [`${T}; RENAME TABLE t TO other.t`, MIXED],
   [`${OUTSIDE}; ALTER TABLE other.o RENAME o`, MIXED],

@@ -68,8 +68,8 @@ export async function contentOf(root: Connection, database: string): Promise<rea
       ),
     );
   }
-  // Strip trailing semicolons: a program's body keeps one only if another statement followed in the
-  // same query.
+  // Strip trailing semicolons. MySQL keeps a semicolon in a stored program's body only if another
+  // statement followed in the same query, so equal programs could otherwise differ.
   return [...found]
     .flatMap(([kind, rows]) =>
       rows.map((row) => `${kind}: ${JSON.stringify(row).replaceAll(/ ?;"/g, '"')}`),

@@ -25,8 +25,9 @@ export function checkVersion(version: string): Finding {
 }
 
 /**
- * Checks that the operator's NetworkPolicy allows the API server's endpoint port. Network plugins
- * apply policies after translating the Service address to an endpoint.
+ * Checks that the operator's NetworkPolicy allows the port on which the Kubernetes API server
+ * actually listens. Allowing the Service's port is not enough, because network plugins apply
+ * policies after translating the Service address to an endpoint.
  */
 export function checkApiServerPort(
   objects: readonly KubernetesObject[],
@@ -76,7 +77,8 @@ export function checkIpFamily(
 ): Finding {
   if (addressType !== 'IPv6')
     return ok('ip-family', `The primary address family is ${addressType}.`);
-  // Manifests since 0.3.0 set POD_IP, from which a pod chooses the address family to listen on.
+  // Pods choose the address family to listen on from POD_IP. Manifests older than 0.3.0 do not set
+  // that variable, so their pods listen only on IPv4.
   if (variableOf(operator, 'POD_IP') === undefined) {
     const cause = 'The cluster uses IPv6, and these pods listen only on IPv4, so no probe passes.';
     return error('ip-family', cause, 'Generate the manifests with this release, and apply them.');

@@ -49,8 +49,9 @@ function remedyFor(name: string, namespace: string): string {
 }
 
 /**
- * Reports missing Secrets. Before the installation they are only warnings, because the namespace
- * may not exist yet, and Secrets that the operator creates are ignored.
+ * Reports the Secrets that the workloads need but that do not exist. Before holdfast is installed,
+ * the Secrets that the operator creates are skipped. The others are then only warnings, because
+ * there may be no namespace to create them in yet.
  */
 export function checkSecrets(
   workloads: readonly Workload[],

@@ -21,8 +21,8 @@ const ADMISSION_REMEDIES = [
 ] as const;
 
 /**
- * The message with which pod creation was rejected. For a Deployment it is read from a condition,
- * because the events belong to the ReplicaSet.
+ * The message with which pod creation was rejected. For a Deployment, the message comes from a
+ * status condition, because Kubernetes attaches the Events to the ReplicaSet instead.
  */
 function refusalOf(workload: Workload, events: readonly CoreV1Event[]): string | undefined {
   const condition = workload.status?.conditions?.find(({ reason }) => reason === 'FailedCreate');
@@ -30,7 +30,7 @@ function refusalOf(workload: Workload, events: readonly CoreV1Event[]): string |
     ?.message;
 }
 
-/** Workloads that lack pods, usually because admission control refuses them. */
+/** Reports workloads that lack pods, usually because admission control has rejected the pods. */
 export function checkWorkloads(
   workloads: readonly Workload[],
   events: readonly CoreV1Event[],

@@ -10,7 +10,10 @@ import { workloadsIn, type KubernetesObject } from './objects.ts';
 import type { Cluster } from './observe.ts';
 import { neededPermissions } from './permissions.ts';
 
-/* Checks the real manifests against simulated clusters that the cluster tests cannot provide. */
+/*
+ * Runs doctor's checks on the real manifests and simulated Kubernetes clusters. This covers
+ * configurations that the real test cluster cannot provide.
+ */
 
 const manifests = (settings: object = {}) =>
   Object.values(manifestsOf(settingsFrom([settings]))).flat() as KubernetesObject[];
@@ -103,19 +106,19 @@ for (const [title, change, setting, value] of [
   });
 }
 
-test('nodes in only two zones cause a warning, or an error with scheduling.zones=required', () => {
+test('doctor warns if the nodes span only two zones, and reports an error instead with scheduling.zones=required', () => {
   const nodes = { value: [node('a', 'east'), node('b', 'west'), node('c', 'west')] };
   assert.match(problems({ nodes }), /^warning zones: .* in 2 zones \(east, west\)/);
   assert.match(problems({ nodes }, { 'scheduling.zones': 'required' }), /^error zones/);
   assert.equal(problems({ nodes: { value: [node('a'), node('b'), node('c')] } }), '');
 });
 
-test('warns when a cordoned node leaves fewer nodes than members', () => {
+test('doctor warns when cordoning a node leaves fewer schedulable nodes than MySQL members', () => {
   const nodes = { value: [node('a'), node('b'), node('c', undefined, { unschedulable: true })] };
   assert.match(problems({ nodes }), /^warning nodes: mysql can run on 2 of 3 nodes.* 1 cordoned/);
 });
 
-test("counts other namespaces' pods against the capacity, but not the installation's own pods", () => {
+test("doctor subtracts the pods of other namespaces from a node's free capacity, but not the installation's own pods", () => {
   const tenants = (namespace: string) => ({
     value: [{ node: 'a', namespace, cpu: ['3', '700m'], memory: [] }],
   });
@@ -126,7 +129,7 @@ test("counts other namespaces' pods against the capacity, but not the installati
   assert.equal(problems({ tenants: tenants('holdfast') }), '');
 });
 
-test('reports a missing default StorageClass, and one that cannot expand volumes when storage.growTo is set', () => {
+test('doctor reports an error if there is no default StorageClass, or if storage.growTo is set but the StorageClass cannot expand volumes', () => {
   assert.match(
     problems({ storageClasses: storageClass(false, true) }),
     /^error storage-class: .* no default .* one of: gp3/,
@@ -139,7 +142,7 @@ test('reports a missing default StorageClass, and one that cannot expand volumes
   );
 });
 
-test('reports an unsupported Kubernetes version, an IPv6 cluster and a missing backup Secret', () => {
+test('doctor reports an unsupported Kubernetes version, an IPv6 cluster and a missing backup Secret', () => {
   assert.match(problems({ version: 'v1.26.9' }), /^error version/);
   assert.match(problems({ apiServer: apiServer(443, 'IPv6') }), /^warning ip-family/);
   assert.match(
@@ -148,7 +151,7 @@ test('reports an unsupported Kubernetes version, an IPv6 cluster and a missing b
   );
 });
 
-test('derives the required permissions from the manifests, using plural API resource names', () => {
+test('doctor derives the RBAC permissions needed for an install from the manifests, and names each resource in the plural', () => {
   const { install } = neededPermissions(manifests(), 'holdfast');
   const names = new Set(
     install.map(({ group, resource, namespace }) => `${resource}.${group} ${namespace}`),
@@ -161,7 +164,7 @@ test('derives the required permissions from the manifests, using plural API reso
     assert.ok(names.has(name), name);
 });
 
-test('an OOM kill is an error while the container is down, and a warning afterward', () => {
+test('doctor reports an OOM kill as an error while the container is down, and as a warning once the container is ready again', () => {
   const judged = (ready: boolean) => {
     const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled' } };
     const pod: V1Pod = {
@@ -181,7 +184,7 @@ test('an OOM kill is an error while the container is down, and a warning afterwa
   assert.deepEqual(judged(true), ['warning: Raise redis.sentinelResources.memory.']);
 });
 
-test('warns about an unfinished volume expansion until the volume has the requested size', () => {
+test('doctor warns about an unfinished volume expansion until the volume has the requested size', () => {
   const workloads = workloadsIn(manifests({ 'mysql.storage.growTo': '5Gi' }));
   const judged = (requested: string, capacity: string, types: readonly string[] = []) => {
     const claim = {

@@ -32,10 +32,11 @@ import type { Cluster, ClusterObservation, Installation } from './observe.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkPrerequisites } from './prerequisites.ts';
 
-/** Checks that the cluster can run the installation's objects. */
+/** Checks that the Kubernetes cluster can run the installation's objects. */
 function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
   const { nodes, apiServer } = cluster;
-  // Additional shards have the same workloads as shard 0, so only the capacity check includes them.
+  // Leave out the objects of additional shards, whose workloads are the same as shard 0's. Only the
+  // capacity check needs all shards.
   const objects = cluster.objects.filter(
     (one) => one.metadata?.labels?.[SHARD_OF_LABEL] !== namespace,
   );
@@ -84,8 +85,8 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
   const { objects, logs } = installation;
   const workloads = workloadsIn(objects);
   const events = valueOr(installation.events, []);
-  // Without permission for pods/exec and Leases, it would look as if no operator responds. The
-  // operator check is then reported as unable to run.
+  // Querying the operator needs permissions for pods/exec and Leases. If either is missing, report
+  // that the check could not run, and not that the operator is down.
   const isBlind = valueOr(denied, undefined)?.operate.some(
     ({ resource, subresource }) => subresource === 'exec' || resource === 'leases',
   );

@@ -51,7 +51,7 @@ test('doctor passes on a cluster where holdfast is not installed yet, and create
   assert.equal(kubectl(['get', 'namespace', namespace, '--ignore-not-found']).out, '');
 });
 
-test('reports the settings that are incompatible with the cluster', async () => {
+test('doctor reports holdfast settings that are incompatible with the Kubernetes cluster', async () => {
   const { code, text } = await doctor([
     'mysql.storage.class=absent',
     'web.resources.cpu=1000',
@@ -101,7 +101,7 @@ test('a check for which the user lacks RBAC permissions is reported as unknown i
   assert.deepEqual([status.code, status.stderr], [0, '']);
 });
 
-test('explains admission control rejections for both StatefulSets and Deployments', async () => {
+test('doctor explains why admission control rejected the pods of a StatefulSet or Deployment', async () => {
   const run = (...args: string[]): string => kubectl(['-n', namespace, ...args]).out;
   run('create', 'quota', 'none', '--hard=pods=0');
   await until('the quota', () =>

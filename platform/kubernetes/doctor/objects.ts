@@ -30,7 +30,10 @@ export interface Workload extends KubernetesObject {
   };
 }
 
-/** A pod of any namespace that uses a node's capacity, with the requests of each container. */
+/**
+ * A pod, in any namespace, that uses a node's capacity. Includes the resource requests of each
+ * container.
+ */
 export interface Tenant {
   readonly node: string;
   readonly namespace: string;
@@ -55,7 +58,10 @@ export const ofKind = <K extends keyof Kinds>(
 ): readonly Kinds[K][] =>
   objects.filter((object): object is Kinds[K] => kinds.some((kind) => kind === object.kind));
 
-/** The desired replica count. In the manifests, a scalable workload has it in an annotation. */
+/**
+ * The desired replica count. The manifest of a scalable workload gives the count in an annotation
+ * instead of `spec.replicas`.
+ */
 export const replicasOf = ({ spec, metadata }: Workload): number =>
   spec.replicas ?? Number(metadata?.annotations?.[ANNOTATIONS.initialReplicas] ?? 1);
 

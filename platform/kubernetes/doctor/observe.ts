@@ -133,7 +133,8 @@ async function domainOf(kube: Kube, nodes: readonly V1Node[]): Promise<string> {
     .in('kube-system')
     .get('configMaps', 'coredns')
     .catch(() => undefined);
-  // Matches only a single DNS zone. With several, only the kubelet knows which one pods use.
+  // The pattern matches only if CoreDNS serves a single cluster zone. With several zones, fall back
+  // to the kubelet, which knows the zone that pods use.
   const [, zone] =
     /^\s*kubernetes\s+([a-z\d.-]+?)\.?(?:\s+\S+\.arpa\.?)*\s*\{?\s*$/m.exec(
       corefile?.data?.['Corefile'] ?? '',

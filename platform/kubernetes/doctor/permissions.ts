@@ -34,8 +34,8 @@ const toApply = ({ apiVersion = '', kind = '', metadata }: KubernetesObject): Pe
   );
 
 /**
- * The permissions needed to create a Role: all that it contains, because Kubernetes lets users
- * grant only permissions that they hold.
+ * Returns every permission that a Role grants. A user needs all of these permissions to create the
+ * Role, because Kubernetes lets users grant only permissions that they hold.
  */
 const toGrant = ({ rules = [], metadata }: V1Role): Permission[] =>
   rules.flatMap(({ apiGroups: [group = ''] = [], resources = [], verbs }) =>

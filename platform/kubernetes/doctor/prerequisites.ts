@@ -1,7 +1,10 @@
 import { error, orOk, type Finding } from '../../doctor/finding.ts';
 import { nameOf, workloadsIn, type KubernetesObject } from './objects.ts';
 
-/** An object that the manifests need, and do not contain. */
+/**
+ * A Kubernetes object that must already exist, because the manifests depend on it but do not create
+ * it.
+ */
 export interface Prerequisite {
   readonly kind: keyof typeof REMEDIES;
   readonly name: string;

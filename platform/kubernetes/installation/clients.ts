@@ -27,8 +27,8 @@ const GET_APPLIED = String.raw`exec bash -c 'exec 3<>/dev/tcp/${LOOPBACK}/${PORT
 
 /**
  * Returns the gateway pods that have not applied a Secret change yet, and triggers a refresh of
- * their volumes. A terminating pod still has clients but gets no updates, so it is listed until it
- * has exited.
+ * their volumes. A terminating pod still has clients but gets no volume updates, so the result
+ * includes such a pod until it has exited.
  */
 export const gatewaysWithout = (
   kube: Kube,

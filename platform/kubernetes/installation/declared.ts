@@ -21,8 +21,8 @@ export const DECLARED = {
   /** The Secret with the CA certificate, in the namespace of each shard. */
   caSecret: env['CA_SECRET'] ?? CERTIFICATE_SECRET.name,
   /**
-   * A shard's CA certificate from the environment. Only the manifests of release 0.3.0 set it,
-   * because their sidecars lack permission to read `caSecret`.
+   * Reads a shard's CA certificate from an environment variable. Only the manifests of release
+   * 0.3.0 set that variable, because their sidecars lack permission to read `caSecret`.
    */
   caOf: (shard: number): string | undefined => env[shard === 0 ? 'MYSQL_CA' : `MYSQL_CA_${shard}`],
 } as const;

@@ -21,8 +21,9 @@ async function watch(pid: number | undefined, signal: AbortSignal): Promise<stri
   let heardAt = performance.now();
   while (performance.now() - heardAt < SILENT_MS) {
     await sleep(WATCH_MS, undefined, { signal });
-    // Checks the child's memory here, below the container's limit. At that limit, the OOM killer
-    // would also kill this process, the maintenance reconciler.
+    // Have the child process killed at its own memory limit, which is below the container's limit.
+    // If the container reached its limit, the OOM killer would also kill this process, the
+    // maintenance reconciler.
     const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
     if (Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024 > DECLARED.followerMemoryMiB)
       return `exceeded ${DECLARED.followerMemoryMiB} MiB: raise operator.followerMemoryMiB`;

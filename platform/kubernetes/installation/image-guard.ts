@@ -17,10 +17,11 @@ import {
 import { rollOut } from './rollout.ts';
 
 /*
- * Applying manifests with a MySQL image of another release series would bypass the checks, the
- * backup and the confirmation of `upgrade-mysql`. The first updated member refuses to start with
- * such an image. This operation then pauses the rollout through the StatefulSet's partition, which
- * no apply resets, and returns that member to the old image.
+ * Guards against applying manifests with a MySQL image of another release series, which would
+ * bypass the checks, the backup and the confirmation of `upgrade-mysql`. The first updated member
+ * refuses to start with such an image. The guard then pauses the rollout, and reverts that member
+ * to the old image. The pause uses the StatefulSet's partition, which `kubectl apply` does not
+ * reset.
  */
 
 export const IMAGE_GUARD = 'mysql-image';
@@ -38,8 +39,8 @@ interface Observed {
    */
   readonly images?: { readonly running: string; readonly refused: string };
   /**
-   * The next pod or workload to return to the old MySQL image: a member that still has the new
-   * image, or else the backup StatefulSet.
+   * The name of the next object to revert to the old MySQL image. Members that have the new image
+   * come first, and then the backup StatefulSet.
    */
   readonly affected?: string | undefined;
 }
@@ -114,8 +115,8 @@ async function act(kube: Kube, { set, images, affected }: Step): Promise<void> {
 }
 
 /**
- * The maintenance operation that pauses and reverts a rollout to another MySQL release series,
- * unless `upgrade-mysql` started it.
+ * The maintenance operation that pauses and reverts a rollout to another MySQL release series.
+ * Rollouts started by `upgrade-mysql` are left alone.
  * @param first the Kubernetes client for the namespace of shard 0
  */
 export function imageGuard(first: Kube): Guard {
@@ -126,8 +127,9 @@ export function imageGuard(first: Kube): Guard {
     next,
     act: (step, { desired }) => act(kubeOf(desired.shard), step),
     async discover(installation, last) {
-      // `holdfast status` shows only the last maintenance operation. If a later one has succeeded,
-      // a MySQL rollout that is still paused is reported again, so that the user keeps seeing it.
+      // `holdfast status` shows only the last maintenance operation, so a later successful
+      // operation hides a MySQL rollout that is still paused. In that case, report the paused
+      // rollout again.
       const isHidden = last?.outcome?.kind === 'done';
       const shards = await installation.shardCount();
       for (let shard = 0; shard < shards; shard += 1) {

@@ -39,8 +39,8 @@ export function kubernetesInstallation(
   const kube = first.in(shardNamespace(first.namespace, shard));
   return {
     observe: () => observe(kube),
-    // Takes the maximum over all pods, because the old web pods keep running after manifests with
-    // fewer shards are applied.
+    // Use the highest shard count that any pod is configured with. If manifests with fewer shards
+    // were applied, the old web pods are still running with the higher count.
     shardCount: async () =>
       Math.max(1, ...(await listPods(first)).map(({ spec }) => shardsKnownTo(spec))),
     shard: (other) => kubernetesInstallation(first, other),
@@ -67,8 +67,8 @@ async function sql(kube: Kube, statement: string, timeoutMs: number): Promise<re
 }
 
 /**
- * Runs commands on every Redis or Sentinel pod. Fails while a pod is missing, because that pod
- * would miss them.
+ * Runs commands on every Redis or Sentinel pod. Fails if a pod is missing, because the commands
+ * must reach all pods.
  */
 async function redis(
   kube: Kube,

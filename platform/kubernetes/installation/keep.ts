@@ -12,8 +12,8 @@ import type { KubernetesShards } from './shards.ts';
 
 /*
  * Background loops that reconcile the Secrets of shards and declared databases. Pods wait for these
- * Secrets, so the loops also run during a maintenance operation, which can last hours for an
- * upgrade. They restart nothing.
+ * Secrets, so the loops keep running during a maintenance operation, such as an upgrade that lasts
+ * hours. The loops never restart a process.
  */
 
 const ROUND_MS = 5000;
@@ -38,7 +38,10 @@ export async function keepShards(shards: KubernetesShards, signal: AbortSignal):
   );
 }
 
-/** Creates the declared databases and accounts, and does so again when one of their Secrets is missing. */
+/**
+ * Creates the databases and accounts that the settings declare. Repeats that whenever an account's
+ * Secret is missing.
+ */
 export async function keepDatabases(
   kube: Kube,
   installation: Installation,

@@ -5,19 +5,20 @@ import { Api } from '../../../common/kubernetes-client/api.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
 
 /*
- * Leader election for the reconciler. Only one may act at a time, although a rollout or a
- * partitioned node can leave two pods running. Each pod measures time only on its own clock.
+ * Leader election for the maintenance reconciler, using a Kubernetes Lease. A rollout or a
+ * partitioned node can leave two reconciler pods running, but only the Lease holder is allowed to
+ * act. Each pod times the Lease on its own clock, so the pods' clocks need not agree.
  */
 
 const RENEW_MS = 2000;
 /** The holder stops acting this long after its last successful renewal. */
 const GIVE_UP_MS = 20_000;
-/** Another pod takes the Lease over after it has been unchanged for this long. */
+/** Another pod takes over when the Lease has been unchanged for this long. */
 const DURATION_MS = 30_000;
 
 /**
- * An API client for one leadership term. After the term it rejects every request, even from a step
- * that is still running.
+ * A Kubernetes API client that works only while this pod holds the Lease (one term). Afterward the
+ * client rejects every request, even from a maintenance step that is still running.
  */
 class Term extends Api {
   readonly ended = new AbortController();
@@ -69,7 +70,10 @@ export class Leadership {
     await this.#assign('').catch(() => undefined);
   }
 
-  /** @returns false while another pod holds the Lease */
+  /**
+   * Sets the Lease's holder.
+   * @returns false while another pod holds the Lease
+   */
   async #assign(holderIdentity: string): Promise<boolean> {
     const name = MAINTENANCE_LEASE;
     const options = { timeoutMs: 5000 };

@@ -29,8 +29,8 @@ export async function listPods(kube: Kube, workload?: Workload): Promise<readonl
 }
 
 /**
- * The status of the active operator. It does not wait for the other operators, because one on a
- * lost node never responds.
+ * Returns the active operator's status without waiting for the other operators, because an operator
+ * on a lost node never responds.
  */
 export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null> {
   const addresses = pods

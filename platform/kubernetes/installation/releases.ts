@@ -16,9 +16,9 @@ import { listPods } from './observe.ts';
 import { rollOut } from './rollout.ts';
 
 /*
- * The MySQL StatefulSet holds the whole state of an upgrade. Its template has the new image, and
- * its partition determines which members get that image, even if a pod is deleted while no
- * operation is running.
+ * The MySQL StatefulSet holds the whole state of an upgrade. The pod template has the new image,
+ * and the rolling update partition determines which members get that image. A deleted pod therefore
+ * returns with the right image, even while no maintenance operation is running.
  */
 
 const UPGRADE = 'holdfast/mysql-upgrade';
@@ -33,8 +33,8 @@ export type Members = Stored<V1StatefulSet>;
 interface Annotations {
   readonly [UPGRADE]: { readonly from: Release; readonly to: Release };
   /**
-   * Set while image-guard.ts pauses a rollout to another MySQL release series: the image in use,
-   * and the rejected one.
+   * The MySQL image in use, and a new image that was refused because it belongs to another release
+   * series. Set while image-guard.ts pauses the rollout of the new image.
    */
   readonly [HELD]: { readonly running: string; readonly refused: string };
 }
@@ -62,8 +62,10 @@ export function upgradeIn(set: Members): Upgrade | undefined {
 }
 
 /**
- * Reasons why a MySQL upgrade cannot begin. Any earlier rollout must be complete, because members
- * that are not upgraded yet are recreated with the StatefulSet's `currentRevision`.
+ * Returns the reasons why a MySQL upgrade cannot begin: any earlier rollout of the StatefulSet must
+ * finish first. During the upgrade, Kubernetes recreates pods that are not yet upgraded from
+ * `currentRevision`. If the earlier rollout were unfinished, that revision would lack the rollout's
+ * changes.
  */
 export const whyNotBegin = (set: Members): readonly string[] =>
   set.status.currentRevision === set.status.updateRevision || annotationOf(set, HELD)
@@ -102,9 +104,9 @@ export async function updateMembers(
 }
 
 /**
- * Deletes a member's pod unless it already runs `image`, and waits until it is gone. The
- * StatefulSet controller would not replace the pod in a rollback, and can get stuck on a pod that
- * is not ready.
+ * Deletes a member's pod and waits until the pod is gone. Does nothing if the pod already runs
+ * `image`. The explicit deletion is needed because the StatefulSet controller does not replace pods
+ * when an upgrade is rolled back, and can get stuck on a pod that is not ready.
  */
 export async function replacePod(kube: Kube, member: string, image: string): Promise<void> {
   await until({ what: `Stopping ${member}`, ...STOP }, async () => {

@@ -25,7 +25,8 @@ export const resourceOf = (tier: Tier): 'deployments' | 'statefulSets' =>
 
 /**
  * Scales the API, nginx, Redis and Sentinel workloads by setting their replica counts, like
- * `kubectl scale`. The pods' lifecycle hooks and the operator reconfigure their clients.
+ * `kubectl scale`. This code does not reconfigure the clients of those workloads; the operator and
+ * the pods' lifecycle hooks do.
  */
 export const kubernetesTiers = (kube: Kube): Tiers => ({
   check: (counts) => check(kube, counts),

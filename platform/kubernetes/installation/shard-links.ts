@@ -13,8 +13,8 @@ import { readCredentials, shareSecret } from './shard-secrets.ts';
 const RESPONSE_MS = 5000;
 
 /**
- * Connects the reconciler to the shards, and shares their credentials with the other pods. While a
- * shard is not ready, the methods throw an error that says what they are waiting for.
+ * Connects the maintenance reconciler to the shards, and shares the shards' credentials with the
+ * other pods. While a shard is not ready, each method throws an error that names what is missing.
  */
 export class ShardLinks {
   readonly #kube: Kube;
@@ -33,9 +33,9 @@ export class ShardLinks {
     const kube = this.#kube;
     if (shard > 0) for (const name of DECLARED.sharedSecrets) await shareSecret(kube, shard, name);
     const name = shardSecret(shard);
-    // Reads the main namespace's copy of the shard's Secret before the original. If a password
-    // rotation updates the copy meanwhile, the write below gets a conflict instead of storing stale
-    // passwords.
+    // The shard's Secret has a copy in the main namespace. Read the copy first, then the original.
+    // If a password rotation updates the copy in between, the write below fails with a conflict
+    // instead of storing stale passwords.
     const found = shard > 0 ? await readSecret(kube.api, kube.paths.secrets(name)) : undefined;
     const values = await readCredentials(kube, shard);
     if (!isDeepStrictEqual(values, this.#credentials.get(shard))) this.disconnect([shard]);
@@ -46,8 +46,8 @@ export class ShardLinks {
   }
 
   /**
-   * Reads a shard's row of the `shard_routing` table. Throws if comparing it with shard 0's row
-   * shows that either shard has lost its data.
+   * Reads a shard's row of the `shard_routing` table, and compares the row with that of shard 0.
+   * @throws Error if the rows show that either shard has lost its data
    */
   async checkedRouting(shard: number): Promise<RoutingRow> {
     const before = await this.#routing(0);

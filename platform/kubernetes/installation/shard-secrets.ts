@@ -13,9 +13,10 @@ import { DECLARED } from './declared.ts';
  */
 
 /**
- * Keeps a copy of one of the user's Secrets in a shard's namespace. A Secret that the user has put
- * there stays as it is, and so does a copy whose original is gone.
- * @throws ApiError
+ * Copies one of the user's Secrets from the main namespace to a shard's namespace. Never overwrites
+ * a Secret that the user created in the shard's namespace. If the original Secret is deleted, the
+ * copy is kept.
+ * @throws ApiError if a Kubernetes API request fails
  */
 export async function shareSecret(kube: Kube, shard: number, name: string): Promise<void> {
   const own = kube.in(shardNamespace(kube.namespace, shard));
@@ -34,7 +35,7 @@ export async function shareSecret(kube: Kube, shard: number, name: string): Prom
 
 /**
  * Reads the passwords and the CA certificate that pods need to log in to a shard.
- * @throws Error until the shard's operator has created them
+ * @throws Error if the shard's operator has not created these credentials yet
  */
 export async function readCredentials(kube: Kube, shard: number): Promise<Values> {
   const own = kube.in(shardNamespace(kube.namespace, shard));

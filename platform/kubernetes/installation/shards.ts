@@ -30,8 +30,8 @@ const RESPONSE_MS = 5000;
 const GROW_MS = 30_000;
 
 /**
- * Adds shards on Kubernetes. Applying the manifests already starts and migrates the shards and
- * rolls out the web pods, so this class only waits for those steps.
+ * Adds shards on Kubernetes. Applying the manifests already starts the shards, runs their schema
+ * migrations and rolls out the web pods, so this class only waits for those steps.
  */
 export class KubernetesShards implements Shards {
   readonly declared = DECLARED.shards;
@@ -42,9 +42,7 @@ export class KubernetesShards implements Shards {
    * after a success.
    */
   readonly #problems = new Map<number, string>();
-  /**
-   * The number of shards known to be fully added. It is cached so that they are not queried again.
-   */
+  /** The number of shards that are known to be fully added. Those shards are not queried again. */
   #joined = 1;
 
   constructor(kube: Kube) {

@@ -22,10 +22,10 @@ export interface WebPod {
 }
 
 /**
- * Checks that all pods of a Deployment know the new shard count. An API process configured with one
- * shard does not check for routing changes when it writes, so the routing must not change while
- * such a process runs or can still start. Terminating pods count too, because their node may only
- * be partitioned.
+ * Checks that all pods of a Deployment are configured with the new shard count. Until then, the
+ * shard routing table must not change, because an API process configured for one shard ignores that
+ * table when writing. Terminating pods are checked too, because they may still be running on a
+ * partitioned node.
  * @returns the reason to wait, or undefined if there is none
  */
 export function pendingRollout(
@@ -49,9 +49,9 @@ export function pendingRollout(
 }
 
 /**
- * Returns why a Deployment's rollout to the new shard count is incomplete, or undefined if it is
- * complete.
- * @throws ApiError
+ * Returns why a Deployment's rollout to the new shard count is incomplete, or undefined if the
+ * rollout is complete.
+ * @throws ApiError if a Kubernetes API request fails
  */
 export async function observeRollout(
   kube: Kube,

@@ -27,8 +27,8 @@ const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
 
 /** `holdfast backup`: takes a full backup now, and shows its progress until it is verified. */
 export async function now(scope: Scope): Promise<number> {
-  // Fails early if the stack is stopped or has no backups, so that the error is not repeated for
-  // every shard.
+  // Fails early if the stack is stopped or backups are not configured, so that the error is not
+  // repeated for every shard.
   await backupPort(scope.data);
   return await onEachShard(directoriesIn(scope), async (data) =>
     copyNow(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
@@ -67,7 +67,7 @@ async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
   }
 }
 
-/** `holdfast backup list`. */
+/** `holdfast backup list`: lists the backups of each shard. */
 export async function list(options: Scope & { readonly json?: boolean }): Promise<number> {
   const repositories = await repositoriesIn(options);
   if (repositories.length === 1 || options.json !== true)
@@ -92,8 +92,8 @@ export async function changes(
   options: Scope & { readonly from: number; readonly to: number },
 ): Promise<number> {
   const { data, from, to } = options;
-  // The backup repository is opened lazily, because an existing data directory normally has local
-  // copies of the binary logs.
+  // If the data directory exists, open the backup repository only on demand. The repository is
+  // rarely needed then, because the directory normally has local copies of the binary logs.
   const openers = isDataDirectory(data)
     ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
     : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));

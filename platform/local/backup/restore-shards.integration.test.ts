@@ -26,28 +26,28 @@ function includes(repository: Repository, clusters: readonly string[] = []): Pro
   return isUnannounced(1, { repositories, target: 'newest', clusters }, () => undefined);
 }
 
-test("a restore skips a shard only if its backup repository's location does not exist, or --cluster excludes it", async () => {
+test("a restore skips a shard only if --cluster excludes the shard, or nothing exists at the location of the shard's backup repository", async () => {
   assert.equal(await includes(open('absent')), false);
   mkdirSync(join(directory, 'unmounted'));
   await assert.rejects(includes(open('unmounted')), REFUSED);
   assert.equal(await includes(open('unmounted'), ['first']), false);
 });
 
-test('does not mistake an I/O error for a missing repository', async () => {
+test('an I/O error while opening a backup repository is reported as an access failure, not as a missing repository', async () => {
   mkdirSync(join(directory, 'loop'));
   symlinkSync('config', join(directory, 'loop', 'config'));
   await assert.rejects(open('loop').find(), /Accessing .* failed: .*too many levels/);
 });
 
 test(
-  "refuses to restore if a shard's repository has a different password or unreadable snapshots",
+  "a restore is refused if a shard's backup repository rejects the password or has unreadable snapshots",
   { timeout: 120_000 },
   async () => {
     await open('shard').create();
     await assert.rejects(includes(open('shard', 'b')), REFUSED);
     const snapshots = join(directory, 'shard', 'snapshots');
-    // Writes a corrupt snapshot file. It is named after its SHA-256, because restic would retry a
-    // checksum mismatch for a minute.
+    // Write a corrupt snapshot file. Its name must be the SHA-256 of its content, because restic
+    // would otherwise see a checksum mismatch and retry for a minute.
     const content = Buffer.alloc(100, 1);
     writeFileSync(join(snapshots, hash('sha256', content)), content);
     await assert.rejects(includes(open('shard')), REFUSED);

@@ -9,8 +9,8 @@ import { UsageError } from '../../../common/terminal/command.ts';
 import type { Repositories } from './repository.ts';
 
 /*
- * Determines which shards a restore needs, and from which backups. A new shard is announced in the
- * routing table only after its first verified backup, and holds no rows before that.
+ * Determines which shards a restore needs, and from which backups. A new shard is added to the
+ * routing table only once the shard has a verified backup. Until then, the shard holds no rows.
  */
 
 /**
@@ -30,7 +30,8 @@ const ROUTING = `SELECT shard, shards FROM ${DATABASE}.shard_routing WHERE id = 
 
 /**
  * Reads the shard count from the routing table of one restored shard.
- * @returns undefined if the data was never prepared as a shard
+ * @returns undefined if the routing table is missing or empty, because the cluster was never set up
+ * as a shard
  * @throws Problem if the data belongs to another shard
  */
 export async function announcedShards(
@@ -49,7 +50,10 @@ export async function announcedShards(
   );
 }
 
-/** @throws UsageError when several shards are to be restored to a GTID */
+/**
+ * Rejects restoring several shards to a GTID, because a GTID is a position in only one shard.
+ * @throws UsageError
+ */
 export function refuseGtid(target: Target, shards: number): void {
   if (shards === 1 || target === 'newest' || 'at' in target) return;
   throw new UsageError(
@@ -75,11 +79,12 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
 }
 
 /**
- * Whether a shard must be restored although the routing tables restored so far do not list it. It
- * can still have rows: with `databaseOnly`, or if the other shards' backups were failing when it
- * was added.
- * @param say prints a notice if such a shard is left out
- * @throws Problem if its repository cannot be read, unless `--cluster` excludes the shard
+ * Whether to restore a shard that no restored shard lists in its routing table. An unlisted shard
+ * can still have rows in two cases:
+ * - The installation runs without the API (`databaseOnly`).
+ * - The other shards' backups were failing, and so do not record that the shard was added.
+ * @param say prints a notice if the shard is left out
+ * @throws Problem if the shard's repository cannot be read, unless `--cluster` excludes the shard
  */
 export async function isUnannounced(
   shard: number,
@@ -88,9 +93,9 @@ export async function isUnannounced(
 ): Promise<boolean> {
   const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch(
     (cause: Error) => {
-      // If `--cluster` lists no ID for this shard, the error is only a notice: an unsharded
-      // installation's credentials may not allow reading the subdirectory where a shard's backups
-      // would be.
+      // This shard's backup directory cannot be read. If `--cluster` names only the earlier shards,
+      // skip this shard with a notice. The shard may never have existed, in which case the
+      // repository's credentials need not cover its directory.
       if (clusters.length === shard)
         return say(`If the installation had a shard ${shard}, it is left out: ${cause.message}`);
       throw new Problem(
@@ -110,8 +115,8 @@ export async function isUnannounced(
 }
 
 /**
- * Requires `--cluster` if a repository has several clusters. The backups do not record which
- * clusters formed one installation.
+ * Requires `--cluster` if a repository has backups of several clusters. The user must choose,
+ * because the backups do not record which clusters were shards of the same installation.
  */
 async function refuseAmbiguity(repositories: readonly Repository[]): Promise<void> {
   for (const repository of repositories) {

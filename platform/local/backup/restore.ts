@@ -33,8 +33,8 @@ interface Options {
   /** The cluster ID of each shard, separated by commas. */
   readonly cluster?: string;
   /**
-   * The data directory of the stack that took the backups. It may still hold the repository's
-   * location and password.
+   * The data directory of the stack that took the backups. The directory may still hold the backup
+   * repository's location and password.
    */
   readonly of: string;
 }
@@ -94,8 +94,9 @@ function interruption(): AbortSignal {
 /** Restores shard 0, and then every other shard that may have rows. */
 async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
   const plans = [first];
-  // Each restored shard can reveal further shards, which are appended to `plans` during the loop. A
-  // missing backup is thus detected before the next download starts.
+  // A restored shard's routing table can list further shards, so `plans` grows during the loop.
+  // Plan the restores of all those shards immediately, to detect a missing backup before the next
+  // download starts.
   for (const [shard, planned] of plans.entries()) {
     if (shard > 0) print(`\nShard ${shard}`);
     const announced = await restoreShard(shard, planned, job).catch((error: unknown) => {
@@ -110,8 +111,8 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 }
 
 /**
- * Restores one shard into the first member of its new data directory.
- * @returns the shard count in the restored routing table, if there is one
+ * Restores one shard's backup into the data directory of that shard's first member.
+ * @returns the shard count from the restored routing table, or undefined if the backup records none
  */
 async function restoreShard(
   shard: number,

@@ -142,8 +142,8 @@ slowTest(
     );
     rmSync(data, { recursive: true });
 
-    // In the `outdated` repository, shard 0's backups predate the other shards. The restore must
-    // still find all three.
+    // In the `outdated` repository, shard 0 was last backed up before shards 1 and 2 were added.
+    // The restore must still find all three shards.
     cpSync(join(repository, 'shard-1'), join(outdated, 'shard-1'), { recursive: true });
     cpSync(join(repository, 'shard-2'), join(outdated, 'shard-2'), { recursive: true });
     await holdfast(restore, { ...env, BACKUP_REPOSITORY: outdated });

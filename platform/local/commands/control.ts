@@ -48,9 +48,10 @@ async function* reportsOf(
 }
 
 /**
- * Sends a command to the supervisor of a running stack, and reports its progress.
+ * Sends a command to the supervisor of a running stack, and reports the command's progress.
  * @returns the supervisor's summary
- * @throws NotRunningError, ConfigError or Problem
+ * @throws NotRunningError if the stack is not running, ConfigError for invalid settings, or Problem
+ * for any other failure
  */
 export async function tellSupervisor(
   data: string,

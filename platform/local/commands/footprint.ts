@@ -82,7 +82,8 @@ export async function measureFootprint(
   groups: readonly MeasuredGroup[],
   durationMs: number,
 ): Promise<readonly Footprint[]> {
-  // The PID itself is included, because the supervisor is not a group leader when npm starts it.
+  // Include `pid` itself as well as its process group, because a supervisor that npm started has no
+  // process group of its own.
   const members = groups.map(({ pid }) => [
     ...new Set([pid, ...groupMembers(pid).map((member) => member.pid)]),
   ]);

@@ -14,7 +14,10 @@ import { requireStatus } from './running.ts';
 
 const WAIT = { what: 'Waiting for a primary', timeoutMs: 10_000, everyMs: 200, failOnError: true };
 
-/** The status names no primary during a failover, or while the primary is too busy to respond. */
+/**
+ * Waits until the stack's status names a primary. The status names none during a failover, or while
+ * the primary is too busy to respond.
+ */
 async function waitForPrimary(dataDir: string): Promise<MemberAddress> {
   try {
     return await until(WAIT, async () => {

@@ -37,7 +37,10 @@ export function notRunning(dataDir: string): string {
   );
 }
 
-/** @throws NotRunningError when no stack runs on the data directory */
+/**
+ * Returns the supervisor's record of the stack that runs on a data directory.
+ * @throws NotRunningError if no stack is running there
+ */
 export function requireRunning(dataDir: string): SupervisorRecord {
   const record = runningRecord(pathsIn(dataDir).record);
   if (record === undefined) throw new NotRunningError(notRunning(dataDir));
@@ -65,7 +68,9 @@ export async function requireStatus(dataDir: string): Promise<StackStatus> {
 
 /**
  * Sends a command to the operator of a running stack.
- * @throws NotRunningError; Problem if the operator does not respond, or refuses (with its reason)
+ * @throws NotRunningError if no stack is running
+ * @throws Problem if the operator does not respond or refuses the command. A refusal includes the
+ * operator's reason.
  */
 export async function sendToOperator(
   dataDir: string,

@@ -147,8 +147,8 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
 }
 
 /**
- * Waits for `work`, but throws as soon as the signal aborts. The work itself is only canceled by
- * stopping the stack.
+ * Waits for `work`, but throws as soon as the signal aborts. An abort does not cancel `work`, which
+ * continues until the stack is stopped.
  */
 async function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
   const aborted = signal.aborted ? Promise.resolve() : once(signal, 'abort');
@@ -162,8 +162,8 @@ async function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<
  */
 const NO_PROPERTY = Number.MAX_SAFE_INTEGER;
 /**
- * The timeout of one test write at startup. It exceeds the time for which the API holds a write
- * while there is no primary.
+ * The timeout of the test write that checks at startup whether the API is ready. The API lets a
+ * write wait for a primary for a limited time, and this timeout is longer than that wait.
  */
 const WRITE_MS = 12_000;
 
@@ -227,8 +227,9 @@ function stopRequests(display: Display): StopRequests {
 }
 
 /**
- * This process's ancestors, up to npm. They must be watched, because a signal that kills npm does
- * not reach this process, and the shell in between may survive.
+ * Lists this process's ancestors, up to npm, so that the caller can watch for their exit. A signal
+ * that kills npm does not reach this process. Watching only the parent is not enough, because the
+ * parent is a shell that may outlive npm.
  * @returns an empty list if npm did not start this process
  */
 function ancestorsUpToNpm(): readonly Identity[] {

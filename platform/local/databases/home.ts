@@ -28,8 +28,8 @@ export const localDatabases = (dataDir: string, shard = 0): Databases => ({
     const { socket: socketPath } = memberDirectory(paths.process(primary));
     return {
       address,
-      // Uses the operator's account, as on Kubernetes. An admin account created by root would
-      // inherit root's partial revokes.
+      // Use the operator's account, as on Kubernetes, instead of root. If root created an admin
+      // account, that account would inherit root's privilege restrictions (partial revokes).
       login: {
         socketPath,
         user: USERS.operator,

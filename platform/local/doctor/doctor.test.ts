@@ -19,7 +19,7 @@ async function doctor(name: string, check: string) {
   return { code, passed, found: findings.filter((one) => one.check === check) };
 }
 
-test('accepts a new data directory without creating it', async () => {
+test('doctor accepts a data directory that does not exist yet, and does not create it', async () => {
   const { found } = await doctor('new/data', 'data-directory');
   assert.deepEqual(found, [
     {
@@ -32,7 +32,7 @@ test('accepts a new data directory without creating it', async () => {
   assert.equal(existsSync(join(directory, 'new')), false);
 });
 
-test('fails for a port that is in use', async () => {
+test('doctor fails if a required port is in use', async () => {
   await using server = await hold(config.basePort + 1);
   assert.ok(server);
   const { code, passed, found } = await doctor('new', 'ports');
@@ -77,7 +77,7 @@ test('warns of a low limit on open files', () => {
   );
 });
 
-test('without a kubeconfig, reports a connection error and passes no Kubernetes check', async () => {
+test('without a kubeconfig, holdfast doctor reports a connection error, and shows no Kubernetes check as ok', async () => {
   const missing = { KUBECONFIG: join(directory, 'missing') };
   const { code, stdout } = await runCli(['doctor', '--target', 'kubernetes'], missing);
   assert.equal(code, 1);

@@ -31,20 +31,20 @@ const problems = (change: Partial<Machine>): readonly string[] =>
     .findings.filter(({ result }) => result !== 'ok')
     .map(({ result, check }) => `${result} ${check}`);
 
-test('a missing program is an error only where it cannot be downloaded', () => {
+test('doctor reports a missing program as a warning if holdfast can download it, and as an error otherwise', () => {
   const programs = { value: [{ product: 'mysql' }] } as const;
   assert.deepEqual(problems({}), []);
   assert.deepEqual(problems({ programs }), ['warning programs']);
   assert.deepEqual(problems({ programs, canFetch: false }), ['error programs']);
 });
 
-test('the first start needs more disk space than later ones', () => {
+test('doctor reports 1 GB of free disk space as an error before the first start, but only as a warning once the stack has data', () => {
   assert.deepEqual(problems({ freeDiskBytes: { value: 1e9 } }), ['error disk']);
   assert.deepEqual(problems({ freeDiskBytes: { value: 1e9 }, hasData: true }), ['warning disk']);
   assert.deepEqual(problems({ freeMemoryBytes: 1e9 }), ['warning memory']);
 });
 
-test('warns of the AppArmor profile and the inotify limits that break kind', () => {
+test('doctor warns of an AppArmor profile and inotify limits that would break a kind (Kubernetes in Docker) cluster', () => {
   const inotify = { value: { max_user_instances: 128, max_user_watches: 524_288 } };
   assert.deepEqual(problems({ kindHost: { confinesMysqld: { value: true }, inotify } }), [
     'warning apparmor',

@@ -19,10 +19,10 @@ const needsRestarts = (metricsPort: number): Promise<boolean> =>
   );
 
 /**
- * Installs this release's stored procedures if the package was upgraded while a supervisor of
- * release 0.3.0 is still running. That supervisor would restart the gateways with the new code,
- * without creating the procedures that they need.
- * @throws Problem
+ * Installs the gateway's stored procedures if the stack's supervisor process still runs release
+ * 0.3.0 after a package upgrade. That supervisor restarts gateways with the upgraded code, but does
+ * not create the procedures that the upgraded code calls.
+ * @throws Problem if the installation fails
  */
 export async function prepareOlderGateways(
   dataDir: string,

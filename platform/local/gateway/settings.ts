@@ -24,9 +24,9 @@ export interface LocalGateway {
 
 /**
  * Writes a gateway's settings to its directory, one file per setting, in the given order. Unchanged
- * files are skipped, so that a gateway can restart on a full disk.
+ * files are not rewritten, so that a gateway can restart on a full disk.
  * @param others whether to keep or remove files that are not in `variables`
- * @throws Problem
+ * @throws Problem if the files cannot be written
  */
 export function writeVariables(
   directory: string,
@@ -50,9 +50,10 @@ export function writeVariables(
 }
 
 /**
- * Updates the variables of a running gateway, and waits until it has applied them.
- * @param current called for each attempt, because another process may change a password meanwhile
- * @throws Problem
+ * Updates the settings of a running gateway, and waits until the gateway has applied them.
+ * @param current returns the settings to apply. It is called for each attempt, because another
+ * process may change a password meanwhile.
+ * @throws Problem if the settings cannot be saved, or are not applied in time
  */
 export async function configureGateway(
   { name, port, directory }: LocalGateway,

@@ -7,7 +7,7 @@ import { settingsFrom } from '../../../config/settings.ts';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { prepareGatewayTls } from './tls.ts';
 
-test('the generated certificate is kept, unless it is damaged or its CA is missing', () => {
+test("the gateway's TLS certificate is regenerated only if it is damaged or its CA certificate is missing", () => {
   const dataDir = temporaryDirectory('holdfast-');
   const ca = join(dataDir, 'gateway-tls/ca.pem');
   const server = join(dataDir, 'gateway-tls/server.pem');

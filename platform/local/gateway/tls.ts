@@ -39,8 +39,9 @@ function isUsable(files: PemFiles): boolean {
 }
 
 /**
- * Validates the user's certificate, or generates one unless a usable one exists. The CA's key is
- * discarded, so a client that trusts the CA trusts only this certificate.
+ * Validates the user's certificate, if one is configured. Otherwise generates a CA and a
+ * certificate, unless a usable certificate exists. The CA's key is discarded, so a client that
+ * trusts the CA trusts only this certificate.
  * @throws Problem
  */
 export function prepareGatewayTls(dataDir: string, settings: Settings): void {
@@ -57,8 +58,8 @@ function generate(dataDir: string, caFile: string, serverFile: string): void {
   const { certificate, key } = makeCertificate(ca, { names, days: VALID_DAYS });
   try {
     mkdirSync(join(dataDir, DIRECTORY), { recursive: true, mode: 0o700 });
-    // In this order, an interruption never leaves a usable certificate next to a CA that did not
-    // sign it.
+    // Delete the old certificate before writing the new CA. An interruption then never leaves a
+    // usable certificate next to a CA that did not sign it.
     rmSync(serverFile, { force: true });
     writeFileSync(caFile, ca.certificate, { flush: true });
     writeFileSync(serverFile, certificate + key, { mode: 0o600, flush: true });

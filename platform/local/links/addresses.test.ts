@@ -35,7 +35,7 @@ test('without Sentinels, REDIS_SERVERS lists the Redis servers', () => {
   );
 });
 
-test('with the fault-injection proxies (links) enabled, all clients except the API process web-1 use the proxy ports', () => {
+test('when the fault-injection proxies are enabled, all clients connect through them, except the API process web-1', () => {
   assert.deepEqual(
     membersForOperator(LINKED).map(({ port, adminPort }) => [port, adminPort]),
     [

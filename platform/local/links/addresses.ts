@@ -5,13 +5,15 @@ import type { Topology } from '../stack/config.ts';
 import { membersFrom, numbered, pathsIn, portsFrom } from '../stack/layout.ts';
 
 /**
- * The addresses at which the programs reach each other. By default these are the real ports. With
- * links (TCP proxies that a drill can cut), these connections use the proxies' ports: operator to
- * members, replicas to primary, nginx to Koa, and web-0 to MySQL and Redis.
+ * The addresses at which the local processes reach each other. By default, processes connect
+ * directly. A drill can enable links, which are TCP proxies that it can cut. The following
+ * connections then go through the proxies: operator to members, replicas to primary, nginx to Koa,
+ * and web-0 to MySQL and Redis.
  */
 
 /**
- * The member addresses that the operator uses. It configures the replicas with the same addresses.
+ * The member addresses that the operator connects to. The replicas use the same addresses to reach
+ * the primary.
  */
 export const membersForOperator = ({ basePort, linkPort }: Topology): readonly MemberAddress[] =>
   membersFrom(basePort).map((member, index) => {
@@ -60,9 +62,9 @@ export function redisAddresses(
 }
 
 /**
- * The environment variables with which an API process finds Redis. They list only the servers that
- * exist at the minimum replica count, and name a file with the full list, so that scaling Redis
- * restarts no API process.
+ * The environment variables with which an API process finds Redis. Their values must not change
+ * when Redis is scaled, or the process would be restarted. So one variable lists only the servers
+ * that always exist, and another names a file with the full list.
  * @param web the index of the API process
  */
 export function redisSettings(

@@ -109,8 +109,9 @@ export class Link {
   }
 
   /**
-   * Stops listening while the server is down, so that clients are refused. A fully cut link keeps
-   * listening, because a partitioned client cannot know that the server is down.
+   * Closes the proxy's port while the server behind it is down, so that clients get "connection
+   * refused". While the proxy simulates a partition for all clients, the port stays open, because a
+   * partitioned client could not tell that the server is down.
    */
   async #follow(): Promise<void> {
     if (this.#isFollowing) return;

@@ -11,7 +11,10 @@ import { Links } from './links.ts';
 
 const LIMIT = { timeout: 30_000 };
 
-/** A script that starts an echo server, sends it a message through a link, and prints the reply. */
+/**
+ * A script that starts an echo server, sends the server a message through a link (TCP proxy), and
+ * prints the reply.
+ */
 const ECHO = `
   const { connect, createServer } = require('node:net');
   const [linkPort, port] = process.argv.slice(1).map(Number);
@@ -21,7 +24,7 @@ const ECHO = `
   });`;
 
 test(
-  'the TCP proxies keep forwarding while the main thread is blocked, and can be inspected and controlled from it',
+  'the TCP proxies keep forwarding while the main thread is blocked, and the main thread can inspect and control them',
   LIMIT,
   async (t) => {
     const base = await reservePorts();
@@ -62,8 +65,8 @@ test(
 );
 
 /**
- * Retries until an echo succeeds. Just after its server starts, a link may still refuse or reset
- * connections.
+ * Retries until an echo succeeds. A link (TCP proxy) may still refuse or reset connections just
+ * after the server behind it has started.
  */
 async function waitForConnection(port: number): Promise<Socket> {
   for (;;) {

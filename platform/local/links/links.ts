@@ -61,7 +61,8 @@ function routesOf(linkBase: number, basePort: number): readonly Route[] {
 export type LinkHandle = Pick<Link, 'connections' | 'cut' | 'mend' | 'expose'>;
 
 /**
- * A command for the worker thread: call a method of the link with this index, or close all links.
+ * A command for the worker thread: call a method of the link (TCP proxy) with the given index, or
+ * close all links.
  */
 export type Order =
   | 'close'
@@ -74,7 +75,7 @@ export type Order =
 /** The `workerData` of the links' worker thread. */
 export interface LinksData {
   readonly ways: readonly Pick<Route, 'port' | 'targetPort'>[];
-  /** Shared memory: how many connections go through each link. */
+  /** The number of connections through each link (TCP proxy), in memory that both threads share. */
   readonly connections: Int32Array;
 }
 
@@ -97,7 +98,7 @@ export class Links {
   }
 
   /**
-   * Opens all links. The servers need not run yet.
+   * Opens all links (TCP proxies). The servers behind them need not be running yet.
    * @param linkBase base port of the links
    * @param basePort base port of the stack
    * @throws Error when a port is taken

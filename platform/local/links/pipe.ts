@@ -32,7 +32,10 @@ export class Pipe {
   #isHeld = false;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param weather returns the current network conditions; called for each chunk */
+  /**
+   * Forwards data from one socket to the other.
+   * @param weather returns the current network conditions; called for each chunk
+   */
   constructor(from: Socket, to: Socket, weather: () => LinkConditions) {
     this.#from = from;
     this.#to = to;

@@ -54,8 +54,8 @@ async function failToStart(
 }
 
 /**
- * Breaks a member that has no running peers, and returns its diagnosis after three failures.
- * Asserts that its data is kept.
+ * Makes a member fail to start while no other member runs, and returns the diagnosis after three
+ * failures. Asserts that the member's data is kept.
  */
 async function diagnose(
   t: TestContext,
@@ -75,27 +75,35 @@ async function diagnose(
   return repair.problem ?? '';
 }
 
-test('an invalid option is not diagnosed as damaged data', LIMIT, async (t) => {
-  assert.match(
-    await diagnose(t, ({ settings }) => appendFileSync(settings, 'no_such_option = 1\n')),
-    /^fails to start: .*unknown variable 'no_such_option=1'.*does not start with empty data either/,
-  );
-});
-
-test('a lack of memory is not diagnosed as damaged data', LIMIT, async (t) => {
-  // Makes the buffer pool allocation fail without using memory, by requesting one chunk larger than
-  // the address space.
-  const pool =
-    'innodb_buffer_pool_instances = 1\ninnodb_buffer_pool_size = 200T\n' +
-    'innodb_buffer_pool_chunk_size = 200T\n';
-  assert.match(
-    await diagnose(t, ({ settings }) => appendFileSync(settings, pool)),
-    /^fails to start: \[ERROR\].*Give it more memory/,
-  );
-});
+test(
+  'a mysqld that fails to start because of an invalid option is not diagnosed as having damaged data',
+  LIMIT,
+  async (t) => {
+    assert.match(
+      await diagnose(t, ({ settings }) => appendFileSync(settings, 'no_such_option = 1\n')),
+      /^fails to start: .*unknown variable 'no_such_option=1'.*does not start with empty data either/,
+    );
+  },
+);
 
 test(
-  "a `set-aside` request file that predates the corruption does not cause the member's data to be moved aside",
+  'a mysqld that fails to start for lack of memory is not diagnosed as having damaged data',
+  LIMIT,
+  async (t) => {
+    // Makes the buffer pool allocation fail without using memory, by requesting one chunk larger than
+    // the address space.
+    const pool =
+      'innodb_buffer_pool_instances = 1\ninnodb_buffer_pool_size = 200T\n' +
+      'innodb_buffer_pool_chunk_size = 200T\n';
+    assert.match(
+      await diagnose(t, ({ settings }) => appendFileSync(settings, pool)),
+      /^fails to start: \[ERROR\].*Give it more memory/,
+    );
+  },
+);
+
+test(
+  "a leftover `set-aside` request file does not cause a member's data directory to be moved when the data later becomes corrupt",
   LIMIT,
   async (t) => {
     const problem = await diagnose(t, ({ root, data }) => {

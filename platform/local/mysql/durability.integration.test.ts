@@ -43,9 +43,9 @@ slowTest('restores a backup that was taken with mysql.durability=received', OPTI
   t.after(() => Promise.all([stack.discard(), copy.discard()]));
   await stack.start('--set', 'mysql.durability=received');
   await stack.healthy();
-  // With mysql-2 as primary, the backup names it as the guarantor: the member that has all
-  // acknowledged transactions on disk. The restored cluster must elect a primary although its
-  // mysql-2 is empty.
+  // Make mysql-2 the primary, so that the backup records mysql-2 as the guarantor (the member that
+  // has all acknowledged transactions on disk). In the restored cluster, mysql-2 is empty, which
+  // must not prevent the election of a primary.
   await stack.output('switchover', 'mysql-2');
   await stack.output('backup');
   await stack.stop();

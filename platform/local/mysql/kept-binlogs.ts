@@ -11,14 +11,15 @@ const POLL_MS = 5000;
 const EXPIRE_MS = 3_600_000;
 
 /**
- * Deletes purged or expired binary logs from `binlogs-kept/`, where hard links preserve them, until
- * the signal aborts.
+ * Periodically deletes purged or expired binary logs from `binlogs-kept/`, until the signal aborts.
+ * That directory preserves binary logs as hard links.
  */
 export async function dropOldBinlogs(
   directory: MemberDirectory,
   signal: AbortSignal,
 ): Promise<void> {
-  // Detects a purge by the modification time of binlog.index, which mysqld then rewrites.
+  // mysqld rewrites binlog.index when it purges binary logs, so that file's modification time
+  // reveals a purge.
   const changedAt = (): number | undefined =>
     statSync(join(directory.data, 'binlog.index'), { throwIfNoEntry: false })?.mtimeMs;
   let last = { changedAt: changedAt(), at: performance.now() };

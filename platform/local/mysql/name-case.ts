@@ -8,9 +8,9 @@ import type { StackDependencies } from '../stack/specs/parts.ts';
 type Shard = Pick<StackDependencies, 'dataDir' | 'config'>;
 
 /**
- * Whether a shard runs with `lower_case_table_names = 1`. Once any member has data, the data takes
- * precedence over the settings.
- * @param inherited the default for a shard without data
+ * Whether a shard runs with `lower_case_table_names = 1`. If any member has a data directory, the
+ * value with which that directory was initialized overrides `mysql.config`.
+ * @param inherited the result if the shard has no data and `mysql.config` does not set the option
  */
 export function usesLowerCaseNames({ dataDir, config }: Shard, inherited = false): boolean {
   const directories = numbered('mysql')
@@ -21,8 +21,8 @@ export function usesLowerCaseNames({ dataDir, config }: Shard, inherited = false
 }
 
 /**
- * @throws ConfigError if the configured `lower_case_table_names` differs from the value that the
- * data was initialized with
+ * Checks the configured `lower_case_table_names` against the shard's data.
+ * @throws ConfigError if the data was initialized with a different value
  */
 export function checkNameCase(shard: Shard): void {
   const wanted = wantsLowerCaseNames(shard.config.settings.mysql.config);

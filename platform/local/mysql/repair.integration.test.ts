@@ -123,7 +123,7 @@ test('re-seeds a replica that reads a corrupt page', LIMIT, async () => {
   await reseeded(name);
 });
 
-test('re-seeds a replica that starts without a tablespace', LIMIT, async () => {
+test('re-seeds a replica that starts with a missing tablespace file', LIMIT, async () => {
   const [name] = await replicas();
   await damage([name], 'rm shop/item.ibd');
   await reseeded(name);
@@ -166,8 +166,9 @@ slowTest(
     assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
     follow(unsafe);
     follow(full);
-    // The first member is empty now, so the second might hold the last copy of a write. It
-    // therefore also waits for the manual command.
+    // The first member's data has been moved aside, so the second member might now hold the last
+    // copy of a write. The second member's repair therefore stops with a new error. Run the command
+    // that this error suggests.
     follow(await problemOf(second, /last copy of a write/));
     await hasRows(first);
     await hasRows(second);

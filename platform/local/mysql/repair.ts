@@ -30,7 +30,8 @@ export interface RepairOptions {
 
 const SCRIPT = join(import.meta.dirname, '../../../servers/mysql/damage.sh');
 /**
- * A mysqld that has responded for this many milliseconds resets the count of consecutive failures.
+ * The count of consecutive failures is reset once mysqld has been responding for this many
+ * milliseconds.
  */
 const HEALTHY_MS = 30_000;
 /**
@@ -54,7 +55,8 @@ export class MemberRepair implements Recovery {
   #problem = '';
   #failures = 0;
   /**
-   * The log offset at which mysqld last started, and the time of the last log rotation before that.
+   * The size of mysqld's log when mysqld last started, and the time of the last log rotation before
+   * that start.
    */
   #began = { offset: 0, rotatedAt: 0 };
   #reviewedSize = -1;

@@ -59,7 +59,7 @@ test('the apt source for Debian unstable uses the mirror that the machine is alr
   ]);
 });
 
-test("only enabled sources of the machine's release are used", () => {
+test('ignores apt sources that are disabled or belong to another Debian release', () => {
   assert.deepEqual(
     ownSources(DEBIAN, parseDeb822(SOURCES)).map(({ uris, suites }) => [uris, suites]),
     [
@@ -84,7 +84,7 @@ deb-src http://mirror.example/debian bookworm main
   ]);
 });
 
-test('an inline signing key survives parsing and rendering', () => {
+test('an apt source keeps its inline signing key when it is parsed and written again', () => {
   const text = `Types: deb
 URIs: http://mirror.example/debian
 Suites: bookworm
@@ -100,7 +100,7 @@ Signed-By:
   assert.deepEqual(parseDeb822(rendered), parseDeb822(text));
 });
 
-test('the newest suite is devel on Ubuntu, and unstable on Debian', () => {
+test('the apt suite with the newest packages is "devel" on Ubuntu, and "unstable" on Debian', () => {
   assert.equal(
     newestSuite(parseRelease('ID=ubuntu\nID_LIKE=debian\nVERSION_CODENAME=noble\n')),
     'devel',

@@ -117,8 +117,8 @@ function bytesIn(directory: string): number {
 }
 
 /**
- * The private apt.conf. It sets `Sandbox::User`, or apt run by root would warn that `_apt` cannot
- * write to the directory.
+ * Returns the private apt.conf. `Sandbox::User` is set because apt, when run by root, would
+ * otherwise warn that the user `_apt` cannot write to the directory.
  */
 const settings = (directory: string, architecture: string): string => `
 #clear APT::Architectures;
@@ -220,7 +220,10 @@ export interface Release {
   readonly id: string;
   /** The distribution's own ID, followed by the distributions that it derives from. */
   readonly family: readonly string[];
-  /** Code name of the Debian or Ubuntu release whose packages it uses; empty when unknown. */
+  /**
+   * The code name of the Debian or Ubuntu release whose packages the distribution uses; empty when
+   * unknown.
+   */
   readonly codename: string;
 }
 
@@ -252,7 +255,7 @@ export const ownSources = (release: Release, sources: readonly Source[]): readon
     return suites.length === 0 ? [] : [{ ...source, suites }];
   });
 
-/** The suite of a distribution that has the newest packages. */
+/** Returns the apt suite with the distribution's newest packages. */
 export const newestSuite = (release: Release): string =>
   release.family.includes('ubuntu') ? 'devel' : 'unstable';
 

@@ -53,7 +53,7 @@ function fetching(directory = cacheDir): {
 }
 
 test(
-  'after a download is killed, two concurrent downloads succeed without root',
+  'after a download of nginx is killed while unpacking, two concurrent retries both succeed without root',
   LIMIT,
   async () => {
     const first = fetching();

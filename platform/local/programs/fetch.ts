@@ -87,8 +87,8 @@ export async function fetchProducts(wanted: Wanted, options: FetchOptions): Prom
 }
 
 /**
- * Runs an action under an exclusive lock on the directory. A child process holds the lock and exits
- * with this process, even if this process is killed.
+ * Runs an action under an exclusive lock on the directory. A `flock` child process holds the lock.
+ * The child exits when its parent does, so the lock is released even if the parent is killed.
  */
 async function withLock<T>(
   directory: string,
@@ -140,8 +140,8 @@ async function fetchAll(
   try {
     const suites = await findSuites(partial, options);
     const all = Object.entries(wanted) as [Product, readonly string[]][];
-    // Products are fetched in parallel: half of the time goes into reading package lists and
-    // unpacking, which are single-threaded.
+    // Fetch the products (such as MySQL and nginx) in parallel, to use several CPU cores. Each
+    // fetch spends half of its time on single-threaded work: reading package lists and unpacking.
     const fetching = all.map(async ([product, names]) => {
       const known = fetchedProduct(options.cacheDir, product, names);
       const place = { root: join(directory, product), partial: join(partial, product) };

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { askRedis } from './ask.ts';
 
-test('times out when the server does not respond', async (context) => {
+test('askRedis times out when the Redis server does not respond', async (context) => {
   const silent = createServer(() => {}).listen(0, '127.0.0.1');
   context.after(() => silent.close());
   await once(silent, 'listening');

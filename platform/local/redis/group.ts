@@ -6,8 +6,8 @@ import { endpointsOf } from '../stack/specs/redis.ts';
 import { askRedis } from './ask.ts';
 
 /**
- * The timeout is long, because a Sentinel syncs its configuration file to disk before it confirms a
- * change.
+ * The timeout for a Sentinel's reply. It is long because a Sentinel syncs its configuration file to
+ * disk before confirming a change.
  */
 const REPLY_MS = 5000;
 

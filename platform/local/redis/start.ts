@@ -23,10 +23,10 @@ export interface RedisStart {
 }
 
 /**
- * Writes a Redis server's configuration before it starts. The Sentinels determine the master, so a
- * former master that was replaced while it was down restarts as a replica.
- * @returns the command line
- * @throws Problem when the directory cannot be written
+ * Writes a Redis server's configuration before the server starts. This function asks the Sentinels
+ * for the current master, so that a replaced master restarts as a replica.
+ * @returns the command line that starts the server
+ * @throws Problem if the directory cannot be written
  */
 export async function prepareRedis(start: RedisStart): Promise<readonly string[]> {
   const { redisServer, directory, self, settings, sentinels, firstMaster } = start;
@@ -48,10 +48,10 @@ export interface SentinelStart {
 }
 
 /**
- * Writes a Sentinel's configuration file unless it exists, because the Sentinel persists the
- * current master in that same file.
- * @returns the command line
- * @throws Problem when the directory cannot be written
+ * Creates a Sentinel's configuration file. An existing file is kept, because the Sentinel records
+ * the current Redis master in it.
+ * @returns the command line that starts the Sentinel
+ * @throws Problem if the directory cannot be written
  */
 export function prepareSentinel({
   redisServer,

@@ -12,8 +12,8 @@ import { hasJoined } from './status.ts';
 
 /**
  * The configuration of an additional shard: a database-only stack with the MySQL settings of shard
- * 0. It keeps shard 0's `configuredCounts`, because `max_connections` is derived from the number of
- * API processes.
+ * 0. The shard runs no API processes, but those of shard 0 connect to it. So it keeps shard 0's
+ * process counts (`configuredCounts`), from which `max_connections` is derived.
  */
 export function shardConfig(
   { config, backupPassword }: Pick<StackDependencies, 'config' | 'backupPassword'>,

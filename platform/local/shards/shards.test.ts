@@ -30,7 +30,7 @@ test('rejects a mysql.shards that exceeds the maximum or does not fit the port r
   assert.throws(() => load('mysql.shards=3', 'local.basePort=65200'), /lower local\.basePort/);
 });
 
-test("a shard's subdirectory counts toward the length limit of a socket path", () => {
+test('a second shard is refused if its subdirectory would make a Unix socket path too long', () => {
   const dataDir = `/${'d'.repeat(74)}`;
   checkShards(dataDir, load(), 1);
   assert.throws(() => checkShards(dataDir, load(), 2), /at most 70 bytes/);
@@ -55,7 +55,7 @@ test('the port ranges of the shards and of the fault-injection proxies do not ov
   assert.equal(new Set(blocks).size, MAX_SHARDS + 1);
 });
 
-test('an additional shard has the MySQL settings of shard 0, its own repository, and no API', () => {
+test('an additional shard has the MySQL settings of shard 0, its own backup repository, and no HTTP API', () => {
   const config = load('mysql.bufferPoolMiB=64', 'backup.repository=/backups', 'web.replicas=5');
   const shard = shardConfig({ config, backupPassword: 'shared' }, 2);
   const { databaseOnly, gateway, mysql } = shard.settings;

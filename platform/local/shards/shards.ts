@@ -21,8 +21,8 @@ export interface BringUp {
   readonly progress: Progress;
   readonly signal: AbortSignal;
   /**
-   * The record of shard 0's completed MySQL upgrade. A new shard copies it, so that it runs the
-   * same MySQL release series even if PATH has another.
+   * The record of shard 0's completed MySQL upgrade. A new shard copies this record in order to run
+   * the same MySQL release series as shard 0, even if the mysqld on PATH belongs to another series.
    */
   readonly inherited?: UpgradeRecord | undefined;
   /** For a new shard: whether shard 0 has `lower_case_table_names = 1`. */

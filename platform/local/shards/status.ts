@@ -4,8 +4,8 @@ import { shardHealth } from '../../status/shard-health.ts';
 import type { StackStatus, ShardView } from '../../status/view.ts';
 
 /**
- * The marker file for a shard in use. It is outside the shard's directory, so that the loss of that
- * directory is detected.
+ * The path of the file that marks a shard as in use. The file is outside the shard's directory, so
+ * that a lost directory can be told apart from a shard that was never created.
  */
 const joinedMark = (directory: string): string => `${directory}.joined`;
 

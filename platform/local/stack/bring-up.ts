@@ -32,8 +32,8 @@ import type { StackDependencies } from './specs/parts.ts';
 import { Stack } from './stack.ts';
 
 /**
- * Starts a stack. When anything fails before its processes run, nothing is left running.
- * @throws Problem, or the signal's reason
+ * Starts a stack. A failure before the stack's processes start leaves nothing running.
+ * @throws Problem if the stack cannot start, or the signal's reason if the start is aborted
  */
 export async function bringUp(options: BringUp): Promise<Stack> {
   const { dataDir, config, progress, signal } = options;
@@ -42,8 +42,8 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   const shards = storedShards(dataDir);
   checkShards(dataDir, config);
   checkNameCase(options);
-  // The ports are claimed before the directory is created, so that only one of two concurrent first
-  // starts generates passwords.
+  // Claim the ports before creating the data directory and its passwords. If two commands start a
+  // new stack at once, only one gets the ports, so only one generates passwords.
   const release = await claimPorts(config);
   const stack = new Stack(config, dataDir, bringUp);
   try {
@@ -69,8 +69,9 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
     }
     await initializeMembers(members, progress).catch((error: unknown) => {
-      // Ignores a version error during an unfinished MySQL upgrade. In a rollback, the old mysqld
-      // rejects the upgraded data until the maintenance reconciler moves it aside.
+      // Ignore a version error during an unfinished MySQL upgrade. When an upgrade is rolled back,
+      // the old mysqld rejects the upgraded data until the maintenance reconciler moves that data
+      // aside.
       const isRefused = error instanceof Problem && error.code === 'UNSUPPORTED_VERSION';
       if (!isRefused || upgrade?.isFinished !== false) throw error;
     });
@@ -91,8 +92,8 @@ export async function bringUp(options: BringUp): Promise<Stack> {
 }
 
 /**
- * Refuses a data directory that has a running supervisor.
- * @throws Problem
+ * Checks that no supervisor is running on a data directory.
+ * @throws Problem if one is running
  */
 export function refuseSecond(dataDir: string): void {
   const running = runningRecord(pathsIn(dataDir).record);
@@ -132,8 +133,8 @@ async function endLeftIn(dataDir: string, progress: Progress): Promise<void> {
     if (name.startsWith('gateway-')) return { askToStop: interruptGateway };
     const member = numbered('mysql').find((one) => one.name === name);
     if (member === undefined) return {};
-    // A safe shutdown of mysqld needs the mysql client. Without it, this rejection causes a
-    // SIGKILL.
+    // A safe shutdown of mysqld needs the mysql client. If the client is missing, reject the stop
+    // request, so that mysqld gets SIGKILL instead.
     if (mysql === undefined)
       return { askToStop: () => Promise.reject(new Error('No mysql client')) };
     return mysqlStop(mysql, ports.mysqlAdmin(member.index), secrets);

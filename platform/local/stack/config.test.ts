@@ -33,7 +33,7 @@ test('a backup directory is resolved to an absolute path, and a URL is left unch
   );
 });
 
-test('reports backups that an earlier release put into a directory named ~', () => {
+test('warns if an earlier release stored backups in a directory literally named ~, instead of in the home directory', () => {
   mkdirSync(join(directory, '~/old'), { recursive: true });
   assert.match(
     load({ BACKUP_REPOSITORY: '~/old' }).warnings.join(),
@@ -42,7 +42,7 @@ test('reports backups that an earlier release put into a directory named ~', () 
   assert.equal(load({ BACKUP_REPOSITORY: './~/old' }).backupRepository, join(directory, '~/old'));
 });
 
-test('reports all invalid variables at once', () => {
+test('one error lists all invalid environment variables', () => {
   assert.throws(() => load({ PORT: 'eighty', HOLDFAST_BASE_PORT: '65535' }), {
     problems: [
       'local.port (PORT in the environment): "eighty" is not valid: expected an integer from 1 to 65535',

@@ -33,8 +33,8 @@ export interface DashboardOptions {
 const RESTART_AFTER_MS = 1000;
 
 /**
- * Serves the dashboard from a worker thread of the supervisor. There it is unaffected when the user
- * kills or freezes the stack's processes, and cannot block the supervisor. A failed thread is
+ * Serves the dashboard from a worker thread of the supervisor. The thread keeps running when the
+ * user kills or freezes the stack's processes, and cannot block the supervisor. A failed thread is
  * restarted.
  * @returns a function that stops the thread
  */

@@ -72,7 +72,7 @@ test('resumes a first start that was interrupted after writing the passwords', (
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
-test('rejects a data directory whose format is different or unreadable', () => {
+test('rejects a data directory whose holdfast.json is malformed or declares an unsupported format version', () => {
   openDataDirectory(directory);
   for (const text of ['{"format":2}', '{"format":10}', 'half of i']) {
     writeFileSync(join(directory, 'holdfast.json'), text);
@@ -107,7 +107,7 @@ test('reports missing passwords instead of regenerating them', () => {
   assertRefused(() => readSecrets(path), /contains the passwords of this installation/);
 });
 
-test('the backup password is generated once, and secrets.json keeps the old one when it is replaced', () => {
+test('the backup password is generated once, and secrets.json keeps the old password when a new one is supplied', () => {
   openDataDirectory(directory);
   const before = readSecrets(path);
   const { password, isNew } = backupPassword(path);

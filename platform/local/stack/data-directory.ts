@@ -17,7 +17,10 @@ const FORMAT = 1;
 
 const RESET_HINT = 'or delete the data with npx holdfast reset';
 
-/** @throws Problem if `holdfast.json` declares another format, or none */
+/**
+ * Checks the data directory's format version.
+ * @throws Problem if the version in `holdfast.json` is missing or unsupported
+ */
 function checkFormat(path: string): void {
   const text = readFileSync(path, 'utf8');
   if (new RegExp(`"format": ?${FORMAT}\\b`).test(text)) return;
@@ -50,9 +53,9 @@ export function checkSpace(dataDir: string, freeBytes: number, leastBytes: numbe
 const LONGEST_SOCKET_PATH = 103;
 
 /**
- * Refuses a directory whose path is too long for mysqld's socket in it.
- * @param deepest the directory of its last shard
- * @throws Problem
+ * Checks that mysqld's Unix socket paths inside the data directory fit the system's length limit.
+ * @param deepest the directory of the last shard, which has the longest path
+ * @throws Problem if the path is too long
  */
 export function checkPath(dataDir: string, deepest: string = dataDir): void {
   const below = `${deepest.slice(dataDir.length)}/mysql-0/mysqld.sock.lock`;
@@ -88,10 +91,10 @@ export function checkContents(dataDir: string): void {
 }
 
 /**
- * Opens a data directory. The first start creates it and generates the passwords.
+ * Opens a data directory. The first start creates the directory and generates the passwords.
  * @param dataDir absolute path
- * @throws Problem if it has another format or unrelated files, or permissions or disk space are
- * lacking
+ * @throws Problem if the directory has an unsupported format or unrelated files, or if permissions
+ * or disk space are insufficient
  */
 export function openDataDirectory(dataDir: string): void {
   const paths = pathsIn(dataDir);
@@ -102,7 +105,8 @@ export function openDataDirectory(dataDir: string): void {
     checkContents(dataDir);
     checkSpace(dataDir, freeBytes(dataDir), LEAST_FREE_BYTES[isFirst ? 'first' : 'later']);
     addSecrets(paths.secrets, isFirst ? SECRET_KEYS : ADDED_LATER);
-    // holdfast.json is written after the passwords, so its presence guarantees that they exist.
+    // Write holdfast.json after the passwords, so that a directory with holdfast.json always has
+    // passwords.
     if (isFirst) describe(dataDir);
     mkdirSync(paths.logs, { recursive: true, mode: 0o700 });
   } catch (error) {

@@ -7,7 +7,10 @@ import { followerSpec } from './specs/programs.ts';
 export const localKeeper = (dataDir: string, basePort: number): FollowerSupervisor =>
   new FollowerSupervisor(loginFile(dataDir), portsFrom(basePort).follower);
 
-/** Runs the `follower` process under the supervisor while a migration is in progress. */
+/**
+ * Runs the `follower` process, which copies and replicates the data, under the supervisor while an
+ * online migration is in progress.
+ */
 export function superviseFollower(keeper: FollowerSupervisor, host: Host): void {
   const { dataDir, supervisor, signal } = host;
   const spec = followerSpec(dataDir, portsFrom(host.parts().config.basePort).follower);

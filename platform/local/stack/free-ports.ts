@@ -35,8 +35,8 @@ async function isForwarded(server: Server, port: number): Promise<boolean> {
   const socket = connect(port, LOOPBACK).on('error', () => undefined);
   socket.setTimeout(FORWARDED_MS, () => socket.destroy());
   await new Promise((resolve) => socket.end().resume().on('close', resolve));
-  // If this process stalled, the timeout fires before the pending connection is accepted, so wait
-  // one more event loop turn.
+  // Wait one more event loop turn for the server's `connection` event. If this process stalled, the
+  // socket's timeout can fire before that event, and the port would wrongly appear to be forwarded.
   await setImmediate();
   return !hasArrived;
 }
@@ -95,7 +95,10 @@ export async function claimPorts({
   return release;
 }
 
-/** @throws Problem that names the ports that are taken */
+/**
+ * Checks that all of the ports are free.
+ * @throws Problem that names the ports that are taken
+ */
 export async function requireFree(
   ports: ReturnType<typeof allPorts>,
   setting = 'HOLDFAST_BASE_PORT=NUMBER',

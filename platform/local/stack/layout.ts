@@ -21,8 +21,8 @@ export interface NumberedProcess {
 }
 
 /**
- * The processes of a kind, such as `mysql-0`, `mysql-1` and `mysql-2`.
- * @param counts default: those of the default settings
+ * Lists the processes of a kind, such as `mysql-0`, `mysql-1` and `mysql-2`.
+ * @param counts the size of each tier. Defaults to {@link COUNTS}.
  */
 export function numbered(kind: keyof typeof COUNTS, counts?: Counts): readonly NumberedProcess[] {
   const length =
@@ -36,8 +36,9 @@ const span = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 /**
- * The API processes' ports, as offsets from the base port. After the first ten they use unassigned
- * offsets, so that no other component's port has to move.
+ * The API processes' ports, as offsets from the base port. The first ten processes get a contiguous
+ * range. Further processes fill the gaps between other components' ports, so that those ports stay
+ * the same.
  */
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
 const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];

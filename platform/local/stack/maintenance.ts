@@ -7,8 +7,8 @@ import { refusal } from '../../../maintenance/request.ts';
 import { recordFile } from './file-store.ts';
 
 /**
- * Runs the maintenance reconciler inside the supervisor, and keeps `holdfast reload` from
- * overlapping with its operations, such as a password rotation.
+ * Runs the maintenance reconciler inside the supervisor. Also prevents `holdfast reload` from
+ * overlapping with a maintenance operation, such as a password rotation.
  */
 export class Maintenance {
   readonly #store: RecordStore;
@@ -49,8 +49,8 @@ export class Maintenance {
 
   /**
    * Runs a change, such as a reload, while the maintenance reconciler is suspended.
-   * @throws Problem if a maintenance operation is in progress. A stalled one does not count,
-   * because it may need this change to continue.
+   * @throws Problem if a maintenance operation is in progress. A stalled operation is exempt,
+   * because the change may be what unblocks that operation.
    */
   async exclusively<T>(change: () => Promise<T>): Promise<T> {
     const { value: record } = await this.#store.read();

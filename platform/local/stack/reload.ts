@@ -33,9 +33,9 @@ export type ReloadReport =
   | { readonly error: string; readonly code: string; readonly problems?: readonly string[] };
 
 /**
- * Returns the backup password, and generates and stores one if there is none.
- * @param warn prints where a new password is stored. The lines are short, because the terminal
- * truncates long ones.
+ * Returns the backup password. If there is none yet, generates and stores one.
+ * @param warn prints one line of the notice that says where a new password is stored. The notice is
+ * split into short lines, because the terminal truncates long ones.
  * @returns undefined if backups are off
  */
 export function prepareBackups(

@@ -38,15 +38,17 @@ const ORDER: readonly ProcessKind[] = [
 const HEALTHY_MS = 300_000;
 const POLL_MS = 200;
 /**
- * A switchover is retried, because the operator refuses it while a busy primary is slow to respond.
+ * How many times a switchover is attempted. The operator refuses a switchover while a busy primary
+ * is slow to respond.
  */
 const SWITCHOVER_ATTEMPTS = 3;
 /** The time that nginx and the MySQL clients need to notice that a process is back. */
 const SETTLE_MS = 1000;
 
 /**
- * Whether updating this kind of process must wait for a healthy MySQL cluster. Gateways are exempt:
- * they update without a restart, and a new flow control setting may be what fixes replication lag.
+ * Whether updating this kind of process must wait for a healthy MySQL cluster. Gateways need not
+ * wait, because they apply settings without a restart. Also, a lagging cluster may need the
+ * gateways' new flow control setting to become healthy.
  */
 const needsHealthyMysql = (kind: ProcessKind): boolean => kind !== 'gateway';
 
@@ -55,10 +57,12 @@ const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boo
   whyNotRunning(processes.filter((one) => one.kind === kind)) === undefined;
 
 /**
- * Applies new specs to a running stack, one process at a time. The primary is restarted after the
- * replicas, and only after a switchover. Processes that are up to date are left alone.
+ * Applies new process definitions to a running stack, one process at a time. The primary is
+ * restarted after the replicas, and only after a switchover. Processes that are up to date are left
+ * alone.
  * @returns the number of processes that changed
- * @throws Problem if the stack is not healthy, or if a process fails, which is then rolled back
+ * @throws Problem if the stack is not healthy, or if an updated process fails. That process is
+ * rolled back
  */
 export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): Promise<number> {
   const { supervisor, report } = rollout;

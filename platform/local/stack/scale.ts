@@ -92,8 +92,8 @@ async function check(host: Host, counts: Partial<Counts>): Promise<void> {
   const added = without(stackSpecs({ ...parts, config }), host.supervisor.specs);
   await requireFree(
     allPorts(config.basePort, config.counts).filter(({ name }) =>
-      // With a virtual IP, a new nginx's port is not checked, because our own relay process already
-      // listens on it.
+      // With a virtual IP, do not require a new nginx's port to be free. The stack already listens
+      // on that port, to forward connections into the nginx's network namespace.
       added.some((spec) => spec.name === name && (spec.kind !== 'nginx' || !parts.network)),
     ),
   );
@@ -156,8 +156,8 @@ async function shrinkSentinelGroup(
   if (servers.length > 0) {
     const { password } = readSecrets(pathsIn(parts.dataDir).secrets).redis;
     const master = await currentMaster(endpointsOf('sentinel', parts.config), password);
-    // When scaling Redis down, the departing replicas stop first, so that the Sentinels cannot
-    // promote one of them if the master is removed too.
+    // Stop the surplus Redis replicas before a surplus master. Otherwise, the Sentinels could
+    // promote a replica that is about to be removed.
     await remove(
       servers.filter(({ port }) => port !== master?.port),
       scaling,

@@ -26,7 +26,7 @@ test('a process count set with holdfast scale overrides its setting, such as web
   assert.equal(existsSync(file), false);
 });
 
-test('validates a manually edited scale.json', () => {
+test('a manually edited scale.json is accepted with a byte order mark, but rejected if it is malformed or a count is too low', () => {
   writeFileSync(file, '\uFEFF{ "web": { "count": 4, "setting": 2 } }\r\n');
   assert.equal(load().counts.web, 4);
   for (const text of ['{', '[]', '{ "web": { "count": "4", "setting": 2 } }']) {

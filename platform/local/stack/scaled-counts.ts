@@ -9,8 +9,9 @@ import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
 /*
- * `scale.json` in the data directory stores the counts that `holdfast scale` has set, each with the
- * value of its setting at that time. A stored count applies until that setting changes.
+ * `scale.json` in the data directory stores the process counts that `holdfast scale` has set. With
+ * each count, it stores the value that the matching setting, such as `web.replicas`, had at that
+ * time. A stored count applies until that setting changes.
  */
 
 const SOURCE = 'holdfast scale';
@@ -28,7 +29,10 @@ export function withCounts(config: LocalConfig, counts: Partial<Counts>): LocalC
   return { ...config, settings, effective, counts: { ...config.counts, ...counts } };
 }
 
-/** @throws ConfigError when the counts are out of range, or conflict with other settings */
+/**
+ * Validates the configuration, and returns it unchanged.
+ * @throws ConfigError when the process counts are out of range, or conflict with other settings
+ */
 export function validated(config: LocalConfig): LocalConfig {
   const problems = violations(config.settings, 'local').map(
     ([path, reason]) => `${path} (${config.effective.get(path)?.source ?? 'default'}): ${reason}`,
@@ -76,8 +80,8 @@ export function withScaledCounts(config: LocalConfig, dataDir: string): LocalCon
  */
 export function storeCounts(config: LocalConfig, dataDir: string): void {
   const { counts, configuredCounts, settings } = config;
-  // Leaves `scale.json` unchanged while the API is disabled, so that its process counts apply again
-  // once it is re-enabled.
+  // Leave `scale.json` unchanged while the API is disabled, so that the stored process counts apply
+  // again when the API is re-enabled.
   if (settings.databaseOnly) return;
   const { scale: path } = pathsIn(dataDir);
   const entries = TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(

@@ -10,8 +10,8 @@ import { backupSpec, gatewaySpec, operatorSpec, webSpec } from './specs/programs
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
 /**
- * Wraps a spec so that each start and stop rereads the passwords, which may be rotated while the
- * stack runs.
+ * Wraps a process definition so that each start and stop rereads the passwords, which may be
+ * rotated while the stack runs.
  */
 function withPasswordsOfNow(
   parts: StackDependencies,

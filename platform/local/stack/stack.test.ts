@@ -26,7 +26,7 @@ test('with the maximum process counts, all ports are distinct and within PORT_SP
   );
 });
 
-test('the error for ports in use names them and the setting that changes them', () => {
+test('if ports are in use, the error lists those ports and names the setting for choosing others', () => {
   const two = [
     { port: 18_000, name: 'mysql-0' },
     { port: 18_010, name: 'mysql-0' },

@@ -86,7 +86,10 @@ export class Stack {
   readonly #maintenance: Maintenance;
   readonly #follower: FollowerSupervisor;
 
-  /** @param bringUp starts an additional shard */
+  /**
+   * Creates the stack without starting any process.
+   * @param bringUp starts an additional shard
+   */
   constructor(config: LocalConfig, dataDir: string, bringUp: (options: BringUp) => Promise<Stack>) {
     this.config = config;
     this.dataDir = dataDir;
@@ -241,8 +244,8 @@ export class Stack {
   async growShards(report: Report): Promise<void> {
     const { shards } = this.#running.parts.config.settings.mysql;
     const count = Math.max(shards, storedShards(this.dataDir));
-    // The timeout applies only when adding new shards. Startup waits indefinitely for existing
-    // shards, as it does for shard 0.
+    // Use the timeout of `addShards` only if a shard is new. If all shards are already in use, wait
+    // for them without a timeout, as startup does for shard 0.
     const isInUse = hasJoined(shardDirectory(this.dataDir, count - 1));
     const operation = isInUse ? { ...addShards, timeoutMs: Infinity } : addShards;
     await runInline(operation, { kind: 'shards', count }, this.#inline('shards', report));
@@ -282,8 +285,9 @@ export class Stack {
     if (shards < Math.min(stored, running.parts.config.settings.mysql.shards))
       send({ warning: `mysql.shards is ${shards}, but all ${stored} stay: none can be removed.` });
     const report = (step: string): void => send({ step });
-    // Changes the process counts first, with the other settings still unchanged. Only the rolling
-    // update that follows can roll back a bad setting.
+    // Scale to the new process counts first, but keep the old values of all other settings. The
+    // rolling update below applies the other settings, because it can roll back a bad setting and
+    // scaling cannot.
     const isScaled = await this.#scaleTo(parts.config, report);
     const count = (await this.#rollOut(parts, report)) + (await this.#shards.reload(parts, report));
     const isGrown = shards > 1 && !hasJoined(shardDirectory(this.dataDir, shards - 1));

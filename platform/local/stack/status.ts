@@ -28,7 +28,8 @@ const STATUS_TIMEOUT_MS = 1000;
 const GATEWAY_TIMEOUT_MS = 300;
 
 /**
- * Completes the supervisor's own status by querying the other processes.
+ * Builds the status of the whole stack. Starts from what the supervisor knows (`known`), and
+ * queries the running processes for the rest.
  * @param redisPassword used to query the roles of the Redis servers
  */
 export async function wholeStatus(
@@ -91,7 +92,7 @@ async function statusOf<T>(process: ProcessStatus | undefined): Promise<T | null
 
 /**
  * Queries the replication role of a Redis server.
- * @param request.via as in {@link RedisRequest}
+ * @param request the connection options, including `via`; see {@link RedisRequest}
  * @returns null if the server does not respond in time
  */
 export async function redisRole(

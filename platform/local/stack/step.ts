@@ -8,8 +8,8 @@ import { rotateLog } from '../supervisor/log-file.ts';
 import type { Launch } from '../supervisor/spec.ts';
 
 /**
- * The exit code (EX_CONFIG) with which a setup program reports a permanent failure. Its last line
- * on standard error is the reason.
+ * The exit code (EX_CONFIG) with which a setup program reports a permanent failure. The program's
+ * last line on standard error gives the reason.
  */
 const REFUSED = 78;
 const PAUSE_MS = 1000;
@@ -34,8 +34,9 @@ export interface Step {
 }
 
 /**
- * Runs a program until it succeeds.
- * @throws Problem if the program reports a permanent failure, or an AbortError
+ * Runs a setup program until it succeeds.
+ * @throws Problem if the program reports a permanent failure
+ * @throws AbortError if the signal aborts
  */
 export async function runStep(step: Step): Promise<void> {
   const { what, report, signal } = step;
@@ -62,7 +63,10 @@ function log(path: string, line: string): void {
   }
 }
 
-/** @returns a description of the failure, or undefined on success */
+/**
+ * Runs the setup program once.
+ * @returns a description of the failure, or undefined on success
+ */
 async function runOnce(step: Step): Promise<string | undefined> {
   const { launch, logFile, onLine, signal } = step;
   signal.throwIfAborted();

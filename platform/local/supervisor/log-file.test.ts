@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { olderPart, openLog, rotateLog } from './log-file.ts';
 
-test('rotates a log that exceeds the limit, while its process keeps writing to it', (t) => {
+test('rotates an oversized log file while a process keeps writing to the file', (t) => {
   const directory = temporaryDirectory('holdfast-log-');
   const path = join(directory, 'web-0.log');
   const file = openLog(path);

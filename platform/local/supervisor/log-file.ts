@@ -4,8 +4,9 @@ import { appendFileSync, copyFileSync, openSync, statSync, truncateSync } from '
 export const LOG_LIMIT_BYTES = 10 * 1024 * 1024;
 
 /**
- * Opens a process's log in append mode; the caller closes it. Processes write directly to the file,
- * because with a pipe they would block if the supervisor froze, and die if it was killed.
+ * Opens a process's log file in append mode. The caller must close the file. Processes write
+ * directly to the file instead of a pipe to the supervisor. With a pipe, they would block if the
+ * supervisor froze, and die if the supervisor was killed.
  */
 export const openLog = (path: string): number => openSync(path, 'a', 0o640);
 
@@ -13,8 +14,8 @@ export const openLog = (path: string): number => openSync(path, 'a', 0o640);
 export const olderPart = (path: string): string => `${path}.1`;
 
 /**
- * Rotates a log that is too large. It is copied and then truncated, because its process keeps the
- * file open. A line that is written in between is lost.
+ * Rotates a log file that is too large. The file is copied and then truncated, because the logging
+ * process keeps it open. A line that is written between those two steps is lost.
  * @returns whether the log was rotated
  */
 export function rotateLog(path: string, limitBytes: number = LOG_LIMIT_BYTES): boolean {

@@ -16,7 +16,10 @@ import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 export interface RecordedProcess extends Identity {
   readonly name: string;
   readonly kind: ProcessKind;
-  /** The process's executable, which identifies its orphaned workers after it has exited. */
+  /**
+   * The process's executable. After the process has exited, its orphaned workers are recognized by
+   * this executable.
+   */
   readonly program: string;
 }
 
@@ -104,9 +107,10 @@ async function untilGone(process: RecordedProcess): Promise<void> {
 }
 
 /**
- * Kills worker processes, such as nginx's, whose recorded group leader has exited. If the group has
- * a live leader or runs another program, an unrelated process has reused the PID, and nothing is
- * killed.
+ * Kills the orphaned workers of an exited process, such as an nginx master, by signaling its
+ * process group. An unrelated process may have reused the PID, which is also the group ID. So
+ * nothing is killed if the group's leader is alive, or if no process in the group runs the recorded
+ * executable.
  */
 function endWorkers({ pid: group, program }: RecordedProcess): void {
   const members = groupMembers(group);

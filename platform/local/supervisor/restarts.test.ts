@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Restarts } from './restarts.ts';
 
-test('restarts immediately the first time, and then with exponential backoff', () => {
+test('the supervisor restarts a process immediately after its first exit, and with exponential backoff after further exits', () => {
   const restarts = new Restarts();
   const pauses = Array.from({ length: 8 }, () => restarts.pauseAfter(0, 'nothing'));
   assert.deepEqual(pauses, [0, 500, 1000, 2000, 4000, 8000, 15_000, 15_000]);

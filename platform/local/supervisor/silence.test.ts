@@ -11,7 +11,7 @@ function pollFrom(silence: Silence, from: number, to: number): number {
   return silence.look(to);
 }
 
-test('measures how long a process has been unresponsive from its latest probe response', () => {
+test("measures a process's unresponsive time from its latest response to a probe", () => {
   const silence = new Silence(0);
   silence.heard(100);
   assert.equal(pollFrom(silence, 250, 2000), 1900);
@@ -20,7 +20,7 @@ test('measures how long a process has been unresponsive from its latest probe re
   assert.equal(silence.look(2000), 10, 'a response that is reported late changes nothing');
 });
 
-test("a process's unresponsive time resets after the supervisor itself was suspended", () => {
+test('after the supervisor was suspended, it measures how long a process has been unresponsive from zero again', () => {
   const silence = new Silence(0);
   assert.equal(pollFrom(silence, 250, 1500), 1500);
   assert.equal(silence.look(60_000), 0);
@@ -38,7 +38,7 @@ test('an unresponsive process counts as frozen after a second with almost no CPU
   assert.equal(isFrozen([0, 0], [500, 400], [1000, 800], [1500, 800], [2000, 800]), true);
 });
 
-test('an unresponsive process that waits for a CPU counts as starved, not hung, until its CPU time reaches a quarter of the timeout', () => {
+test('an unresponsive process that is waiting for a CPU counts as starved, until its CPU time reaches a quarter of the probe timeout', () => {
   const silence = new Silence(0);
   assert.equal(silence.isStarved({ usedMs: 500, isRunnable: false }, 10_000), false);
   assert.equal(silence.isStarved({ usedMs: 2990, isRunnable: true }, 10_000), true);

@@ -1,13 +1,13 @@
 import type { CpuUse } from '../../../common/system/processes.ts';
 
 /**
- * A longer gap between two health polls means that the supervisor itself is running late, so the
- * excess does not count as time that the process was unresponsive.
+ * If two health polls are further apart than this, the supervisor itself is running late. The
+ * excess is not added to the time for which the monitored process has been unresponsive.
  */
 const LATE_MS = 300;
 /**
- * A longer gap between two health polls means that the supervisor itself was suspended, so the
- * process's unresponsive time is reset.
+ * If two health polls are further apart than this, the supervisor assumes that it was itself
+ * suspended. The monitored process is not at fault, so its unresponsive time is reset to zero.
  */
 const STALL_MS = 750;
 /** How long an unresponsive process must be idle before it counts as frozen. */
@@ -42,8 +42,8 @@ export class Silence {
   }
 
   /**
-   * Returns how long the process has not responded. Call it every 250 ms, because longer gaps are
-   * treated as stalls of the supervisor.
+   * Returns how long the process has not responded. Call this method every 250 ms, because a longer
+   * gap between calls is attributed to a stall of the supervisor.
    */
   look(now: number): number {
     if (now - this.#lookedAt > STALL_MS) this.heard(now);

@@ -30,8 +30,8 @@ export interface Patience {
   /** The timeout for a frozen process, which uses no CPU. */
   readonly silentMs: number;
   /**
-   * The timeout for a process that is using CPU. It may just be overloaded, which a restart would
-   * not fix.
+   * The timeout for an unresponsive process that is using CPU. Such a process may just be
+   * overloaded, which a restart would not fix.
    */
   readonly busyMs: number;
   /** Returns true while the process is paused on purpose, and so must not be killed. */
@@ -61,15 +61,15 @@ export interface Ending {
 /** Diagnoses and repairs a process that a restart alone does not heal. */
 export interface Recovery {
   /**
-   * Why the process fails and how to fix it. It is printed after the process's name, as in "mysql-1
-   * has damaged data: …".
+   * Why the process fails, and the remedy. The text is printed after the process's name, as in
+   * "mysql-1 has damaged data: …".
    */
   readonly problem: string | undefined;
   /** Called before each start. */
   readonly starting: () => void;
   /**
-   * Polled every {@link everyMs} while the process runs. If it returns true, the process is killed
-   * for a repair.
+   * Polled every {@link everyMs} while the process runs. If this hook returns true, the supervisor
+   * kills the process so that it can be repaired.
    */
   readonly mustStop: (signal: AbortSignal) => Promise<boolean>;
   readonly everyMs: number;
@@ -99,8 +99,8 @@ export interface ProcessSpec {
   /** Prepares each start, including restarts. An error counts as a failed start. */
   readonly launch: (signal: AbortSignal) => Launch | Promise<Launch>;
   /**
-   * A fingerprint of the process's settings. `holdfast reload` restarts or reloads the process when
-   * it changes.
+   * A fingerprint of the process's settings. If the fingerprint has changed, `holdfast reload`
+   * restarts or reloads the process.
    */
   readonly revision?: string;
   /**

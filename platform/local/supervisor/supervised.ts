@@ -188,8 +188,8 @@ export class Supervised {
       return await ended;
     } finally {
       over.abort();
-      // Kills the rest of the group. The workers of a killed nginx would otherwise keep serving
-      // after its restart.
+      // Kill the rest of the process group. Otherwise, the workers of a killed nginx would keep
+      // serving alongside the restarted nginx.
       signalGroup(run.pid, 'SIGKILL');
       this.#run = undefined;
     }

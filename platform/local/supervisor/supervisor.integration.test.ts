@@ -98,7 +98,7 @@ test(
 );
 
 test(
-  'an unresponsive process is killed sooner if it is idle than if it uses CPU, and never if it has no liveness probe',
+  'the supervisor kills an unresponsive process sooner if the process uses no CPU, and never kills a process that has no liveness probe',
   LIMIT,
   async () => {
     const busy = `${SERVER} process.on('SIGUSR2', () => { for (;;); });`;
@@ -130,38 +130,46 @@ test(
   },
 );
 
-test('orphaned workers are killed before their master is restarted', LIMIT, async () => {
-  supervisor.start(await specOf('nginx-0', MASTER, { kind: 'nginx' }));
-  await running('nginx-0');
-  const master = pidOf('nginx-0');
-  assert.equal(groupMembers(master).length, 2);
-  process.kill(master, 'SIGKILL');
-  await waitFor('another master', () => ![null, master].includes(status('nginx-0').pid));
-  await waitFor('no worker of the first is left', () => groupMembers(master).length === 0);
-});
-
-test('stops processes in order, and kills one that ignores SIGTERM', LIMIT, async () => {
-  for (const [name, kind] of [
-    ['redis-0', 'redis'],
-    ['mysql-0', 'mysql'],
-    ['nginx-0', 'nginx'],
-  ] as const)
-    supervisor.start(await specOf(name, SERVER, { kind }));
-  supervisor.start(await specOf('web-0', DEAF, { stopTimeoutMs: 300 }));
-  await waitFor('all run', () => supervisor.processes.every(({ state }) => state === 'running'));
-  const order: ProcessKind[] = [];
-  await supervisor.stop((kind) => order.push(kind));
-  assert.deepEqual(order, ['nginx', 'web', 'mysql', 'redis']);
-  assert.deepEqual(texts(), ['web-0 did not stop within 0.3 s and was killed']);
-  assert.deepEqual(
-    supervisor.processes.map(({ state, pid }) => [state, pid]),
-    Array.from({ length: 4 }, () => ['stopped', null]),
-  );
-  assert.equal(existsSync(join(directory, 'supervisor.json')), false);
-});
+test(
+  'when an nginx master process is killed, the supervisor kills its leftover workers before restarting it',
+  LIMIT,
+  async () => {
+    supervisor.start(await specOf('nginx-0', MASTER, { kind: 'nginx' }));
+    await running('nginx-0');
+    const master = pidOf('nginx-0');
+    assert.equal(groupMembers(master).length, 2);
+    process.kill(master, 'SIGKILL');
+    await waitFor('another master', () => ![null, master].includes(status('nginx-0').pid));
+    await waitFor('no worker of the first is left', () => groupMembers(master).length === 0);
+  },
+);
 
 test(
-  "a process whose exit code requests a restart, like mysqld's 16, is restarted without backoff",
+  'the supervisor stops nginx, web, MySQL and Redis in that order, and kills a process that ignores SIGTERM',
+  LIMIT,
+  async () => {
+    for (const [name, kind] of [
+      ['redis-0', 'redis'],
+      ['mysql-0', 'mysql'],
+      ['nginx-0', 'nginx'],
+    ] as const)
+      supervisor.start(await specOf(name, SERVER, { kind }));
+    supervisor.start(await specOf('web-0', DEAF, { stopTimeoutMs: 300 }));
+    await waitFor('all run', () => supervisor.processes.every(({ state }) => state === 'running'));
+    const order: ProcessKind[] = [];
+    await supervisor.stop((kind) => order.push(kind));
+    assert.deepEqual(order, ['nginx', 'web', 'mysql', 'redis']);
+    assert.deepEqual(texts(), ['web-0 did not stop within 0.3 s and was killed']);
+    assert.deepEqual(
+      supervisor.processes.map(({ state, pid }) => [state, pid]),
+      Array.from({ length: 4 }, () => ['stopped', null]),
+    );
+    assert.equal(existsSync(join(directory, 'supervisor.json')), false);
+  },
+);
+
+test(
+  'a process is restarted without backoff if its exit code requests a restart, as exit code 16 of mysqld does',
   LIMIT,
   async () => {
     const stopRequests: number[] = [];
@@ -190,24 +198,28 @@ test(
   },
 );
 
-test('a failed start is logged as an event and retried', LIMIT, async () => {
-  let attempts = 0;
-  const spec = await specOf('web-0', SERVER);
-  const launch: ProcessSpec['launch'] = async (signal) => {
-    attempts += 1;
-    if (attempts === 1) throw new Error('no binlogs to link');
-    return { ...(await spec.launch(signal)), events: ['2 binlogs linked'] };
-  };
-  supervisor.start({ ...spec, launch });
-  supervisor.start(
-    await specOf('web-1', SERVER, { launch: () => ({ argv: ['/nowhere/program'], env: {} }) }),
-  );
-  await running('web-0');
-  assert.ok(texts().includes('web-0 could not be started: no binlogs to link'));
-  assert.ok(texts().includes('web-0 2 binlogs linked'));
-  assert.ok(texts().includes('web-1 could not be started: spawn /nowhere/program ENOENT'));
-  assert.equal(status('web-1').state, 'backing-off');
-});
+test(
+  'when a process fails to start, the supervisor logs the failure and tries again',
+  LIMIT,
+  async () => {
+    let attempts = 0;
+    const spec = await specOf('web-0', SERVER);
+    const launch: ProcessSpec['launch'] = async (signal) => {
+      attempts += 1;
+      if (attempts === 1) throw new Error('no binlogs to link');
+      return { ...(await spec.launch(signal)), events: ['2 binlogs linked'] };
+    };
+    supervisor.start({ ...spec, launch });
+    supervisor.start(
+      await specOf('web-1', SERVER, { launch: () => ({ argv: ['/nowhere/program'], env: {} }) }),
+    );
+    await running('web-0');
+    assert.ok(texts().includes('web-0 could not be started: no binlogs to link'));
+    assert.ok(texts().includes('web-0 2 binlogs linked'));
+    assert.ok(texts().includes('web-1 could not be started: spawn /nowhere/program ENOENT'));
+    assert.equal(status('web-1').state, 'backing-off');
+  },
+);
 
 test('supervisor.json lists the supervisor and every running process', LIMIT, async () => {
   supervisor.start(await specOf('web-0', SERVER));
@@ -243,7 +255,7 @@ test('a supervisor.json whose supervisor has exited does not count as a running 
 });
 
 test(
-  'stops the orphans of a killed supervisor, but no unrelated process',
+  'processes that a killed supervisor left running are stopped, and unrelated processes are left alone',
   LIMIT,
   async (context) => {
     const ports = await freePorts(3);

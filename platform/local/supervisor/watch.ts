@@ -11,8 +11,8 @@ const START_RESPONSE_MS = 5000;
 /** A process with a liveness probe must become ready within this many milliseconds. */
 const START_TIMEOUT_MS = 60_000;
 /**
- * The interval between checks of a running process, in milliseconds. Every second check sends a
- * probe.
+ * The interval between checks of a running process, in milliseconds. A probe is sent on every other
+ * check.
  */
 const POLL_MS = 250;
 /**
@@ -47,7 +47,8 @@ export interface Watched {
 }
 
 /**
- * Probes a new process until it is ready, and then until it becomes unresponsive.
+ * Probes a new process until it is ready, and then keeps probing to detect when the process becomes
+ * unresponsive.
  * @param signal ends the watch, for example when the process has exited
  */
 export async function watch(

@@ -8,8 +8,9 @@ import { writeJson } from '../stack/file-store.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 
 /**
- * The content of `mysql-upgrade.json`: which MySQL binaries each member runs. The file exists from
- * the start of an upgrade until the MySQL on PATH or in the cache is of the new release series.
+ * The content of `mysql-upgrade.json`: which MySQL binaries each member runs. The file is created
+ * when an upgrade starts. It is kept until the default MySQL binaries, on PATH or in the download
+ * cache, belong to the new release series.
  */
 export interface UpgradeRecord {
   readonly from: MysqlPrograms;
@@ -26,8 +27,8 @@ interface WithPrograms {
 }
 
 /**
- * The MySQL binaries that a member must run, taking an upgrade into account. Without `member`,
- * those for the backup process, which is upgraded last.
+ * Returns the MySQL binaries that a member must run, taking an upgrade into account. If `member` is
+ * omitted, returns the binaries for the backup process, which is upgraded last.
  */
 export function mysqlOf({ programs, upgrade }: WithPrograms, member = ''): MysqlPrograms {
   const isNew = upgrade?.isFinished === true || upgrade?.assigned.includes(member) === true;
@@ -102,8 +103,8 @@ export async function isInstalled({ mysqld }: MysqlPrograms): Promise<boolean> {
 }
 
 /**
- * Updates `mysql-upgrade.json` at startup: the MySQL binaries that this start found replace the
- * recorded ones of the same release series.
+ * Updates `mysql-upgrade.json` with the MySQL binaries that were found at startup. They replace the
+ * recorded binaries of the same release series.
  * @throws Problem if a series that a member needs is no longer installed
  */
 export async function upgradeAtStart(

@@ -74,8 +74,8 @@ function recordUpgrade(
     }
   }
   writeUpgrade(parts.dataDir, upgrade);
-  // After a rollback (`record` is null), keeps using the old MySQL binaries, even if `holdfast
-  // start` found the newer ones on PATH.
+  // If the upgrade is rolled back (`record` is null), keep using the old MySQL binaries, even if
+  // `holdfast start` found newer ones on PATH.
   const programs = record === null ? { ...parts.programs, ...mysqlOf(parts) } : parts.programs;
   return { ...parts, programs, upgrade };
 }

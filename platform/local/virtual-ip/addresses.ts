@@ -28,8 +28,8 @@ export const FRONT: Subnet = subnet('front', 0);
 export const BACK: Subnet = subnet('back', 1);
 
 /**
- * The indexes of all possible nginx processes. Each gets its network namespace at startup, so that
- * scaling up does not disturb the running ones.
+ * The indexes of all possible nginx processes. The stack creates a network namespace for every
+ * index at startup, so that adding an nginx later does not disturb the running nginx processes.
  */
 export const NODES: readonly number[] = Array.from(
   { length: MAX_COUNTS.local.edge },

@@ -17,13 +17,14 @@ export interface RelayFile {
    */
   readonly enterHub: readonly string[];
   /**
-   * Addresses in the virtual IP's private network that the relay exposes on the same port of the
-   * host's loopback interface.
+   * Addresses in the virtual IP's private network that must be reachable from the host. For each
+   * address, the relay listens on the same port of the host's loopback interface, and forwards
+   * connections to that address.
    */
   readonly inbound: readonly Endpoint[];
   /**
-   * Addresses in the virtual IP's private network whose connections the relay forwards to the
-   * host's loopback interface.
+   * Addresses on which the relay listens inside the virtual IP's private network. The relay
+   * forwards each connection to the host's loopback interface.
    */
   readonly outbound: readonly Endpoint[];
   /**
@@ -35,7 +36,10 @@ export interface RelayFile {
 
 /** An IPC message between the relay's two processes. */
 export type RelayMessage =
-  /** Comes with a listening socket, whose connections the receiver must forward to `to`. */
+  /**
+   * This message carries a listening socket. The receiving process must forward the socket's
+   * connections to `to`.
+   */
   | { readonly kind: 'forward'; readonly to: Endpoint }
   /** Requests that the receiver listen on `on`, and send the socket back. */
   | { readonly kind: 'listen'; readonly on: Endpoint }

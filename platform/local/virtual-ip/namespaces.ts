@@ -3,8 +3,9 @@ import { openSync } from 'node:fs';
 import { RunError, type Program } from '../../../common/system/run.ts';
 
 /**
- * A script that holds a new namespace open. Its sysctls let nginx listen on any port, and the relay
- * reuse source ports. Errors are ignored, because neither is essential and `/proc/sys` is read-only
+ * A script that keeps a new network namespace alive. The script also sets two sysctls, so that
+ * nginx can listen on privileged ports, and forwarded connections can reuse source ports in
+ * TIME_WAIT. Errors are ignored, because neither sysctl is essential and `/proc/sys` is read-only
  * in containers.
  */
 const HOLD = `{
@@ -17,8 +18,8 @@ exec cat`;
 /** A network namespace, with the user namespace that owns it. It lasts as long as this process. */
 export class Namespace {
   /**
-   * The PID of a placeholder process in the namespace, valid until {@link release}. `ip` needs it
-   * to move an interface there.
+   * The PID of a placeholder process in the namespace, valid until {@link release}. The `ip`
+   * command needs a PID to move a network interface into the namespace.
    */
   readonly pid: number;
   /** Ends the placeholder process. */
@@ -36,9 +37,10 @@ export class Namespace {
   }
 
   /**
-   * @param sibling a namespace whose user namespace to share. By default a new one is created, in
-   * which this user is root.
-   * @throws RunError when the system refuses
+   * Creates a network namespace.
+   * @param sibling an existing network namespace whose user namespace is reused. By default, a new
+   * user namespace is created, in which the current user is root.
+   * @throws RunError when the operating system refuses to create the namespace
    */
   static create(sibling?: Namespace): Promise<Namespace> {
     const unshare = sibling?.enter(['unshare']) ?? ['unshare', '--user', '--map-root-user'];
@@ -57,8 +59,8 @@ export class Namespace {
   }
 
   /**
-   * Wraps a command so that it runs in the namespace as the mapped root, without a fork that would
-   * change its PID.
+   * Wraps a command so that it runs in this namespace, as root of the user namespace. The wrapper
+   * does not fork, so the command keeps the spawned PID.
    */
   enter(argv: readonly string[]): readonly string[] {
     const namespaces = [`--user=${this.#user}`, `--net=${this.#net}`];

@@ -12,11 +12,13 @@ import { Namespace, unprivileged } from './namespaces.ts';
 import { nodeSettings } from './node.ts';
 import { refusal, thisSystem } from './refusal.ts';
 
-/** The namespaces of a stack with a virtual IP. Nothing changes in the host's own network. */
+/**
+ * The network namespaces of a stack with a virtual IP. Nothing changes in the host's own network.
+ */
 export interface VirtualNetwork {
   readonly programs: VrrpPrograms;
   readonly hub: Namespace;
-  /** The namespace of each nginx, by index. */
+  /** The network namespace of each nginx, by index. */
   readonly nodes: readonly Namespace[];
 }
 
@@ -31,8 +33,8 @@ const hubCommands = (nodes: readonly Namespace[], virtualIp: string): readonly s
       `link set dev ${name}${index} master ${name} up`,
     ]),
   ]),
-  // A node passes packets of connections that it does not know on to the next node. This TTL lets
-  // such a packet visit each node once before it is rejected.
+  // A node that gets a packet for an unknown TCP connection relays the packet to the next node. Set
+  // the TTL (`hoplimit`) so that such a packet visits each node once, and is then rejected.
   `route add ${virtualIp}/32 dev ${FRONT.name} hoplimit ${LAST_TTL + nodes.length - 1}`,
 ];
 
@@ -65,9 +67,9 @@ async function verify({ programs, hub }: VirtualNetwork, config: LocalConfig): P
 }
 
 /**
- * Finds keepalived, nft and ip, and creates the namespaces.
+ * Finds keepalived, nft and ip, and creates the network namespaces.
  * @returns undefined when the virtual IP is off
- * @throws Problem that says why the system refuses, and what to do
+ * @throws Problem with the reason and a remedy if this system cannot run the virtual IP
  */
 export async function openVirtualNetwork(
   config: LocalConfig,

@@ -60,7 +60,7 @@ export function isPaused(directory: string): boolean {
   try {
     return stateOf(Number(readFileSync(agentFilesIn(directory).pid, 'utf8'))) === 'stopped';
   } catch {
-    // There is no PID file before the process first starts, so it is not paused.
+    // The PID file is missing until the process first starts, and such a process is not paused.
     return false;
   }
 }

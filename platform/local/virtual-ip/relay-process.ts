@@ -1,8 +1,9 @@
 /*
  * The supervised process `relay`, which connects the host to the virtual IP's network namespaces.
- * The host has no route into them, so this process and its child in the hub (hub-process.ts)
- * exchange listening sockets. Each accepts connections from the other's namespace, and forwards
- * them within its own. The argument is the path of `relay.json`, which is reread on SIGHUP.
+ * The host has no route into those namespaces, so the relay starts a child (hub-process.ts) in the
+ * central "hub" namespace, and the two exchange listening sockets. Each process accepts connections
+ * from the other process's namespace, and forwards the connections within its own namespace. The
+ * argument is the path of `relay.json`, which is reread on SIGHUP.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -54,8 +55,8 @@ hub.on('message', (message: RelayMessage, server: Server) => {
     return;
   }
   server.on('connection', respondHealthy);
-  // The child returns the health socket last, so the forwarding from nginx to the API is now
-  // complete. Only now are the client ports opened.
+  // This is the health check socket, which the child process sends after all other sockets. So
+  // nginx can already reach the API, and it is safe to open the ports for clients.
   process.on('SIGHUP', () => void updateInbound());
   void updateInbound();
 });

@@ -27,9 +27,9 @@ const HANDOVER_MS = 500;
  */
 const RELAY_PATIENCE: Patience = { silentMs: 3000, busyMs: 15_000 };
 /**
- * The liveness timeouts of nginx and keepalived. They exceed those of the relay process, which
- * forwards their probes, so that a hung relay does not get them killed. Meanwhile VRRP routes
- * around a frozen nginx.
+ * The liveness timeouts of nginx and keepalived. Their probes pass through the relay process, so
+ * these timeouts exceed the relay's. Otherwise, a hung relay would get nginx and keepalived killed.
+ * While a frozen nginx awaits its timeout, VRRP moves traffic to another nginx.
  */
 const NODE_PATIENCE: Patience = { silentMs: 6000, busyMs: 20_000 };
 
@@ -153,7 +153,9 @@ function nginxInNamespace(
     try {
       writeFileSync(leaving, '');
     } catch {
-      // If a full disk prevents the marker file, the address moves only once nginx has exited.
+      // The file that tells keepalived to release the virtual IP could not be written, for example
+      // because the disk is full. Drain nginx anyway: the virtual IP still moves once nginx has
+      // exited.
       return;
     }
     await sleep(HANDOVER_MS);

@@ -10,7 +10,10 @@ export type Totals = ReadonlyMap<string, number>;
 
 const RELAY_LOG = 'wait/io/file/sql/relaylog';
 
-/** Counts fsyncs. For a log file, `count_misc` is its syncs plus a few operations per rotation. */
+/**
+ * The query that counts fsyncs. For binary and relay logs it uses `count_misc`, which counts syncs
+ * plus a few other operations per log rotation.
+ */
 const FSYNCS = `SELECT SUM(count_misc) + (
     SELECT variable_value FROM performance_schema.global_status
     WHERE variable_name = 'Innodb_data_fsyncs'
@@ -89,7 +92,8 @@ async function membersOf(shard: Stack): Promise<readonly Member[]> {
         "UPDATE performance_schema.setup_instruments SET enabled = 'YES' WHERE name = ?",
         [RELAY_LOG],
       );
-      // Rotate the relay log, because the instrument only counts files opened after it is enabled.
+      // Rotate the relay log, because a performance_schema instrument counts only the files that
+      // are opened after it is enabled.
       await sql.query('FLUSH LOCAL RELAY LOGS');
       return { ...member, sql };
     }),

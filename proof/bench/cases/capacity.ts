@@ -79,8 +79,9 @@ function uncachedPages(context: BenchContext, running: Stack): Workload {
 }
 
 /**
- * Measures the cost of reading the change feed (the log of changed rows). Rows are updated directly
- * in MySQL, so the API process web-1 does little else. Each changed row counts as one request.
+ * Measures how much CPU the API process web-1 spends on reading the change feed (the log of changed
+ * rows). The benchmark updates rows directly in MySQL, so that web-1 has almost no other work. The
+ * results count each changed row as one request.
  */
 const feedEntries = ({ signal }: BenchContext, running: Stack): Workload => ({
   what: 'change feed entry',

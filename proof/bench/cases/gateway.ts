@@ -13,9 +13,9 @@ const [GATEWAY, HAPROXY, PIPE] = ['gateway', 'HAProxy', 'Node.js pipe'] as const
 const [ROUTER, DIRECT] = ['MySQL Router', 'direct'] as const;
 
 /**
- * Returns the routes to one primary: direct, and through each proxy. The gateway's turn comes
- * between HAProxy and a plain Node.js TCP proxy, because its throughput goals are relative to those
- * two.
+ * Returns the ways to connect to one primary, in benchmark order: directly, and through each proxy.
+ * The gateway runs right after HAProxy and right before a plain Node.js TCP proxy. Its throughput
+ * goals are relative to those two, so all three should run under similar conditions.
  */
 async function proxies(testBed: TestBed): Promise<readonly Peer[]> {
   const cluster = await holdfast(testBed);
@@ -36,7 +36,10 @@ async function proxies(testBed: TestBed): Promise<readonly Peer[]> {
   });
 }
 
-/** @param targets the share of other proxies' throughput that the gateway must reach */
+/**
+ * Builds a benchmark case that compares the gateway with other proxies.
+ * @param targets maps a proxy's name to the fraction of its throughput that the gateway must reach
+ */
 const proxyCase = (
   name: string,
   title: string,

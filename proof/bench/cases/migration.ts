@@ -134,7 +134,7 @@ async function writePauses(setup: Setup): Promise<Row> {
 
 /**
  * Measures how long `holdfast migrate start` takes to copy `gigabytes` of data. Each migration
- * starts a new copying process (the follower), so its peak RSS covers only this copy.
+ * starts a new copying process (the follower), so the follower's peak RSS reflects only this copy.
  */
 async function copyOf(
   setup: Setup,

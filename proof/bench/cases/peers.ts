@@ -12,8 +12,9 @@ import type { TestBed } from '../servers/test-bed.ts';
 import { PROXY_CASES } from './gateway.ts';
 
 /**
- * Starts the replicated clusters, each behind its proxy. Group Replication is measured between the
- * two holdfast clusters, because both are compared with it.
+ * Starts the replicated clusters, each behind its proxy, and returns them in measurement order.
+ * Group Replication is in the middle, so that it is measured close in time to both holdfast
+ * clusters that are compared with it.
  */
 const replicatedPeers = async (testBed: TestBed): Promise<readonly [Peer, Peer, Peer]> => [
   { what: LABELS.synced, cluster: await holdfast(testBed), hasJit: true },
@@ -28,10 +29,11 @@ const withoutProxy = ({ what, cluster }: Peer): Peer => ({
 });
 
 /**
- * Builds a case that compares the sysbench throughput of holdfast, Group Replication and one stock
- * server.
- * @param target the required ratio to Group Replication. It applies to `mysql.durability:
- * received`, which also does not wait for an fsync on a second member.
+ * Builds a benchmark that compares the sysbench throughput of holdfast, Group Replication and one
+ * stock server.
+ * @param target the required ratio of holdfast's throughput to Group Replication's. The ratio
+ * applies to `mysql.durability: received`, because that mode, like Group Replication, does not wait
+ * for an fsync on a second member.
  */
 const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
   name,
@@ -84,8 +86,9 @@ const shortened = (full: Case): Case => ({
 });
 
 /**
- * The cases of `holdfast bench peers`. The proxy cases run first, before the other clusters start.
- * The kill case runs last.
+ * The benchmarks of `holdfast bench peers`, in order. The proxy benchmarks run first, before the
+ * clusters for the remaining benchmarks are started. The benchmark that kills the primary runs
+ * last.
  */
 export const PEER_CASES: readonly Case[] = [
   ...PROXY_CASES.map(shortened),

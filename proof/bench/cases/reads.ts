@@ -9,7 +9,10 @@ import { stack, withoutCaches } from '../servers/stack.ts';
 /* Benchmarks of uncached reads, where every request queries MySQL. */
 
 const LIMIT = 10;
-/** Enough pages that two clients rarely request the same one at once and share a single query. */
+/**
+ * The number of distinct result pages that the clients request. It is large, because the API serves
+ * concurrent requests for the same page with one query, which would distort the measurement.
+ */
 const PAGES = 1000;
 
 /**
@@ -105,7 +108,8 @@ export const deep: Case = {
     );
     const limit = { what: 'the first pages', results: first } as const;
     return [
-      // A deep page may take 1.2 times as long as a first page, which is 0.83 of the throughput.
+      // A page far into the list should take at most 1.2 times as long as a first page. The target
+      // is expressed as a throughput ratio: 1 / 1.2 = 0.83.
       loadRow(`pages by cursor from row ${FAR}`, far, { ...limit, target: ['≥', 0.83] }),
       loadRow(`pages by offset from row ${FAR}`, byOffset, limit),
     ];

@@ -28,8 +28,8 @@ async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
 }
 
 /**
- * Writes without pausing until the member fails, so that a kill often leaves unreplicated commits,
- * which the member must undo before it rejoins.
+ * Inserts rows continuously until the member fails. Killing the member then often leaves it with
+ * unreplicated commits, which it must undo before it rejoins the cluster.
  */
 async function write(stack: Stack, member: string): Promise<never> {
   using session = await stack.root(member);

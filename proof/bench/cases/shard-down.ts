@@ -91,9 +91,9 @@ async function load(url: string, ids: readonly number[], seconds: number): Promi
 }
 
 /**
- * Runs `work` while all members of a shard are killed or frozen. Members that the supervisor
- * restarts are suspended before they listen, because on a separate machine their startup would not
- * take CPU time from the other shards.
+ * Runs `work` while all members of a shard are killed or frozen. Any member that the supervisor
+ * restarts is frozen at once. Otherwise, the starting mysqld would take CPU time from the other
+ * shards, and distort a benchmark that models separate machines.
  */
 async function whileDown(
   shard: Stack,

@@ -8,13 +8,16 @@ import { primaryOf } from '../../drills/stack/table.ts';
 /* Bulk data that the server generates itself, so that it loads quickly. */
 
 const TABLES = 4;
-/** Four rows fit into an InnoDB page of 16 KiB. */
+/** The space that one row takes. Four rows fit into an InnoDB page of 16 KiB. */
 const ROW_BYTES = 4096;
 const BATCH_ROWS = 1000;
 /** The number of batches between waits for the replicas. Waiting keeps their relay logs small. */
 const WAIT_EVERY = 8;
 
-/** 1,000 random bytes, which neither compress nor deduplicate, and 2,700 bytes of text that do. */
+/**
+ * Builds the INSERT for one batch. Each row has 1,000 random bytes, which cannot be compressed or
+ * deduplicated, and 2,700 bytes of repetitive text.
+ */
 const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise, text)
   WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${BATCH_ROWS})
   SELECT RANDOM_BYTES(1000), REPEAT(UUID(), 75) FROM n`;
@@ -25,7 +28,10 @@ const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise
  */
 const FOR_LOADING = { innodb_doublewrite: 'DETECT_ONLY', innodb_redo_log_capacity: 2 ** 30 };
 
-/** @returns a function that restores the previous settings */
+/**
+ * Applies the InnoDB settings in {@link FOR_LOADING}.
+ * @returns a function that restores the previous settings
+ */
 async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
   const set = async (values: object): Promise<void> => {
     for (const pair of Object.entries(values)) await sql.query('SET GLOBAL ?? = ?', pair);
@@ -36,10 +42,16 @@ async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
   return () => set(before);
 }
 
-/** Disk space for each byte of data: three members, one copy, binlogs and the repository. */
+/**
+ * The disk space that the benchmark needs. `perByte` is a multiple of the data size, and covers
+ * three members, one extra copy, the binary logs and the backup repository.
+ */
 const SPACE = { perByte: 6, bytes: 4e9 };
 
-/** @throws Problem if the temporary directory has no room for a stack with `gigabytes` of data */
+/**
+ * Checks the free disk space.
+ * @throws Problem if the temporary directory has no room for a stack with `gigabytes` of data
+ */
 export function requireSpace(gigabytes: number): void {
   const needed = gigabytes * 1e9 * SPACE.perByte + SPACE.bytes;
   if (freeBytes(tmpdir()) < needed) {

@@ -22,7 +22,8 @@ export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promis
   const now = new Date().toISOString();
   using primary = await stack.root(await primaryOf(stack, signal));
   await until({ ...POLLING, what: 'The upload of the binary logs', signal }, async () => {
-    // Without a new transaction, the next upload would be a minute later.
+    // Commit a transaction to trigger an upload. Otherwise, the next upload would be a minute
+    // later.
     await primary.query('CREATE DATABASE IF NOT EXISTS bulk');
     return ((await backupStatus(stack)).restorableUntil ?? '') > now;
   });
@@ -59,7 +60,10 @@ export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
   await stack.waitForHealth(TIMEOUT_MS, signal);
 }
 
-/** Waits until a full backup is verified, and the prune and the check after it are over. */
+/**
+ * Waits until a full backup is verified, and the repository's subsequent prune and integrity check
+ * have finished.
+ */
 export const backupIdle = (stack: Stack, signal: AbortSignal): Promise<true> =>
   until({ ...POLLING, what: 'The end of the backup', signal }, async () => {
     const { provenAt, work } = await backupStatus(stack);

@@ -16,7 +16,10 @@ export interface SysbenchResult extends LoadResult {
   readonly operations: number;
 }
 
-/** The script that repeats a query. With `--connect=on` it logs in for each one. */
+/**
+ * Returns the sysbench arguments for repeating one query. With `--connect=on`, sysbench opens a new
+ * connection for each repetition.
+ */
 export const repeatQuery = (sql: string, ...options: readonly string[]): readonly string[] => [
   join(import.meta.dirname, 'sysbench.lua'),
   `--query=${sql}`,
@@ -49,7 +52,10 @@ export async function resetTable(testBed: TestBed, login: Login): Promise<void> 
     await sysbench(testBed, login, ['oltp_read_write', command]);
 }
 
-/** @throws RunError on any SQL error except deadlocks and lock wait timeouts, which are retried */
+/**
+ * Runs a sysbench workload, and returns its throughput and latency.
+ * @throws RunError on any SQL error except deadlocks and lock wait timeouts, which are retried
+ */
 export async function runWorkload(
   testBed: TestBed,
   login: Login,

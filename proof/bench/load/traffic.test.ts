@@ -25,7 +25,7 @@ test('mixed traffic has the configured share of writes, and is reproducible from
   assert.notDeepEqual(mixed({ ...MIX, seed: 4 }), traffic);
 });
 
-test('the second page is requested half as often as the first, and the third a third as often', () => {
+test('generated traffic requests page 2 half as often as page 1, and page 3 one third as often', () => {
   const traffic = mixed({ ...MIX, writes: [], count: 33_000 });
   const counts = MIX.pages.map((page) => countOf(traffic.filter(({ path }) => path === page)));
   for (const [index, expected] of [18_000, 9000, 6000].entries()) {
@@ -33,6 +33,6 @@ test('the second page is requested half as often as the first, and the third a t
   }
 });
 
-test('rejects an empty list of requests', () => {
+test('benchmark traffic cannot be built from an empty list of requests', () => {
   assert.throws(() => trafficOf([]), /at least one request/);
 });

@@ -14,7 +14,10 @@ export type Traffic = readonly [TrafficRequest, ...TrafficRequest[]];
 
 export const get = (path: string): TrafficRequest => ({ method: 'GET', path });
 
-/** @throws RangeError if the list is empty */
+/**
+ * Converts a list of requests to the non-empty type {@link Traffic}.
+ * @throws RangeError if the list is empty
+ */
 export function trafficOf([first, ...rest]: readonly TrafficRequest[]): Traffic {
   if (first === undefined) throw new RangeError('A load needs at least one request.');
   return [first, ...rest];

@@ -49,7 +49,7 @@ export async function wrk(
     ]),
     { signal },
   );
-  // The line that wrk.lua prints.
+  // Find the line of JSON results that wrk.lua prints.
   const line = stdout.split('\n').find((one) => one.startsWith('{"requests"'));
   if (line === undefined) throw new Error(`wrk printed no result: ${stdout.trim().slice(-500)}`);
   const { requests, microseconds, failed, p99 } = JSON.parse(line) as Printed;

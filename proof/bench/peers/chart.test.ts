@@ -22,6 +22,6 @@ test('the benchmark chart draws bars to scale, and omits results that bypass the
   );
 });
 
-test('throws when the results of a case are missing', () => {
+test('drawing the benchmark chart throws if the results of a benchmark are missing', () => {
   assert.throws(() => peersChart(results.slice(0, 3)), /needs the results of peers-read-write/);
 });

@@ -28,7 +28,10 @@ const LINE = 24;
 const WIDTH = LEFT + PANELS.length * PANEL;
 const HEIGHT = TOP + SERIES.length * LINE + 8;
 
-/** The chart has its own background, because a page's theme can differ from the browser's. */
+/**
+ * The chart draws its own background, because the page that embeds the chart may use a different
+ * color scheme than the browser.
+ */
 const STYLE = `<style>
 svg { font: 13px Helvetica, Arial, sans-serif; fill: #1f2328 }
 .title { font-weight: bold }
@@ -57,8 +60,9 @@ function barsOf({ rows }: CaseResult, x: number): readonly string[] {
 }
 
 /**
- * Draws the results of `holdfast bench peers` as an SVG document, with holdfast behind its gateway.
- * @throws Error when a case is missing
+ * Draws the results of `holdfast bench peers` as an SVG document. For holdfast, the chart shows the
+ * results measured through the gateway.
+ * @throws Error if a required benchmark has no results
  */
 export function peersChart(results: readonly CaseResult[]): string {
   const panels = PANELS.flatMap(({ name, title, unit }, index) => {

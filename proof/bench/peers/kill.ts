@@ -10,8 +10,9 @@ import type { Cluster } from './cluster.ts';
 const RETRY = { what: 'An insert', timeoutMs: 120_000, everyMs: 10 };
 
 /**
- * The primary's minimum uptime before the kill. holdfast restarts a member immediately only if it
- * ran for ten seconds, and that restart competes with the failover for CPU.
+ * The primary's minimum uptime before the kill. holdfast restarts a member immediately only if the
+ * member ran for at least ten seconds. The benchmark must include that restart, because it competes
+ * with the failover for CPU.
  */
 const UPTIME_SECONDS = 12;
 

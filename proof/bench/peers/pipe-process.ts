@@ -1,7 +1,10 @@
 import { connect, createServer } from 'node:net';
 import { LOOPBACK } from '../../../common/names.ts';
 
-/* A TCP proxy that only copies bytes. Arguments: its port, and the server's. */
+/*
+ * A TCP proxy that only copies bytes. Its arguments are the port to listen on and the server's
+ * port.
+ */
 
 const [port = 0, target = 0] = process.argv.slice(2).map(Number);
 

@@ -35,8 +35,8 @@ export async function startHaproxy(testBed: TestBed, target: Login): Promise<End
 }
 
 /**
- * Starts Node.js TCP pipes that share a port, as the gateways do. Port sharing requires Linux, so
- * other systems get a single pipe.
+ * Starts Node.js proxies that only forward TCP bytes. They share one port, as the gateways do. Port
+ * sharing requires Linux, so other systems get a single proxy.
  */
 export async function startPipes(
   testBed: TestBed,

@@ -18,8 +18,9 @@ export interface Group {
 }
 
 /**
- * The parts of InnoDB Cluster's metadata that Router reads, which MySQL Shell would otherwise
- * create. They only list the members: Router gets roles and states from the group itself.
+ * The statements that create the InnoDB Cluster metadata for MySQL Router, as MySQL Shell normally
+ * would. The metadata only lists the members. Router gets their roles and states from Group
+ * Replication.
  */
 const metadataOf = ({ name, ports }: Group): readonly string[] => [
   'CREATE DATABASE mysql_innodb_cluster_metadata',
@@ -42,8 +43,8 @@ const metadataOf = ({ name, ports }: Group): readonly string[] => [
 ];
 
 /**
- * Sets up Router's metadata cache. The group notifies Router of elections, so the polling interval
- * does not delay a failover.
+ * Configures MySQL Router to find the primary through its metadata cache. Group Replication
+ * notifies Router of each new primary, so Router's polling interval does not delay a failover.
  * @param root a session on the primary
  */
 export async function metadataRoute(

@@ -54,7 +54,7 @@ ${options}`;
     await server.start();
   }
   const root = () => connectSql({ host: LOOPBACK, port, ...ADMIN, allowPublicKeyRetrieval: true });
-  // The first login fills the server's authentication cache.
+  // Log in once, so that later logins find the account in the server's authentication cache.
   await (await root()).end();
   return { port, pid: server.process.pid, root };
 }

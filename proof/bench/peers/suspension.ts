@@ -5,8 +5,9 @@ import { signalGroup } from '../../../common/system/processes.ts';
 const RESUME_MS = 500;
 
 /**
- * Suspends the supervisor, operator and gateways of an idle cluster. Their polling would take more
- * CPU time from Group Replication than an idle group takes from holdfast. MySQL keeps running.
+ * Suspends holdfast's supervisor, operator and gateways while another system is benchmarked. MySQL
+ * keeps running. The polling of those processes would bias the comparison, because it uses more CPU
+ * time than an idle Group Replication cluster does.
  */
 export class Suspension {
   #groups: readonly number[] = [];

@@ -26,7 +26,7 @@ interface Run extends SysbenchResult {
   readonly proxyCpuUs: number;
 }
 
-/** The runs of each peer, by its name. */
+/** The benchmark runs of each system under test, keyed by the system's name. */
 export type Runs = ReadonlyMap<string, readonly Run[]>;
 
 /** Runs a workload on each peer in turn, starting from the same table. */
@@ -61,7 +61,10 @@ function cpuMeter(pids: readonly number[]): () => number {
   return () => read() - before;
 }
 
-/** Returns once the replicas have caught up, so that a backlog never slows the next peer. */
+/**
+ * Runs the workload once. Then waits for the replicas to catch up, so that their backlog cannot
+ * slow the next system's run.
+ */
 async function runOnce(
   testBed: TestBed,
   { cluster: { healthy, password }, via }: Peer,

@@ -32,8 +32,8 @@ export async function startStack(
       if (failure !== null && isInUse)
         testBed.invalidBecause ??= `A connection of --production failed: ${failure}`;
     };
-    // The background clients only read, because cases count commits and wait until the replicas
-    // have applied all of them.
+    // The background clients only read. Their writes would disturb the benchmarks that count
+    // commits and wait for the replicas to apply every commit.
     const plan = { host: await onThisMachine(stack), pooled: CONNECTIONS, isReading: true };
     starting.use(await Fleet.start(stage, { write: () => undefined, onEnd }, plan));
     starting.defer(() => void (isInUse = false));

@@ -77,7 +77,7 @@ export const stack = (testBed: TestBed, checkout: string = ROOT): Promise<BenchS
 /**
  * Starts more Koa processes for the same MySQL members, with the in-memory cache disabled and Redis
  * unreachable.
- * @returns the URL of an nginx in front of them, which has no cache either
+ * @returns the URL of an nginx without a cache, in front of the new Koa processes
  */
 export const withoutCaches = (testBed: TestBed): Promise<string> =>
   testBed.part('no caches', async () => {

@@ -78,8 +78,9 @@ class Capture implements Workload {
   async #write(): Promise<void> {
     const pool = createPool({ uri: this.#database.account.url, allowPublicKeyRetrieval: true });
     while (this.#isWriting) {
-      // Without GTID tags, the gateway closes the connection when a commit's outcome is unknown.
-      // Ignore the error: the table shows which rows were committed.
+      // An insert can fail during a failover. GTID tags are off here, so the gateway cannot tell
+      // whether an interrupted commit succeeded, and closes the connection. Ignore the error,
+      // because the table itself shows which rows were committed.
       await pool
         .query('INSERT INTO entry VALUES (?), (?)', [randomUUID(), randomUUID()])
         .catch(() => undefined);

@@ -62,8 +62,9 @@ class SchemaChange implements Workload {
     this.#running = Promise.all([this.#change().catch(record), this.#write().catch(record)]);
     const { asRoot, account, signal } = this.#database;
     await until({ what: 'The start of the copy', timeoutMs: 60_000, signal }, async () => {
-      // Row 1 in the new table proves that the copy has started. Other rows do not, because the
-      // client's updates also add rows, from the highest ID down.
+      // Wait for row 1 in the tool's new table, which proves that the tool has started copying.
+      // Other rows prove nothing, because the tool's triggers also insert each row that the test
+      // client updates. The client starts at the highest ID.
       const [row] = await asRoot(`SELECT id FROM ${account.database}._orders_new WHERE id = 1`);
       return row ?? null;
     }).catch(record);

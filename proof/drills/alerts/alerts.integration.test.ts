@@ -38,8 +38,8 @@ const settingsOf = (values: object) =>
   resolveSettings([{ source: 'test', values }], 'local').settings;
 
 /**
- * Labels the rules with `durations`, so that one Prometheus can evaluate both the shipped and the
- * shortened rules.
+ * Builds the alert rules with a `durations` label, so that one Prometheus can evaluate two copies:
+ * the rules as shipped, and the rules with shortened durations.
  */
 const groupsOf = (durations: 'shipped' | 'shortened', speedup: number): RuleFile['groups'] =>
   ruleFile(settingsOf({ backup: { repository: '/backups' } }), NAMESPACE, speedup).groups.map(
@@ -59,8 +59,9 @@ test('every alert is triggered by at least one fault in these drills', () => {
 });
 
 /**
- * Returns the extra alerts that may fire because clients really saw errors or slow writes. On a
- * busy machine any drill can stall for seconds, which the sped-up alert rules treat as minutes.
+ * Returns the additional alerts that the test tolerates because clients really saw errors or slow
+ * writes. On a busy machine, any drill can stall for seconds. That is enough to fire an alert,
+ * since the test shortens the rules' durations from minutes to seconds.
  */
 const confirmedBy = ({ failed, slowestWriteMs }: Figures): readonly string[] => [
   ...(failed > 0 ? ['HoldfastApiErrors'] : []),
@@ -156,7 +157,7 @@ slowTest(
       });
     }
 
-    await t.test('has data for every query of the dashboard', async () => {
+    await t.test('every dashboard query returns data from Prometheus', async () => {
       const empty: string[] = [];
       for (const { title, expr } of dashboardQueries(NAMESPACE)) {
         // `>= 0` filters out NaN samples, so that they do not count as data.

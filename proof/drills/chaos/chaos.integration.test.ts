@@ -74,55 +74,59 @@ const stackOf = (service: MemoryService): StackUnderTest => ({
   waitForHealth: () => Promise.resolve(),
 });
 
-test('chaos detects that a later fault deleted rows of an earlier round', LIMIT, async () => {
-  const service = await MemoryService.start();
-  const outDir = temporaryDirectory('holdfast-chaos-');
-  const said: string[] = [];
-  const now = (): number => performance.now();
-  const stage: DrillContext = {
-    stack: stackOf(service),
-    own: null,
-    now,
-    signal: new AbortController().signal,
-    note: (text) => said.push(text),
-    recording: new Recording(),
-  };
-  let struck = 0;
-  const kind: Kind<DrillContext> = () => ({
-    name: 'nothing',
-    failures: 'none',
-    fault: () => {
-      struck += 1;
-      // Delete a row of the first round. That round has already been verified, so only the final
-      // check of all rows can detect the loss.
-      if (struck === 2) service.forget(service.properties[0]?.id ?? 0);
-      if (struck === 3) return Promise.reject(new Error('There is nothing left to break.'));
-      return Promise.resolve({
-        evidence: ['Nothing was done.'],
-        firstMs: now(),
-        lastMs: now(),
-      });
-    },
-  });
-  const calm = { beforeMs: 500, afterMs: 500 };
-  try {
-    const chaos = await runChaos(
-      { seed: 1, minutes: 10, kinds: [kind], load: LOAD, calm, outDir, healMs: 1000 },
-      stage,
-    );
-    const [broken, changed = '', ...others] = chaos.complaints;
-    assert.equal(broken, 'round 3, nothing: There is nothing left to break.', said.join('\n'));
-    assert.deepEqual(others, []);
-    const { lost, duplicated, wrongReads, failed, requests } = sumsOf(verdictsOf(chaos.rounds));
-    assert.deepEqual([lost, duplicated, wrongReads, failed], [0, 0, 0, 0]);
-    assert.ok(requests > 20, `${requests} requests`);
-    assert.match(
-      changed,
-      /^After the verification of round 1, nothing, 1 of its rows were changed or deleted, and 0 were added: /,
-    );
-    // The rounds passed their own checks, so no history files are kept.
-    assert.deepEqual(readdirSync(outDir), []);
-  } finally {
-    await service.stop();
-  }
-});
+test(
+  'a chaos run detects the loss of a row that it had already verified after an earlier fault',
+  LIMIT,
+  async () => {
+    const service = await MemoryService.start();
+    const outDir = temporaryDirectory('holdfast-chaos-');
+    const said: string[] = [];
+    const now = (): number => performance.now();
+    const stage: DrillContext = {
+      stack: stackOf(service),
+      own: null,
+      now,
+      signal: new AbortController().signal,
+      note: (text) => said.push(text),
+      recording: new Recording(),
+    };
+    let struck = 0;
+    const kind: Kind<DrillContext> = () => ({
+      name: 'nothing',
+      failures: 'none',
+      fault: () => {
+        struck += 1;
+        // Delete a row of the first round. That round has already been verified, so only the final
+        // check of all rows can detect the loss.
+        if (struck === 2) service.forget(service.properties[0]?.id ?? 0);
+        if (struck === 3) return Promise.reject(new Error('There is nothing left to break.'));
+        return Promise.resolve({
+          evidence: ['Nothing was done.'],
+          firstMs: now(),
+          lastMs: now(),
+        });
+      },
+    });
+    const calm = { beforeMs: 500, afterMs: 500 };
+    try {
+      const chaos = await runChaos(
+        { seed: 1, minutes: 10, kinds: [kind], load: LOAD, calm, outDir, healMs: 1000 },
+        stage,
+      );
+      const [broken, changed = '', ...others] = chaos.complaints;
+      assert.equal(broken, 'round 3, nothing: There is nothing left to break.', said.join('\n'));
+      assert.deepEqual(others, []);
+      const { lost, duplicated, wrongReads, failed, requests } = sumsOf(verdictsOf(chaos.rounds));
+      assert.deepEqual([lost, duplicated, wrongReads, failed], [0, 0, 0, 0]);
+      assert.ok(requests > 20, `${requests} requests`);
+      assert.match(
+        changed,
+        /^After the verification of round 1, nothing, 1 of its rows were changed or deleted, and 0 were added: /,
+      );
+      // The rounds passed their own checks, so no history files are kept.
+      assert.deepEqual(readdirSync(outDir), []);
+    } finally {
+      await service.stop();
+    }
+  },
+);

@@ -18,7 +18,7 @@ test('the same seed gives the same faults, and a different seed gives different 
   );
 });
 
-test('the schedule eventually targets every process, and only nginx faults allow failed requests', () => {
+test('the chaos drill eventually kills and freezes every kind of process, and tolerates failed requests only during nginx faults', () => {
   const all = turns(1, 2000);
   for (const name of [
     'mysql-0',
@@ -42,7 +42,7 @@ test('the schedule eventually targets every process, and only nginx faults allow
   assert.ok(all.every(({ pauseMs }) => pauseMs >= 100 && pauseMs <= 3000));
 });
 
-test('random durations are uniform on a logarithmic scale', () => {
+test("the chaos drill's random durations are uniformly distributed on a logarithmic scale", () => {
   const random = new Random(3);
   const times = Array.from({ length: 3000 }, () => between(random, 100, 10_000));
   assert.ok(times.every((ms) => ms >= 100 && ms <= 10_000));

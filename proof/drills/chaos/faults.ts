@@ -14,7 +14,7 @@ export interface Chosen<S extends DrillContext = Stage> {
   readonly failures: AllowedFailures;
 }
 
-/** A kind of fault. Chooses the victim and the times at random. */
+/** Generates a fault of one kind, with a random victim and random timing. */
 export type Kind<S extends DrillContext = Stage> = (random: Random) => Chosen<S>;
 
 /** Returns a random duration in whole milliseconds, uniform on a logarithmic scale. */
@@ -130,7 +130,8 @@ export const twoAtRandom =
   };
 
 /**
- * Injects a fault, and records any error as evidence: the other fault may have removed its target.
+ * Injects one of two concurrent faults. An error is added to the drill's report instead of being
+ * thrown, because the other fault may already have removed this fault's victim.
  */
 async function attempt<S extends DrillContext>(
   stage: S,

@@ -31,8 +31,9 @@ export const longTransaction =
         () => true,
       );
       const damage = await switchover(stage);
-      // Wait for the session to close: through kubectl, that arrives later than the operator's
-      // response.
+      // Wait for the switchover to disconnect the session with the long transaction. When the
+      // session is forwarded by kubectl, the disconnect arrives after the operator has reported the
+      // switchover as complete.
       const hasEnded = await Promise.race([ended, sleep(ENDED_MS, false, { signal, ref: false })]);
       if (!hasEnded) {
         throw new Error(
@@ -74,8 +75,9 @@ export const storm = (clients: number): Fault<DrillContext> =>
   });
 
 /**
- * Requests two pages at a per-client offset, so that one cached response cannot serve all clients.
- * @returns the status or the error of both requests
+ * Requests two list pages from the API as one client. Each client uses different offsets, so that
+ * one cached response cannot serve all clients.
+ * @returns the HTTP status or the error of each request
  */
 async function visit(url: string, index: number): Promise<string> {
   let connections = 0;

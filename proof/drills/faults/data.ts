@@ -39,8 +39,8 @@ export const wiped: Fault = inSteps(async (stage, steps) => {
 });
 
 /**
- * Both replicas lose their data at once. The primary's oldest binary logs are purged, so the
- * replicas can only recover by cloning it.
+ * Deletes the data of both replicas at once. The primary's oldest binary logs are purged, so the
+ * replicas can recover only by cloning the primary.
  * @param thenKill the member to kill during the clone
  */
 export const replicasWiped = (thenKill: 'nobody' | 'the primary'): Fault =>
@@ -114,7 +114,8 @@ export const diverged: Fault = inSteps(async (stage, steps) => {
   await withSql(stage.stack, victim.name, async (sql) => {
     steps.did(`A row was written directly to the replica ${victim.name}.`);
     await sql.query('SET GLOBAL super_read_only = OFF');
-    // The row sorts last, so that it appears on no page that the load reads.
+    // Give the row a `sold_time` that sorts last, so that the drill's clients never see the row in
+    // a list response.
     await sql.query(
       `INSERT INTO ${DATABASE}.${TABLES.property} (address, sold_time) ` +
         "VALUES ('holdfast drill diverged', '2037-01-01')",

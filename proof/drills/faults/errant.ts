@@ -29,8 +29,9 @@ const SERVES_MS = 5000;
 
 /**
  * Leaves errant (unreplicated) transactions on the primary: stops the replicas' receiver threads so
- * that commits block, then kills or freezes the primary. After the failover it must rejoin by
- * undoing them (a rewind), and `mysqlbinlog` must find them in its saved binary logs.
+ * that commits block, then kills or freezes the primary. After the failover, the old primary must
+ * rejoin by undoing those transactions (a rewind). `mysqlbinlog` must still find the transactions
+ * in the member's saved binary logs.
  */
 export const errant = (how: 'killed' | 'frozen'): Fault =>
   inSteps(async (stage, steps) => {

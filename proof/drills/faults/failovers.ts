@@ -115,8 +115,8 @@ export const epochOf = (stage: DrillContext): Promise<number> =>
   );
 
 /**
- * Signals the primary, and waits for any promotion. The old primary may be elected again, because
- * it can restart before a replica has caught up.
+ * Sends the signal to the primary's mysqld, and waits until any member is promoted. That member can
+ * be the old primary, if it restarts before a replica has caught up.
  */
 export const primaryGets =
   (signal: 'SIGKILL' | 'SIGTERM'): Fault =>

@@ -17,7 +17,7 @@ interface Backlog {
 
 /**
  * Stops a replica's receiver, and lets a backlog build up. The operator would restart the receiver,
- * so it is paused until the result is disposed.
+ * so the operator stays paused until the returned object is disposed.
  */
 export async function buildBacklog(
   stage: Stage,
@@ -38,7 +38,10 @@ export async function buildBacklog(
 /** How long the old primary stays frozen after the promotion, unable to acknowledge commits. */
 const STAYS_FROZEN_MS = 5000;
 
-/** Freezes the primary, so that the new primary needs acknowledgments from a lagging replica. */
+/**
+ * Freezes the primary while one replica lags. After the failover, only the lagging replica can
+ * acknowledge the new primary's commits.
+ */
 export const frozenWithBacklog = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await primary(stage);

@@ -43,8 +43,9 @@ export const cutOff = (
     const names = [to].flat().map((name) => (name === 'primary' ? victim.name : name));
     const links = names.flatMap((name) => linksBetween(stage, from, name));
     const held = links.reduce((sum, { connections }) => sum + connections, 0);
-    // Replicas only connect to the primary, so the link to an arbitrary member may have no
-    // connections.
+    // Fail the drill if there is no connection to cut, because the partition would test nothing.
+    // Skip this check when cutting the replicas off from a member given by name. That member might
+    // not be the primary, and replicas connect only to the primary.
     const mayBeIdle = from === 'replicas' && to !== 'primary';
     if (held === 0 && !mayBeIdle) {
       throw new Error(
@@ -68,10 +69,13 @@ export const cutOff = (
 export const redisSplit = (forMs: number): Fault =>
   cutOff({ from: 'web-0', to: ['redis', 'sentinel'], forMs });
 
-/** The interval at which new connections are cut, because the replica keeps reconnecting. */
+/**
+ * The interval at which the partition is reapplied, to cut the new connections that the replica
+ * keeps opening.
+ */
 const CUT_AGAIN_MS = 100;
 
-/** One replica and the primary cannot reach each other. The other replica can. */
+/** Partitions one replica from the primary. The other replica stays connected. */
 export const replicaCutOff = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const source = await primary(stage);

@@ -52,7 +52,7 @@ export const diskFull = (forMs: number): Fault =>
       steps.did(`The disk of ${victim.name} is filled.`);
       steps.saw(`${Math.round((await disks.fill(victim.name)) / 1024 / 1024)} MiB were free.`);
       // Run a statement with a very long text. Queries of INFORMATION_SCHEMA.PROCESSLIST then need
-      // disk space and fail, which the failover must tolerate.
+      // disk space, and so fail on the full disk. The failover must succeed anyway.
       const longStatement = `SLEEP(8) + LENGTH('${'x'.repeat(60_000)}')`;
       void valueOn(stage.stack, victim.name, longStatement).catch(() => undefined);
       steps.saw(await primaryMoved(stage, victim));
@@ -101,7 +101,10 @@ export const clockBehind: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-/** @throws Error unless the member's clock offset is within ten seconds of `seconds` */
+/**
+ * Checks that a member's clock is `seconds` ahead of this process's clock.
+ * @throws Error if the actual offset differs by more than ten seconds
+ */
 async function checkClock({ stack }: Stage, name: string, seconds: number): Promise<void> {
   const ahead = Number(await valueOn(stack, name, 'UNIX_TIMESTAMP()')) - Date.now() / 1000;
   if (Math.abs(ahead - seconds) <= 10) return;

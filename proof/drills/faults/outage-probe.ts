@@ -10,8 +10,8 @@ const FIRST_RESPONSE_MS = 30_000;
 const AFTERWARD_MS = 200;
 
 /**
- * Measures the longest time without a response on new connections, from before an action until
- * after it. The load cannot measure it: its clients all wait for a frozen nginx.
+ * Measures the longest outage around `action`, by probing on new connections. The drill's regular
+ * clients cannot measure the outage, because they all hang on a frozen nginx.
  * @param url the address of the service, without a path
  * @throws TimeoutError when there is no response before or after the action
  */

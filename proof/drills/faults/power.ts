@@ -185,7 +185,7 @@ async function beginCatchUp(
 }
 
 /**
- * Waits until the catch-up reaches a chosen point.
+ * Waits until a lagging replica has received enough of its backlog for `isTime` to return true.
  * @param isTime called with the fraction of the backlog received so far, from 0 to 1
  * @returns the fraction at which `isTime` returned true
  */
@@ -214,8 +214,9 @@ function untilReceived(
 }
 
 /**
- * Cuts the power while a replica is catching up. The replica restarts with a torn relay log, and
- * the new primary depends on that replica.
+ * Cuts the power of all members while a replica is catching up, so that the replica restarts with a
+ * partly written relay log. The old primary loses its disk, so the new primary needs that replica
+ * to acknowledge commits.
  */
 export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
   const processes = await processesOf(stage);
@@ -232,9 +233,10 @@ export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
 const SOLE_ACKNOWLEDGMENTS = 50;
 
 /**
- * Cuts the power just after a lagging replica has caught up and become the only one to acknowledge
- * writes. Those writes follow the backlog in its relay log, so they are lost unless it synced the
- * backlog to disk first.
+ * Cuts the power just after a lagging replica has caught up and become the only replica that
+ * acknowledges writes. This tests that the replica synced its backlog to disk before acknowledging
+ * new writes. Otherwise the power cut would damage the backlog in the relay log, and the
+ * acknowledged writes that follow it would be lost.
  */
 export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
   const processes = await processesOf(stage);

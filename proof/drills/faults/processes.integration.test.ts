@@ -42,7 +42,7 @@ const texts = (evidence: readonly string[]): readonly string[] =>
   evidence.map((text) => text.replace(/^\d+ ms: /, ''));
 
 test(
-  'the end() fault kills the process, and logs the signal, the exit and the follow-up check in order',
+  "end() kills the process, and its evidence lists the signal, then the exit, then the result of the caller's check",
   LIMIT,
   async (t) => {
     const { victim, choose } = await startVictim(t);
@@ -58,10 +58,14 @@ test(
   },
 );
 
-test('a fault rejects when its expected effect is not observed', LIMIT, async (t) => {
-  const { choose } = await startVictim(t);
-  await assert.rejects(end(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
-});
+test(
+  "injecting a fault throws if the check for the fault's expected effect fails",
+  LIMIT,
+  async (t) => {
+    const { choose } = await startVictim(t);
+    await assert.rejects(end(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
+  },
+);
 
 test('freeze() stops the process for the given time, and then resumes it', LIMIT, async (t) => {
   const { victim, choose } = await startVictim(t);
@@ -86,7 +90,7 @@ test('freeze() resumes the process even when the drill throws', LIMIT, async (t)
 });
 
 test(
-  'when a frozen process is killed, freeze() reports its exit as the end of the period in which connections may fail',
+  'if a frozen process is killed, the period in which the drill tolerates failures of its connections ends when it exits',
   LIMIT,
   async (t) => {
     const { victim, child, choose } = await startVictim(t);
@@ -96,7 +100,8 @@ test(
       clock = 1;
       process.kill(-victim.pid, 'SIGKILL');
       await once(child, 'exit');
-      // The fault polls the process every 20 ms, so it notices the exit before the clock advances.
+      // Give freeze(), which polls every 20 ms, time to notice the exit before the fake clock
+      // advances.
       await sleep(50);
       clock = 2;
       return 'The supervisor ended it.';

@@ -49,8 +49,8 @@ export class Steps {
 }
 
 /**
- * Builds a fault from a function that records its {@link Steps}.
- * @param act returns the nginx outage that it caused, if any
+ * Builds a fault from a function that records its actions in {@link Steps}.
+ * @param act injects the fault, and returns the resulting nginx outage, if any
  */
 export const inSteps =
   <S extends DrillContext = Stage>(

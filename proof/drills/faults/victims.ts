@@ -66,7 +66,10 @@ export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =
 
 export const primaryMoved: Proof = (stage, { name }) => primaryMovedFrom(stage, name);
 
-/** Long enough that an unwanted failover would have begun. */
+/**
+ * How long to wait before checking that the primary is unchanged. An unwanted failover would have
+ * begun by then.
+ */
 const STAYS_MS = 8000;
 
 export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {

@@ -33,7 +33,7 @@ const skip =
     'needs a checkout and a Node that other users can read');
 
 slowTest(
-  'a non-root user runs a virtual IP that moves without a failed request',
+  'in a stack started by a non-root user, the virtual IP moves between nginx instances without a failed request',
   { skip, timeout: 600_000 },
   async (t) => {
     const fetching = { cacheDir: CACHE_DIR, report: () => {} };
@@ -112,7 +112,7 @@ slowTest(
     });
 
     await t.test(
-      'no process runs as root, and the host gets no new network interface',
+      'running a virtual IP needs no root process, and adds no network interface to the host',
       async () => {
         for (const name of ['relay', 'nginx-0', 'keepalived-0'])
           assert.notEqual(statSync(`/proc/${await pidOf(name)}`).uid, 0, name);
@@ -121,14 +121,14 @@ slowTest(
     );
 
     await t.test(
-      'a paused VRRP master is not restarted, and takes the virtual IP back on resuming without resetting a connection',
+      'a paused keepalived master is not restarted, and after resuming it reclaims the virtual IP with no connection reset',
       async () => {
         const pids = [await pidOf('keepalived-0'), await pidOf('nginx-0')];
         for (const pid of pids) signalGroup(pid, 'SIGSTOP');
         assert.equal((await states('unknown', 'master')).holder, 'nginx-1');
         await visitors.replace(4);
-        // Wait longer than the supervisor would tolerate a hung process, to show that it allows a
-        // pause.
+        // Wait longer than the supervisor's timeout for a hung process, to show that a deliberately
+        // paused process is not restarted.
         await sleep(3500);
         assert.deepEqual(pids.map(stateOf), ['stopped', 'stopped']);
         const { events } = await stack.status();
@@ -141,11 +141,12 @@ slowTest(
     );
 
     await t.test(
-      'a newly added third nginx takes the virtual IP, and hands it back when that nginx is removed',
+      'the virtual IP moves to a newly added third nginx, and moves to nginx-0 when the third nginx is removed',
       async () => {
         await cli('scale', 'edge=3');
         await states('backup', 'backup', 'master');
-        // The open connections are on nginx-1, so their packets pass all three nodes.
+        // The open connections still belong to nginx-1, so their packets are now forwarded through
+        // all three nodes.
         await sleep(500);
         await visitors.replace(4);
         await cli('scale', 'edge=2');
@@ -165,12 +166,12 @@ slowTest(
     );
 
     await t.test(
-      'after a takeover, the new VRRP master responds to ARP requests although its only peer is unreachable',
+      'a node that takes over the virtual IP responds to ARP requests, even though the only other keepalived node is unreachable',
       async () => {
         await cli('reload', '--set', 'edge.virtualIp.priorities=200,150');
         await states('master', 'backup');
-        // Disconnect nginx-0 from a child process that runs as the stack's user, because only that
-        // user has privileges in the network namespaces.
+        // Cut nginx-0 off the network. A child process does this as the stack's user, because only
+        // that user has privileges in the network namespaces.
         const cut = `(await import(process.argv[1])).setCut(process.argv[2], 0, true)`;
         assert.ok(succeeds(process.execPath, '-e', cut, CUT, dataDir));
         await states('master', 'master');

@@ -16,8 +16,9 @@ import { Visitors } from './visitors.ts';
 /* Faults of the nginx that holds the virtual IP. With the default priorities, that is nginx-0. */
 
 /**
- * How long each fault lasts. A new VRRP master forwards packets of existing connections to the old
- * master for a while. This outlasts that period, so those connections are reset.
+ * How long each fault lasts. After taking over the virtual IP, a node briefly forwards existing
+ * connections to the previous holder. The fault outlasts this forwarding, so those connections are
+ * reset.
  */
 const FAULT_MS = 4000;
 
@@ -33,8 +34,9 @@ async function masterHolds({ stack, signal }: Stage): Promise<void> {
 }
 
 /**
- * @returns a function that waits until nginx-1 holds the virtual IP. It works even while the
- * supervisor is frozen.
+ * Prepares to watch for the takeover of the virtual IP.
+ * @returns a function that waits until nginx-1 holds the virtual IP. The function polls the
+ * keepalived agent directly, and so works even while the supervisor is frozen.
  */
 async function takeoverIn(stage: Stage): Promise<() => Promise<unknown>> {
   const { pid } = await named('keepalived-1')(stage);
@@ -63,8 +65,8 @@ interface Break {
 }
 
 /**
- * Breaks the nginx that holds the virtual IP, waits until the other nginx takes over, repairs the
- * first, and waits until it holds the IP again.
+ * Injects a fault into nginx-0, which holds the virtual IP, and waits until nginx-1 takes over.
+ * Then repairs nginx-0, and waits until the IP has moved back.
  */
 const failover =
   ({ inject, repair, refuses }: Break): Fault =>
@@ -139,15 +141,16 @@ const cutOff: Break = {
 const VISITORS = 4;
 const VISIT_MS = 300;
 /**
- * keepalived is restarted only in every fifth round. With more restarts, the supervisor's
- * exponential backoff would dominate the drill.
+ * The drill restarts keepalived only in every fifth round of moving the virtual IP. With more
+ * restarts, the drill would spend most of its time waiting for the supervisor's exponential
+ * backoff.
  */
 const RESTART_EVERY = 5;
 
 /**
- * Repeatedly moves the virtual IP from a healthy nginx-0 to nginx-1 and back. Both have open
- * connections, so the forwarding of packets to a connection's original nginx is tested in both
- * directions.
+ * Repeatedly moves the virtual IP from a healthy nginx-0 to nginx-1 and back. After each move, the
+ * new holder must forward the packets of existing connections to the previous holder. Both nginx
+ * instances have open connections, so this forwarding is tested in both directions.
  */
 const preemptions = (rounds: number): Fault =>
   inSteps(async (stage, steps) => {

@@ -30,7 +30,8 @@ export class Visitors {
   }
 
   /**
-   * @returns a sentence for the evidence
+   * Checks that all requests succeeded.
+   * @returns a sentence for the drill's report
    * @throws Error when a request has failed
    */
   verdict(): string {

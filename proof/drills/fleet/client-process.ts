@@ -15,7 +15,10 @@ export type Command = { readonly connection: number } & (
 type Request = Command & { readonly id: number };
 
 export type Response = { readonly id: number } &
-  /** `value` is the connection ID, a result set's first value (0 if empty), or the insert ID. */
+  /**
+   * `value` is the connection ID after a login. After a statement, it is the result set's first
+   * value (0 if there are no rows), or else the insert ID.
+   */
   (
     | { readonly value: number }
     | { readonly error: string; readonly errno: number; readonly isClosed: boolean }

@@ -55,7 +55,7 @@ export class FleetClient {
 
   /**
    * Reads the last row that this client inserted.
-   * @param joined a table to join, so that the server has to open it too
+   * @param joined an extra table that the query joins, only to make MySQL open that table
    */
   async read(joined: string): Promise<void> {
     const { id, row } = this.#last;
@@ -82,15 +82,16 @@ export class FleetClient {
 
   /**
    * Begins a transaction that locks and reads a counter, and inserts a row.
-   * @returns a function that writes the value read plus one, which is correct only if the lock
-   * still protects that value, and commits
+   * @returns a function that sets the counter to the value read plus one, and commits. The result
+   * is correct only if the lock has kept others from changing the counter.
    */
   async begin(counter: number): Promise<() => Promise<boolean>> {
     const row = this.#newRow();
     this.#isInTransaction = true;
     const begun = this.#lockAndInsert(counter, row);
-    // Record only the second half of the transaction as a request, so that the client's own pause
-    // does not count as latency.
+    // The client stays idle between the insert and the call of the returned function. Record only
+    // that function's UPDATE and COMMIT as a request, so that the idle time does not count as
+    // latency.
     await Promise.allSettled([begun]);
     return async () => {
       const hasCommitted = await this.#record([{ action: 'create', row, value: 1 }], async () => {

@@ -29,7 +29,9 @@ export interface FleetConnection {
   /** The index of the gateway that accepted the connection. */
   readonly gateway: number;
   /**
-   * @returns the first value of the result set (0 if it is empty), or the ID of the inserted row
+   * Runs a statement.
+   * @returns the first value of the result set (0 if there are no rows), or the ID of the inserted
+   * row
    */
   readonly run: (sql: string, ...values: (string | number)[]) => Promise<number>;
 }
@@ -51,7 +53,7 @@ export class Connections implements AsyncDisposable {
     this.#login = { ...address, ...account, ssl, connectTimeout: 60_000 };
     this.#child = new Child(launch);
     createInterface(this.#child.process.stdout).on('line', (line) => {
-      // A killed process may leave an incomplete line.
+      // Ignore an incomplete line, which a killed process may leave.
       if (!line.endsWith('}')) return;
       const response = JSON.parse(line) as Response;
       this.#pending.get(response.id)?.resolve(response);
@@ -62,7 +64,10 @@ export class Connections implements AsyncDisposable {
     });
   }
 
-  /** @param wanted the index of the gateway to connect to; defaults to any gateway */
+  /**
+   * Opens a connection to a gateway.
+   * @param wanted the index of the gateway to connect to; defaults to any gateway
+   */
   async open(wanted?: number): Promise<FleetConnection> {
     const connection = (this.#count += 1);
     for (let attempt = 0; attempt < LOGINS_TO_FIND_GATEWAY; attempt += 1) {

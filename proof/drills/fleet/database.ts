@@ -15,7 +15,10 @@ const COUNTERS = 256;
 /** Connections reserved for the API, the operator, and the gateways' own sessions. */
 const OTHER_CONNECTIONS = 200;
 
-/** Runs statements without the gateway. @returns the last result */
+/**
+ * Runs statements directly on the primary, bypassing the gateway.
+ * @returns the last result
+ */
 async function onPrimary({ stack, signal }: Where, ...texts: string[]): Promise<RowDataPacket[]> {
   return await withSql(stack, await primaryOf(stack, signal), async (sql) => {
     let rows: RowDataPacket[] = [];
@@ -45,7 +48,10 @@ export async function checkCapacity(where: Where, connections: number): Promise<
     );
 }
 
-/** Creates the tables and an account. @returns its login */
+/**
+ * Creates the tables and an account.
+ * @returns the account's login
+ */
 export async function createFleetDatabase(
   where: Where,
   hasLargeSchema: boolean,
@@ -91,7 +97,10 @@ export const readEntries = async (where: Where): Promise<readonly Shown[]> =>
 export interface Counter {
   readonly id: number;
   readonly value: number;
-  /** The number of `entry` rows for this counter. Each transaction that increments it adds one. */
+  /**
+   * The number of `entry` rows for this counter. Each transaction that increments the counter also
+   * inserts one such row.
+   */
   readonly entries: number;
 }
 

@@ -5,7 +5,10 @@ import type { Host } from './connections.ts';
 
 export const CLIENT_PROGRAM: string = programPath('proof/drills/fleet/client-process.ts');
 
-/** @throws Problem when the stack has no gateway */
+/**
+ * Returns the address of the stack's gateway.
+ * @throws Problem when the stack has no gateway
+ */
 export async function gatewayOf(stack: Stack): Promise<Host['address']> {
   const { gateway } = await stack.status();
   if (gateway === undefined)

@@ -20,8 +20,8 @@ const IN_TRANSACTION = 200;
 const LOCKED_ROWS = 8;
 const INCREMENTERS = 3;
 /**
- * How long the gateway stays unresponsive. It exceeds the time within which its sessions' row locks
- * must be released.
+ * How long the drill keeps a gateway unresponsive. This is longer than the deadline for releasing
+ * the row locks of that gateway's sessions.
  */
 const SILENT_MS = 15_000;
 
@@ -38,8 +38,9 @@ export interface FleetPlatform<S extends DrillContext> {
 }
 
 /**
- * Adds a check that exactly `count` failovers happened. It runs at the end of the drill, because
- * recovering the sessions can cause another failover.
+ * Adds a check that exactly `count` failovers happened. The check runs at the end of the drill, so
+ * that it also catches an extra failover caused by the gateway moving its sessions to the new
+ * primary.
  */
 const expectingFailovers = (
   stage: DrillContext,
@@ -58,7 +59,10 @@ const expectingFailovers = (
   },
 });
 
-/** Options common to the fleet drills. `writers` is set so that the dashboard can show it. */
+/**
+ * Returns the options shared by the drills with many SQL clients.
+ * @param writers the number of writing clients, for display in the dashboard
+ */
 const shared = (writers: number): Pick<Written, 'hasFleet' | 'onlyByName' | 'load'> => ({
   hasFleet: true,
   onlyByName: true,
@@ -95,9 +99,9 @@ async function loseGateway<S extends DrillContext>(
     Promise.all(Array.from({ length }, (_, index) => fleet.connect(`${name}-${index}`, gateway)));
   const holders = await connect('holder', LOCKED_ROWS, LOST);
   const waiters = await connect('waiter', LOCKED_ROWS + 1, SURVIVOR);
-  // These clients increment one row without pausing. The gateway wraps each autocommit statement in
-  // a transaction, so one of them almost always holds that row's lock when the gateway stops
-  // responding.
+  // These clients continuously increment one row, so that the row is almost certainly locked when
+  // their gateway stops responding. Even an autocommit statement can leave the row locked, because
+  // the gateway wraps the statement in a transaction.
   for (const client of await connect('incrementer', INCREMENTERS, LOST))
     fleet.repeat(client, () => client.increment(), 0);
   const commits = await Promise.all(holders.map((client, index) => client.begin(index + 1)));

@@ -10,7 +10,7 @@ test('reports a counter whose value differs from the number of transactions that
   );
 });
 
-test('the shared counter must include every acknowledged increment, and may include those with an unknown outcome', () => {
+test('a counter that all clients increment must include every acknowledged increment, and is allowed to include increments with an unknown outcome', () => {
   const tally = new Tally();
   Object.assign(tally.increments, { acknowledged: 5, unknown: 2 });
   assert.deepEqual(

@@ -11,7 +11,7 @@ export class Tally {
   commits = 0;
   /** Transactions that were aborted with error 1213. */
   aborts = 0;
-  /** The number of sessions closed by the gateway that the drill made unresponsive. */
+  /** The number of sessions that were closed because the drill made their gateway unresponsive. */
   closed = 0;
   slowestStatementMs = 0;
   /** Increments of the shared counter, by outcome. */

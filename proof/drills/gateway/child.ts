@@ -34,7 +34,7 @@ export class Child implements AsyncDisposable {
     });
   }
 
-  /** The last lines of its standard error, without stack frames. */
+  /** The last lines of the child's standard error, without stack frames. */
   get errors(): string {
     const lines = this.#errors.split('\n').filter((line) => /^\S/.test(line));
     return lines.slice(-3).join(' / ');

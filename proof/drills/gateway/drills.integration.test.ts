@@ -33,9 +33,9 @@ slowTest(
       /The history is in (\S+)\.$/m.exec(stderr)?.[1] ?? '',
     ]);
     assert.equal(code, 1, stderr);
-    // Either symptom shows that the gateway repeated a committed write. An autocommit write leaves
-    // a duplicate row, and a transaction is rolled back because of the ID of the row it already
-    // inserted.
+    // The modified gateway repeats a committed write, which shows in one of two ways. A repeated
+    // autocommit write leaves a duplicate row. A repeated transaction conflicts with the row ID
+    // that its first execution inserted, and is rolled back.
     assert.ok(verdict.duplicated > 0 || stderr.includes('rolled back by a failover'), stderr);
     assert.equal(history.code, verdict.duplicated > 0 ? 1 : 0);
   },

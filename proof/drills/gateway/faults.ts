@@ -25,14 +25,15 @@ const HEAL_MS = 120_000;
 /** The pause between a recovery and the next fault. */
 const CALM_MS = 500;
 /**
- * The extra wait after the first commit blocks, so that the other clients' commits block too. It is
- * too short for the operator to suspect a primary failure.
+ * How long to keep waiting after the first commit blocks, so that the other clients' commits block
+ * too. The wait is short enough that the operator does not suspect a primary failure.
  */
 const MORE_COMMITS_MS = 200;
 const PARTITION_MS = 10_000;
 
 /**
- * Holds back the packets between the given processes and a member, until the result is disposed.
+ * Simulates a network partition between the given processes and a member. The packets are held back
+ * until the returned object is disposed.
  */
 function cut({ own }: Stage, from: readonly Traveller[], { name }: Victim, way: Side): Disposable {
   const links = from.flatMap((one) => own?.links?.between(one, name) ?? []);
@@ -103,7 +104,10 @@ const KILL_DURING_COMMITS: NamedFault = [
   killedDuringCommits,
 ];
 
-/** Injects one fault at a time. @param hasFailed whether the drill has failed, which ends it early */
+/**
+ * Combines faults into one that injects them in sequence.
+ * @param hasFailed whether the drill has failed, in which case the remaining faults are skipped
+ */
 export const inSequence = (faults: readonly NamedFault[], hasFailed: () => boolean): Fault =>
   inSteps(async (stage, steps) => {
     const { stack, signal, note } = stage;
@@ -147,7 +151,8 @@ export const LOCAL_FLEET: FleetPlatform<Stage> = {
   killPrimary: primaryGets('SIGKILL'),
   silence: async (stage, steps, meanwhile) => {
     const victim = await named(`gateway-${LOST}`)(stage);
-    // Freeze the supervisor too. It would kill the frozen gateway, which would close its sockets.
+    // Freeze the supervisor too. Otherwise, it would kill the frozen gateway, and so close the
+    // gateway's sockets.
     using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
     steps.did(`${victim.name} and its supervisor were frozen.`);
     using _gateway = suspend(victim);

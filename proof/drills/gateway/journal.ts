@@ -53,8 +53,10 @@ export class Journal {
   }
 
   /**
-   * @param excuse maps an error that the drill allows to its outcome. Such errors are recorded in
-   * the history, but do not count as failed requests.
+   * Returns a function that sends and records the requests of one client.
+   * @param excuse classifies a request's error. For an error that the drill tolerates, it returns
+   * the outcome to record in the history: `fail` or `unknown`. Tolerated errors do not count as
+   * failed requests.
    */
   senderFor(process: string, excuse?: (error: unknown) => 'fail' | 'unknown' | undefined): Send {
     return async (operations, send) => {

@@ -9,8 +9,9 @@ import { startDrivers } from './drivers/workload.ts';
 import { EVERY_FAULT, FIVE_KILLS, inSequence, LOCAL_FLEET, type NamedFault } from './faults.ts';
 
 /**
- * Options common to these drills. They require extra toolchains, so `drill all` skips them.
- * `writers` is set so that the dashboard can show it.
+ * Returns the options that the gateway drills below share. `drill all` skips these drills, because
+ * they require extra toolchains.
+ * @param writers the number of writing clients, for display in the dashboard
  */
 const shared = (writers: number): Partial<Written> => ({
   onlyByName: true,
@@ -19,7 +20,10 @@ const shared = (writers: number): Partial<Written> => ({
   bounds: { healMs: 60_000 },
 });
 
-/** Runs the faults until a client fails, so that the stack's logs end near the cause. */
+/**
+ * Injects the faults in order, but stops once a client request fails. The cause of the failure is
+ * then near the end of the stack's logs.
+ */
 function untilFailure(
   start: NonNullable<Written['clients']>,
   faults: readonly NamedFault[],

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireToolchains } from './toolchains.ts';
 
-test('names every toolchain that is missing or broken', async () => {
+test('requireToolchains() fails with an error that names every missing or broken toolchain', async () => {
   const toolchains = [
     ['Go', ['holdfast-no-such-program']],
     ['a shell', ['true']],

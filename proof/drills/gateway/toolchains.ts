@@ -50,8 +50,9 @@ interface Installation {
 }
 
 /**
- * Runs a package manager, unless the cache has its result.
- * @returns the directory. @throws Problem
+ * Runs a package manager, unless the installation is already cached.
+ * @returns the installation's directory in the cache
+ * @throws Problem if the installation fails
  */
 export async function installed(
   { note, signal }: Pick<Stage, 'note' | 'signal'>,
@@ -80,7 +81,10 @@ export async function installed(
   }
 }
 
-/** Installs Python packages. @returns the variables with which `python3` finds them */
+/**
+ * Installs Python packages.
+ * @returns the environment variables that `python3` needs to find the packages
+ */
 export async function pythonPackages(
   stage: Pick<Stage, 'note' | 'signal'>,
   requirements: readonly string[],

@@ -10,7 +10,7 @@ test('replaces {node} in a command with the name of the node', () => {
   assert.equal(commandLine(commands, 'node-kill', 'node2'), 'n=node2; off "${n#node}" node2');
 });
 
-test('the error for a missing command names its environment variable', () => {
+test('if a drill needs a shell command that is not configured, the error names the environment variable to set', () => {
   assert.throws(
     () => demand({ 'node-kill': 'off {node}' }, 'node-kill', 'node-start'),
     /This drill needs HOLDFAST_NODE_START='COMMAND \{node\}' in its environment/,
@@ -18,7 +18,7 @@ test('the error for a missing command names its environment variable', () => {
   assert.throws(() => demand({}, 'api-stop'), /This drill needs HOLDFAST_API_STOP='COMMAND' in/);
 });
 
-test('runs a command in a shell, and includes its stderr in the error when it fails', async () => {
+test("a drill's command runs in a shell, and a failed command throws an error that includes the command's stderr", async () => {
   const directory = temporaryDirectory('holdfast-commands-');
   const commands = {
     'node-cut': `printf '%s' "{node}" >${directory}/cut`,

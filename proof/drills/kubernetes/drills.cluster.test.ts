@@ -42,8 +42,8 @@ const operator = async (): Promise<OperatorView | null> => {
   return (status as { readonly operator: OperatorView | null }).operator;
 };
 
-// Tests wait for this before they move the primary, because a member that is still joining or
-// catching up cannot be promoted.
+// Tests wait for a healthy cluster before they move the primary, because a member that is still
+// joining or catching up cannot be promoted.
 const isHealthy = async (): Promise<boolean> => {
   const view = await operator();
   return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
@@ -104,7 +104,7 @@ test(
 );
 
 slowTest(
-  "the dashboard shows the installation, and kills its primary with the user's kubectl permissions",
+  "the dashboard shows the installation, and can kill the MySQL primary using the user's kubectl permissions",
   DRILL,
   async (t) => {
     const { child, output, ended } = installation.start('page');
@@ -272,7 +272,7 @@ test(
       }
       assert.equal(await installation.run(['get', 'pods', operators, '-o', 'name']), '');
     } finally {
-      // The drills that follow need the operators.
+      // Restore the operator pods, which the following drills need.
       await installation.change();
       await installation.rolledOut('deployment/operator');
       await waitFor(
@@ -316,23 +316,27 @@ for (const [layer, servers] of [
   ['sharded', 3],
   ['double', 2],
 ] as const) {
-  slowTest(`the cache changes to ${layer}, and survives the loss of a server`, DRILL, async (t) => {
-    await installation.change(`redis.layer=${layer}`);
-    await installation.rolledOut('statefulset/redis', 'deployment/web');
-    await drill(t, 'container-kill-redis');
-    let start = 0;
-    for (const pod of podNames('redis').slice(0, servers)) {
-      const info = (): Promise<string> =>
-        installation.exec({ pod, container: 'redis' }, REDIS_INFO);
-      assert.match(await info(), /^role:master/m, `${pod} must follow no other server`);
-      await waitFor(
-        `pages in ${pod}`,
-        async () => {
-          await fetch(`${URLS[0]}/api/property?start=${(start += 1)}`, { method: 'HEAD' });
-          return /^db0:keys=/m.test(await info());
-        },
-        60_000,
-      );
-    }
-  });
+  slowTest(
+    `after redis.layer is changed to ${layer}, the cache survives the loss of a Redis server`,
+    DRILL,
+    async (t) => {
+      await installation.change(`redis.layer=${layer}`);
+      await installation.rolledOut('statefulset/redis', 'deployment/web');
+      await drill(t, 'container-kill-redis');
+      let start = 0;
+      for (const pod of podNames('redis').slice(0, servers)) {
+        const info = (): Promise<string> =>
+          installation.exec({ pod, container: 'redis' }, REDIS_INFO);
+        assert.match(await info(), /^role:master/m, `${pod} must follow no other server`);
+        await waitFor(
+          `pages in ${pod}`,
+          async () => {
+            await fetch(`${URLS[0]}/api/property?start=${(start += 1)}`, { method: 'HEAD' });
+            return /^db0:keys=/m.test(await info());
+          },
+          60_000,
+        );
+      }
+    },
+  );
 }

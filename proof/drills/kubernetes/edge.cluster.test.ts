@@ -72,8 +72,9 @@ slowTest(
       patienceMs: 120_000,
     };
 
-    await t.test('missing, wrong and revoked tokens get 401, also for cached responses', () =>
-      refuseBadTokens(stack),
+    await t.test(
+      'a request with a missing, wrong or revoked API token gets 401, even if the response is cached',
+      () => refuseBadTokens(stack),
     );
     await t.test(
       'no request fails and no nginx pod restarts when the HTTPS certificate is replaced under load',

@@ -59,7 +59,10 @@ function objectsBeside({ spec }: Pod, namespace: string): readonly object[] {
   ];
 }
 
-/** Like an application, the clients run in another namespace and use the Service. */
+/**
+ * Creates a pod for the drill's SQL clients. Like an application, they run in another namespace and
+ * connect through the gateway's Service.
+ */
 async function inPod(stage: ClusterStage): Promise<Host> {
   const { stack, signal, note } = stage;
   const namespace = `holdfast-drill-${randomBytes(3).toString('hex')}`;
@@ -83,8 +86,8 @@ async function inPod(stage: ClusterStage): Promise<Host> {
     await remove();
     throw error;
   }
-  // Pass the source inline, because the image does not include the drills. Imports resolve from
-  // node_modules in its working directory.
+  // Pass the client's source code inline, because the image does not include the drills. Imports
+  // resolve from node_modules in the image's working directory.
   const program = [
     'node',
     '--input-type=module-typescript',
@@ -110,7 +113,8 @@ export const CLUSTER_FLEET: FleetPlatform<ClusterStage> = {
       throw new Problem(
         `This drill requires gateways on different nodes, but both run on ${lost}. Delete one pod to reschedule it.`,
       );
-    // Move the primary off that node: a failover would release the locks and invalidate the drill.
+    // Move the primary off the node that will fail. Otherwise a failover would release the lost
+    // gateway's locks, and the drill would prove nothing.
     await primaryTo(stage, (node) => node !== lost);
   },
   silence: async (stage, steps, meanwhile) => {

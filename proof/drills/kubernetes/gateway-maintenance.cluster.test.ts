@@ -26,7 +26,8 @@ slowTest(
       async (step) => {
         const failures = await application.writeDuring(step, async () => {
           await installation.holdfast('passwords', 'change');
-          // Force the gateways to log in again, now that the old password is rejected.
+          // Delete the primary's pod to force the gateways to log in again, now that the old
+          // password is rejected.
           await installation.run(['delete', 'pod', await installation.primary()], STEP);
         });
         assert.deepEqual(failures, []);
@@ -35,7 +36,7 @@ slowTest(
     );
 
     await t.test(
-      'a pool that never validates its connections sees no error during a rolling restart',
+      'a client connection pool gets no errors during a rolling restart of the gateways, even though it never validates its connections',
       async (step) => {
         const restart = () => installation.restart('statefulset/gateway');
         assert.deepEqual(await application.writeDuring(step, restart, 'recycle'), []);

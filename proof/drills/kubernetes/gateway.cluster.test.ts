@@ -13,8 +13,8 @@ import { asRoot } from './testing/tls.ts';
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { timeoutMs: 300_000 };
 /**
- * Disables the gateway's shutdown grace period. The test application never closes its connections,
- * so waiting for that would only slow the test.
+ * Disables the gateway's shutdown grace period, in which it waits for clients to disconnect. The
+ * test application never disconnects, so the wait would only slow the test.
  */
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=0'];
 const installation = new Installation(NAMESPACE, SETTINGS);
@@ -36,8 +36,9 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
     const command = { path: OPERATOR_API.switchover, body: { to }, ...STEP };
     const isPrimary = async () => {
       if ((await installation.primary()) === to) return true;
-      // The operator rejects this while a member catches up. If the retries time out, the last
-      // rejection is the error's cause.
+      // This call throws while a member is catching up, because the operator then rejects
+      // switchovers. waitFor retries the call, and on timeout reports the last rejection as the
+      // cause.
       await kubernetesStack(NAMESPACE).sendToOperator(command);
       return false;
     };
@@ -59,8 +60,8 @@ async function drain(node: string) {
 }
 
 /**
- * Returns the gateways that closed an unpooled (`single`) connection, and asserts that they did so
- * only between transactions.
+ * Returns the gateways that closed a connection of the `single` client, which uses no connection
+ * pool. Asserts that each connection was closed between transactions.
  */
 function closedBy(failures: readonly Failure[]) {
   const singles = failures.filter(({ client }) => client === 'single');
@@ -99,8 +100,9 @@ async function restriction(application: Application) {
 }
 
 /**
- * Starts the members as release 0.2.0 did, without granting TRANSACTION_GTID_TAG to the stored
- * procedures' definer, and checks that the gateways wait for the members' upgrade.
+ * Starts the members with the grants of release 0.2.0, where the definer of the gateway's stored
+ * procedures lacks TRANSACTION_GTID_TAG. Checks that the gateways wait until the members are
+ * upgraded.
  */
 async function installAndUpgrade() {
   installation.edit('20-settings.yaml', /, TRANSACTION_GTID_TAG/, '');
@@ -125,7 +127,7 @@ slowTest(
   async (t) => {
     await installation.prepare(t);
     await t.test(
-      'gateways do not become ready until members configured as in release 0.2.0 are upgraded',
+      'gateways are not ready while the members have the configuration of release 0.2.0, and become ready after the upgrade',
       installAndUpgrade,
     );
     const application = await Application.start(t, installation);
@@ -167,7 +169,7 @@ slowTest(
     );
 
     await t.test(
-      "no statement fails when the primary's node is drained, if it runs no gateway",
+      "no statement fails when the primary's node is drained and that node runs no gateway",
       async (step) => {
         const { node } = await movePrimary((gateways) => gateways.length === 0);
         assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);

@@ -83,7 +83,7 @@ test('the health check reports workloads that are missing, are rolling out, or h
   ]);
 });
 
-test('reports pods that are terminating, not ready or labeled as out of service, and ignores terminated pods', () => {
+test('the health check reports pods that are terminating, not ready or labeled as out of service, and ignores pods that have already exited', () => {
   const waiting = { reason: 'CrashLoopBackOff' };
   const containerStatuses = [{ name: 'web', ready: false, restartCount: 3, state: { waiting } }];
   const pods = [
@@ -99,7 +99,7 @@ test('reports pods that are terminating, not ready or labeled as out of service,
   ]);
 });
 
-test('reports a missing operator leader, and members that are fenced or missing', () => {
+test("the health check reports when no operator is the leader, and when a member is fenced or absent from the operator's status", () => {
   assert.deepEqual(found({}, null), ['no operator holds the leader lease']);
   const members = [
     { name: 'mysql-0', role: 'fenced' },

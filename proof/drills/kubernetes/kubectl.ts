@@ -12,13 +12,17 @@ interface RunOptions {
 
 /** Extends the API client with the kubectl program, for user actions such as `kubectl drain`. */
 export class Kubectl extends Kube {
-  /** @param args the arguments after `kubectl -n NAMESPACE` */
+  /**
+   * Runs kubectl in this namespace.
+   * @param args the arguments after `kubectl -n NAMESPACE`
+   */
   run(args: readonly string[], options?: RunOptions): Promise<string> {
     return runProgram(['kubectl', '-n', this.namespace, ...args], options);
   }
 }
 
 /**
+ * Runs a program to completion.
  * @returns the program's standard output
  * @throws Problem with the program's output if it fails
  */

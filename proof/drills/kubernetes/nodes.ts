@@ -38,7 +38,8 @@ export const nodesFail = (
     );
     const onAll = async (command: CommandName): Promise<void> => {
       const runs = nodes.map((node) => runCommand(stack.commands, command, node));
-      // Wait for all commands before throwing, so that no node is restored during its injection.
+      // If one command fails, wait for the others before throwing. Otherwise, a node could be
+      // restored while its fault is still being injected.
       await Promise.allSettled(runs);
       await Promise.all(runs);
     };

@@ -48,7 +48,7 @@ slowTest(
     await kube.install(t);
 
     await t.test(
-      'rotation completes when the CLI is killed, and the reconciler is killed at each step',
+      'a password rotation completes even though the CLI is killed, and the maintenance reconciler is killed at each step',
       (step) =>
         assertRotates(async () => {
           await requestAndLeave(kube, 'passwords', 'change');
@@ -57,7 +57,7 @@ slowTest(
     );
 
     await t.test(
-      'rotation completes with two concurrent commands and a frozen reconciler that resumes late',
+      'a password rotation completes when two commands request it at once, and the active maintenance reconciler is frozen until the rotation is over',
       () =>
         assertRotates(async () => {
           await kube.patch('deployments', 'maintenance/scale', { spec: { replicas: 2 } });

@@ -39,7 +39,11 @@ export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault 
     return brokenWith(victim, stage, steps);
   });
 
-/** The deletions are 15 s apart, less than the 30 s for which many clusters cache DNS responses. */
+/**
+ * How many times the primary's pod is deleted. Many Kubernetes clusters cache DNS responses for 30
+ * s. The deletions are only 15 s apart, so that failovers happen while old pod addresses can still
+ * be cached.
+ */
 const DELETIONS = 5;
 const BETWEEN_DELETIONS_MS = 15_000;
 
@@ -92,7 +96,10 @@ async function roleMoved(stage: ClusterStage, { name }: Role, victim: Pod): Prom
   }
 }
 
-/** If the victim is an nginx pod, allows its connections to fail until it has been replaced. */
+/**
+ * If the fault hit an nginx pod, tells the drill to tolerate failures on that pod's connections
+ * until the pod is replaced.
+ */
 function brokenWith(
   victim: Pod,
   { stack, now }: ClusterStage,

@@ -81,8 +81,9 @@ export const leaderOf = ({ stack, signal }: ClusterStage) =>
 const QUERY_ROLE = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI} info replication`;
 
 /**
- * The Redis master that has replicas. An old master that has just come back has none.
- * @throws Error when there is none, or more than one
+ * Finds the Redis master that has replicas. This excludes a former master that has just restarted,
+ * and so has no replicas.
+ * @throws Error unless there is exactly one such master
  */
 export async function redisMaster({ stack, signal }: ClusterStage): Promise<string> {
   const options = { signal, input: `${stack.password(SECRET.redis)}\n` };
@@ -104,8 +105,9 @@ export async function redisMaster({ stack, signal }: ClusterStage): Promise<stri
 }
 
 /**
- * Returns the server's PIDs inside its container.
- * @param other previous PIDs. Waits until the PIDs differ, which means that the server restarted.
+ * Returns the PIDs of a pod's server processes, as seen inside the container.
+ * @param other the result of an earlier call. If given, the function waits until the server has
+ * restarted with different PIDs.
  */
 export async function pidsOf(
   { stack, signal }: ClusterStage,

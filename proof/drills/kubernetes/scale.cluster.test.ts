@@ -33,29 +33,32 @@ async function untilEnded(): Promise<string> {
 }
 
 slowTest(
-  'the same safety checks apply to scaling by command and by settings',
+  'the same safety checks apply whether replica counts are changed with holdfast scale or in the settings',
   { timeout: 1_800_000 },
   async (t) => {
     await kube.install(t);
     const stack = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, t.signal);
     t.after(() => stack.close());
 
-    await t.test('the Secret of a declared database is recreated after it is deleted', async () => {
-      const exists = async () => (await kube.find('secrets', 'database-shop')) !== undefined;
-      await waitFor('the Secret', exists, 120_000, 500);
-      await kube.delete('secrets', 'database-shop');
-      await waitFor('the new Secret', exists, 120_000, 500);
-      assert.match((await cli('database', 'url', 'shop').ended).stdout, /^mysql:\/\/shop:/);
-    });
+    await t.test(
+      'a deleted Secret is recreated if its database is declared in the settings',
+      async () => {
+        const exists = async () => (await kube.find('secrets', 'database-shop')) !== undefined;
+        await waitFor('the Secret', exists, 120_000, 500);
+        await kube.delete('secrets', 'database-shop');
+        await waitFor('the new Secret', exists, 120_000, 500);
+        assert.match((await cli('database', 'url', 'shop').ended).stdout, /^mysql:\/\/shop:/);
+      },
+    );
 
     await t.test(
-      'scaling completes although the CLI and the reconciler are killed',
+      'scaling completes even if the CLI and the maintenance reconciler are killed midway',
       async (sub) => {
         await underLoad(sub, { stack, load: slowed(CLUSTER_LOAD, 5) }, async () => {
           await requestAndLeave(kube, 'scale', 'web=2');
           await killReconcilerAtEachStep(sub, kube);
           assert.match(await untilEnded(), /removing web-/);
-          // One setting at a time, because an apply is not atomic.
+          // Change one setting at a time, because applying the manifests is not atomic.
           await apply('redis.replicas=2');
           await killReconcilerAtEachStep(sub, kube);
           await apply('redis.replicas=2', 'redis.sentinels=3');
@@ -66,16 +69,22 @@ slowTest(
       },
     );
 
-    await t.test('rejects replica counts that do not suit the available nodes', async () => {
-      assert.match((await cli('scale', 'edge=3').ended).stderr, /kubectl label node [a-z]\S* /);
-      await apply('redis.replicas=2', 'redis.sentinels=4');
-      await untilEnded();
-      await apply('redis.replicas=2', 'redis.sentinels=4', 'edge.replicas=3');
-      await untilEnded();
-      const { stdout } = await cli('status', '--json').ended;
-      assert.match(stdout, /edge=3 needs 3 schedulable nodes.*sentinel=4 is not highly available/);
-      assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
-    });
+    await t.test(
+      'scaling is refused if there are too few nodes to schedule the requested pods or to keep them highly available',
+      async () => {
+        assert.match((await cli('scale', 'edge=3').ended).stderr, /kubectl label node [a-z]\S* /);
+        await apply('redis.replicas=2', 'redis.sentinels=4');
+        await untilEnded();
+        await apply('redis.replicas=2', 'redis.sentinels=4', 'edge.replicas=3');
+        await untilEnded();
+        const { stdout } = await cli('status', '--json').ended;
+        assert.match(
+          stdout,
+          /edge=3 needs 3 schedulable nodes.*sentinel=4 is not highly available/,
+        );
+        assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
+      },
+    );
 
     await t.test(
       'restores the previous replica count when a new pod cannot be scheduled',

@@ -29,7 +29,10 @@ const restoring = (act: (stage: ClusterStage, steps: Steps) => Promise<void>): C
     }
   });
 
-/** Scales a tier to each count. @throws Error when a pod that should remain was restarted */
+/**
+ * Scales a tier, such as `web`, to each of the replica counts in turn.
+ * @throws Error when a pod that should remain was restarted
+ */
 async function scaleThrough(
   stage: ClusterStage,
   steps: Steps,
@@ -86,8 +89,8 @@ async function checkSentinels(stage: ClusterStage, steps: Steps): Promise<void> 
 }
 
 /**
- * Kills the Redis master. It is frozen until the failover, because its container could otherwise
- * restart before Sentinel notices.
+ * Kills the Redis master, but first freezes the process until Sentinel has failed over. After an
+ * immediate kill, the container could restart before Sentinel notices.
  */
 async function killMaster(stage: ClusterStage, steps: Steps): Promise<void> {
   const { stack, signal } = stage;
@@ -119,7 +122,10 @@ export const scaleWebTier = restoring((stage, steps) =>
 
 export const scaleEdge = restoring((stage, steps) => scaleThrough(stage, steps, ['edge', 3, 2]));
 
-/** Scales Redis. If the cache has Sentinels, also scales those and then kills the master. */
+/**
+ * Scales Redis. If the cache has Sentinels, also scales the Sentinels and then kills the Redis
+ * master.
+ */
 export const scaleRedis = restoring(async (stage, steps) => {
   await scaleThrough(stage, steps, ['redis', 5, 2]);
   if ((await currentCounts(stage.stack.kubectl)).sentinel === 0) return;

@@ -53,8 +53,8 @@ const allowanceBecomes = (value: string): Promise<void> =>
   waitFor(`allow-plaintext: ${value}`, async () => (await allowance()) === value, 600_000, 2000);
 
 /**
- * Makes a replica replicate without TLS, as it does after an upgrade from 0.1.0 if it restarted
- * with a backlog.
+ * Makes a replica replicate without TLS. An upgrade from 0.1.0 leaves a replica in this state if
+ * the replica restarts with unapplied transactions.
  */
 async function leaveInPlaintext(replica: string): Promise<void> {
   const primary = await installation.primary();
@@ -63,7 +63,8 @@ async function leaveInPlaintext(replica: string): Promise<void> {
     CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_SSL_VERIFY_SERVER_CERT = 0 FOR CHANNEL '';
     START REPLICA IO_THREAD FOR CHANNEL ''`;
   const isPlaintext = async (): Promise<boolean> => {
-    // This is retried, because the operator may restart the stopped receiver before it is changed.
+    // Repeat the statements on every poll, because the operator may restart the receiver between
+    // STOP REPLICA and CHANGE REPLICATION SOURCE.
     await asRoot(installation, replica, plaintext);
     return (await inPlaintext(installation, primary)).includes('Binlog Dump');
   };

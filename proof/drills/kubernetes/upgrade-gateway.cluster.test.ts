@@ -16,7 +16,7 @@ const installation = new Installation('holdfast-upgrade-gateway', [
 const WORKLOADS = ['deployment/operator', 'statefulset/mysql', 'statefulset/gateway'];
 
 slowTest(
-  'a pool that recycles its connections sees no failed statement during an upgrade',
+  'an application whose pool regularly replaces its gateway connections sees no failed statement during a holdfast upgrade',
   { skip, timeout: 1_200_000 },
   async (t) => {
     await installation.prepare(t);

@@ -65,7 +65,7 @@ slowTest('rolls the upgrade of MySQL back under load', OPTIONS, async (t) => {
 });
 
 slowTest(
-  'applying an image of another MySQL series does not roll it out, and an explicit upgrade completes although the reconciler is killed at each step',
+  'applying a manifest with a MySQL 9.7 image leaves the members on 8.4; upgrade-mysql then upgrades them, even if the reconciler is killed at each step',
   OPTIONS,
   async (t) => {
     const backups = `backup.repository=${startS3Pod(STORE, IMAGE)}`;

@@ -36,7 +36,10 @@ const WORKLOADS = [
   'statefulset/gateway',
 ];
 
-/** Asserts that every member has each acknowledged write exactly once, and no other load writes. */
+/**
+ * Asserts that every member has each acknowledged write of the test load exactly once, and no
+ * unacknowledged write.
+ */
 async function assertStored(acknowledged: readonly string[]): Promise<void> {
   const expected = acknowledged.toSorted();
   const query = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
@@ -53,15 +56,16 @@ async function assertStored(acknowledged: readonly string[]): Promise<void> {
 const passwords = async (): Promise<Secrets> => (await secretStore(installation).read()).value;
 
 /**
- * Rotates the passwords with the previous release's CLI. Release 0.2.0 exposes them in an
- * annotation. With a later release, the command is killed halfway, so that the reconciler must
- * finish the rotation.
+ * Rotates the passwords with the previous release's CLI. With release 0.2.0, the command finishes,
+ * and leaks the passwords into an annotation of the Secret. With a later release, the command is
+ * killed halfway, so that the maintenance reconciler must finish the rotation.
  * @returns the new passwords
  */
 async function rotateWithPrevious(): Promise<Secrets> {
   const args = [...installation.where, 'passwords', 'change'];
   const { child, output, ended } = startCli(args, {}, join(previous, 'cli/main.ts'));
-  // Detect 0.2.0 by its lack of a gateway, because package.json does not identify these releases.
+  // Detect release 0.2.0 by its missing gateway directory, because package.json does not
+  // distinguish 0.2.0 from 0.3.0.
   if (!existsSync(join(previous, 'gateway'))) {
     const { code, stderr } = await ended;
     assert.equal(code, 0, stderr);
@@ -93,8 +97,8 @@ slowTest(
     t.after(end);
     await installation.apply();
     await installation.rolledOut(...WORKLOADS);
-    // Only the old manifests set `replicas` for Redis, so applying the new ones resets the count.
-    // Wait until the operator has restored it.
+    // The old manifests set `replicas` for Redis and the new manifests do not, so the upgrade
+    // resets the replica count. Wait until the operator has restored the count.
     const ready = ['get', 'statefulset', 'redis', 'sentinel', '-o', 'jsonpath={..readyReplicas}'];
     await waitFor(
       'three Redis servers and three Sentinels',

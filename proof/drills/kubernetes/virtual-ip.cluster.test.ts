@@ -8,14 +8,14 @@ const installation = new Installation(NAMESPACE, VIRTUAL_IP.settings);
 const { holdfast } = installation;
 
 slowTest(
-  'the status shows the virtual IP, and its agent leaves nothing behind on the nodes',
+  'the status shows the virtual IP, and a stopped keepalived agent leaves nothing behind on the nodes',
   { timeout: 1_200_000, skip: VIRTUAL_IP.skip },
   async (t) => {
     const { address, url } = VIRTUAL_IP;
     const keepalived = new Kubectl(`${NAMESPACE}-virtual-ip`);
     await installation.install(t);
     await installation.firstWrite(url);
-    // Run a takeover, so that both nodes have held the address.
+    // Fail the virtual IP over, so that each of the two nodes has held the address.
     await drill(t, 'virtual-ip-kill', { url, slowdown: 1 });
 
     const { virtualIp, events } = JSON.parse(await holdfast('status', '--json')) as {
@@ -30,7 +30,8 @@ slowTest(
     assert.ok(events.some(({ code }) => code === 'VIRTUAL_IP_ACQUIRED'));
     assert.ok((await holdfast('status')).includes(address));
 
-    // Replace the agent with `sleep`, to check from the same pods what it left on the nodes.
+    // Run `sleep` in the pods instead of the keepalived agent, so that the test can look for
+    // anything that the agent left on the nodes.
     const container = {
       name: 'keepalived',
       command: ['sh', '-c', 'trap exit TERM; sleep 600 & wait'],

@@ -36,7 +36,10 @@ async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNod
   );
 }
 
-/** Waits until the node with the highest priority holds the address, and the others stand by. */
+/**
+ * Waits until the node with the highest VRRP priority holds the virtual IP, and the other nodes
+ * stand by.
+ */
 const settled = (stage: ClusterStage): Promise<Member> =>
   until({ ...WAIT, what: 'A master with healthy backups', signal: stage.signal }, async () => {
     const [first, ...others] = (await statusOf(stage)).nodes;
@@ -72,8 +75,8 @@ async function prepareNodeFault(stage: ClusterStage): Promise<void> {
 }
 
 /**
- * Replaces the master's pod if it has restarted twice, because kubelet doubles the delay before
- * each container restart, up to five minutes.
+ * Replaces the nginx pod of the VRRP master if a container has already restarted twice. A new pod
+ * resets kubelet's restart delay, which doubles with each restart, up to five minutes.
  */
 async function prepareKill(stage: ClusterStage): Promise<void> {
   const { stack, signal } = stage;
@@ -87,14 +90,14 @@ async function prepareKill(stage: ClusterStage): Promise<void> {
 }
 
 /**
- * Extends the period in which requests may fail, because an idle client notices a broken connection
- * only on its next request.
+ * How long the drill still tolerates failed requests after the virtual IP has moved. An idle client
+ * notices a broken connection only on its next request.
  */
 const IDLE_MS = 1000;
 
 /**
- * Allows failures on connections opened so far. Call it after the takeover, so that later
- * connections must succeed.
+ * Tells the drill to tolerate failed requests on the connections opened so far, but not on later
+ * connections. Call this once another node has taken over the virtual IP.
  */
 const brokenUntilNow = ({ stack, now }: ClusterStage, steps: Steps): EdgeFault => ({
   fromMs: steps.startedMs,
@@ -109,19 +112,20 @@ const nginxKilled: ClusterFault = inSteps(async (stage, steps) => {
   steps.did(`kill -9 of nginx in ${master.name}, which holds the address`);
   await signalServer(stage.stack.kube, master.name, SERVERS.edge, 'KILL');
   steps.saw(await takenOver(stage, master));
-  // Omit `addresses`, so that connections refused by the dead nginx's node are allowed failures.
+  // While nginx is dead, its node can also refuse new connections. The returned fault omits
+  // `addresses`, which makes the drill tolerate those refusals as well as broken connections.
   const untilMs = stage.now() + IDLE_MS - NOTICED_MS;
   steps.saw(await containerRestarted(stage, pod, SERVERS.edge.container));
   steps.saw(await takenBack(stage));
   return { fromMs: steps.startedMs, untilMs, ports: null };
 });
 
-/** How long the old master stays down after the takeover. */
+/** How long the old VRRP master stays down after another node has taken over the virtual IP. */
 const AWAY_MS = 4000;
 
 /**
- * Builds a fault that keeps the holder of the virtual IP down until another node has taken over,
- * and then restores it.
+ * Builds a fault that takes down the holder of the virtual IP, waits until another node has taken
+ * over, and then brings the old holder back.
  */
 const masterAway = (
   says: string,
@@ -159,7 +163,7 @@ const nginxFrozen = masterAway('its nginx is frozen', (stage, master, step) =>
 );
 
 const PREEMPTIONS = 20;
-/** How long each node accepts connections before the address moves again. */
+/** How long each node accepts connections before the virtual IP moves again. */
 const HOLD_MS = 500;
 
 const preemptions: ClusterFault = inSteps(async (stage, steps) => {
@@ -232,8 +236,8 @@ const measured =
 const takeover = { failures: 'on the broken nginx', medianOutageMs: 500 } as const;
 
 /**
- * A reduced load. With saturated CPUs, the measured outage would reflect the service's latency
- * instead of the takeover.
+ * A reduced load that does not saturate the CPUs. Otherwise the drill would measure slow API
+ * responses instead of the time that the virtual IP takes to move.
  */
 const LIGHT_LOAD = { ...CLUSTER_LOAD, writers: 2, readers: 4, contenders: 2 };
 

@@ -22,7 +22,10 @@ interface Layout {
   readonly members: string;
 }
 
-/** @throws Problem unless each member has a zone of its own */
+/**
+ * Finds the zone of each node and MySQL member.
+ * @throws Problem unless each member has a zone of its own
+ */
 async function layoutOf({ stack, signal }: ClusterStage): Promise<Layout> {
   const zones = zonesOf(await stack.nodes(signal));
   const zoneOf = ({ spec }: Pod): string | undefined => zones.get(spec.nodeName ?? '');

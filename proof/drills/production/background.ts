@@ -10,7 +10,10 @@ import { Stack } from '../stack/stack.ts';
 
 interface Background extends AsyncDisposable {
   readonly stop: () => Promise<unknown>;
-  /** @param file the path to which the background clients' history is written */
+  /**
+   * Checks the results of the background clients.
+   * @param file the path to which their history is written
+   */
   readonly check: (
     bounds: Bounds,
     file: string,
@@ -18,8 +21,9 @@ interface Background extends AsyncDisposable {
 }
 
 /**
- * Starts the mostly idle connections that `--production` adds to a drill's load. They have a
- * separate history, so that their writes cannot hide a write gap in the drill's history.
+ * Starts the mostly idle connections that `--production` adds to a drill's load. Their requests are
+ * recorded separately, so that their writes cannot hide a pause in the writes of the drill's main
+ * clients.
  * @returns undefined without `--production`
  */
 export async function startBackground(stage: DrillContext): Promise<Background | undefined> {

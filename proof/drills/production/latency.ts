@@ -32,7 +32,8 @@ export class Latency {
   }
 
   set({ syncMs, roundTripMs }: { readonly syncMs: number; readonly roundTripMs: number }): void {
-    // The processes have mapped this file, so it must not be truncated.
+    // Overwrite the file without truncating it, because running processes have mapped it into
+    // memory.
     writeFileSync(this.file, Int32Array.of(syncMs * 1000, roundTripMs * 1000), { flag: 'r+' });
   }
 

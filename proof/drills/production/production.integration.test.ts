@@ -11,7 +11,10 @@ import { Latency } from './latency.ts';
 
 const skip = Clocks.missingPrerequisite() ?? false;
 
-/** Prints the milliseconds of each kind of sync, and of a round trip to the port in its argument. */
+/**
+ * A C program that prints how many milliseconds each kind of disk sync takes, and how many a TCP
+ * round trip takes. Its argument is the port to connect to.
+ */
 const PROBE = `#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +37,7 @@ int main(int count, char **args) {
 }`;
 
 test(
-  "the latency library delays fsyncs, and round trips on mysqld's outgoing connections",
+  "the preloaded latency library delays fsync, fdatasync and round trips on mysqld's outgoing connections",
   { skip },
   async () => {
     const directory = temporaryDirectory('holdfast-latency-');
@@ -56,7 +59,7 @@ test(
   },
 );
 
-test('--production is refused where it would have no effect', async () => {
+test('--production is rejected together with --here, --keep or a benchmark that does not support it', async () => {
   for (const [line, message] of [
     ['drill no-fault --here', /requires a temporary local stack/],
     ['bench post-1 --keep', /omit --keep or --production/],
@@ -68,7 +71,7 @@ test('--production is refused where it would have no effect', async () => {
   }
 });
 
-test('--production names a missing compiler before it starts anything', { skip }, async () => {
+test('--production reports a missing C compiler before starting any server', { skip }, async () => {
   const { code, stderr } = await runCli(['drill', '--production', 'no-fault'], { PATH: '/none' });
   assert.equal(code, 1);
   assert.match(stderr, /^--production requires a C compiler \(cc\) on PATH\. Install one/);

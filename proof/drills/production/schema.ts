@@ -9,7 +9,10 @@ const PROGRAMS_EVERY = 20;
 
 export const tableAt = (index: number): string => `${LARGE_SCHEMA}.table${index % TABLES}`;
 
-/** Creates a trigger that trims `name` with a stored function, so trimmed names are unchanged. */
+/**
+ * Returns SQL that creates a stored function and an INSERT trigger, which together trim `name`. A
+ * name without surrounding spaces is stored unchanged.
+ */
 export const triggerOn = (table: string): readonly string[] => [
   `CREATE FUNCTION ${table}_trim (name VARCHAR(40)) RETURNS VARCHAR(40) DETERMINISTIC
   RETURN TRIM(name)`,

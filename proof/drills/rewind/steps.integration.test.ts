@@ -26,8 +26,8 @@ import { Disks } from '../stack/disks.ts';
 
 /*
  * Tests interrupted and incorrect rewinds. A rewind truncates unreplicated transactions from a
- * failed primary's binary log, so that it can rejoin without being cloned (re-seeded). Put MySQL
- * 8.4 first on the PATH to test that series.
+ * failed primary's binary log, so that the member can rejoin without being cloned (re-seeded). To
+ * test MySQL 8.4, put it first on the PATH.
  */
 
 const LIMIT = { timeout: 150_000 };
@@ -49,7 +49,8 @@ const acknowledged: string[] = [];
 let oldUuid = '';
 let hung = '';
 
-// Each test starts with the victim as the primary, and with the operator stopped.
+// Each test starts with the operator stopped, and with `victim` (the member that will fail) as the
+// primary.
 beforeEach(async () => {
   if ((await waitUntilHealthy(operator)) !== victim.name)
     operator.loop.requestSwitchover(victim.name);
@@ -110,8 +111,8 @@ async function assertAsModeled(scenario: string): Promise<void> {
 /** The steps of the rewind script. Each one ends with a call of `sync`. */
 const STEPS = ['saving the tail', 'writing the UUID', 'replacing auto.cnf', 'the truncation'];
 /**
- * The two cases that are not marked as slow tests. They fail if the binary log is truncated before
- * the member's new server UUID is on disk.
+ * The two cases that run even when slow tests are skipped. They check that a rewind syncs the
+ * member's new server UUID to disk before truncating the binary log.
  */
 const IN_CI = new Set(['a kill after writing the UUID', 'a power cut after replacing auto.cnf']);
 
@@ -165,7 +166,7 @@ slowTest(
 );
 
 slowTest(
-  'a failed primary discards unreplicated transactions that fill a new binary log and include a large transaction and DDL',
+  'a failed primary discards a whole binary log file of unreplicated transactions, including a large transaction and DDL',
   LIMIT,
   async () => {
     await victim.run(
@@ -193,7 +194,7 @@ slowTest(
 );
 
 slowTest(
-  'clones a failed primary instead of truncating its binary log if an unreplicated transaction is XA, whose XID may have been committed before',
+  'a failed primary with an unreplicated XA transaction is cloned instead of having its binary log truncated, because XIDs can be reused',
   LIMIT,
   async () => {
     const xa = (sql: string) => ["XA START 'x'", sql, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"];
@@ -206,7 +207,7 @@ slowTest(
 );
 
 slowTest(
-  'clones a failed primary instead of truncating its binary log if an unreplicated statement is DISCARD TABLESPACE, even after a long comment',
+  'a failed primary with an unreplicated DISCARD TABLESPACE is cloned instead of having its binary log truncated, even if the statement has a long comment',
   LIMIT,
   async () => {
     await victim.run('CREATE TABLE holdfast.discarded (id INT PRIMARY KEY)');
@@ -231,19 +232,23 @@ slowTest(
   },
 );
 
-slowTest('does not truncate the binary log after an outage of all members', LIMIT, async () => {
-  await hang();
-  await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
-  replaceOperator();
-  cluster.down.delete(victim.name);
-  cluster.down.delete(others[0].name);
-  await within(60_000, 'a primary', () => primaryOf(operator) !== undefined);
-  assert.equal(await heal(), 'unchanged');
-  assert.equal((await rowsOn(victim)).get(hung), 1);
-});
+slowTest(
+  "a crashed primary's binary log is not truncated after an outage of all members",
+  LIMIT,
+  async () => {
+    await hang();
+    await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
+    replaceOperator();
+    cluster.down.delete(victim.name);
+    cluster.down.delete(others[0].name);
+    await within(60_000, 'a primary', () => primaryOf(operator) !== undefined);
+    assert.equal(await heal(), 'unchanged');
+    assert.equal((await rowsOn(victim)).get(hung), 1);
+  },
+);
 
 slowTest(
-  'a crashed primary restarts without waiting for a command to truncate its binary log when both replicas are fenced and lag far behind',
+  "a crashed primary restarts without waiting for the operator's rewind command if both replicas are fenced and lag far behind",
   LIMIT,
   async () => {
     using first = await others[0].connect('operator');
@@ -262,7 +267,8 @@ slowTest(
     await hang();
     await takeDown(cluster, victim);
 
-    // Freeze the script's clock, so that no timeout ends the wait.
+    // Whether the rewind script would wait before starting mysqld. `date` is stubbed to stop the
+    // script's clock, so that no timeout ends the wait.
     const waits = async (setting = ''): Promise<boolean> => {
       const { events } = await runScript(`${setting}
       date() { echo 0; }
@@ -286,7 +292,7 @@ slowTest(
 );
 
 slowTest(
-  'clones an old primary with unreplicated commits instead of truncating its binary log if it shut down cleanly',
+  'an old primary that shut down cleanly with unreplicated commits rejoins by cloning another member, not by truncating its binary log',
   LIMIT,
   async () => {
     await hang();
@@ -300,7 +306,7 @@ slowTest(
 );
 
 slowTest(
-  'clones a crashed primary instead of truncating its binary log once its restart has begun',
+  'a crashed primary that has already begun to restart rejoins by cloning another member, not by truncating its binary log',
   LIMIT,
   async () => {
     await hang();
@@ -311,7 +317,7 @@ slowTest(
 );
 
 slowTest(
-  'a failed primary is cloned if truncating its binary log wrongly removed a transaction that InnoDB had committed',
+  'a failed primary rejoins by cloning another member if the truncation of its binary log removed a transaction that InnoDB had committed',
   LIMIT,
   async () => {
     const outcomes = await hang();

@@ -9,7 +9,7 @@ const LIMIT = { timeout: 1_800_000 };
 const STEP_MS = 900_000;
 
 slowTest(
-  'adding shards under load completes although processes are killed meanwhile',
+  'adding shards under load completes even if the CLI, the operator and the maintenance reconciler are killed midway',
   LIMIT,
   async (t) => {
     // Run without backups. With them, three shards saturate two cores, and writes time out.

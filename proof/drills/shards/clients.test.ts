@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { until } from '../../../common/async/wait.ts';
 import { RepeatingClients, type StoredRow } from './clients.ts';
 
-test('the verdict reports a lost row, and a duplicate from retrying a failed request', async (t) => {
+test('RepeatingClients.verify() reports a lost row, and a duplicate row created by retrying a failed request', async (t) => {
   const rows: StoredRow[] = [];
   const ids = new Map<string, number>();
   // This fake server stores the first row, but fails the request and forgets its idempotency key.

@@ -22,8 +22,8 @@ export interface Verdict {
 }
 
 /**
- * Clients that create rows through nginx, and repeat the Idempotency-Keys of earlier writes. They
- * need only URLs, so they work on every platform.
+ * Clients that create rows through nginx, and also resend earlier writes with the same
+ * Idempotency-Key. The clients need only nginx's URLs, so they work both locally and on Kubernetes.
  */
 export class RepeatingClients {
   /** The ID of each acknowledged row, by its idempotency key, which is also the row's `address`. */

@@ -56,7 +56,7 @@ async function install(t: TestContext, shards: number): Promise<Installation> {
 
 /**
  * Waits until the shard can tolerate losing its primary, and the web processes have recovered from
- * earlier faults. Returns the processes to signal.
+ * earlier faults. Returns the targets of the next fault: the shard's primary and one web process.
  */
 const victimsOf = (stack: Stack, step: Step, web: string) =>
   until({ ...SLOW, what: `The recovery before "${step.name}"` }, async () => {
@@ -117,7 +117,8 @@ async function addShard(installation: Installation, added: number, fault: Fault)
     const next = await holdOf(steps[index + 1]);
 
     const struck = [await strike(web.pid), await strike(command.child.pid)];
-    // Signal the primary last, because the lock that blocks the step may be held on it.
+    // Signal the primary last, because the test may be pausing this step with a lock on that
+    // primary.
     await untilDuring(stack, added, step, hold);
     struck.push(await strike(primary.pid));
     hold.release();

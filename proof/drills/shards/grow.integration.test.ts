@@ -118,7 +118,7 @@ slowTest(
 );
 
 slowTest(
-  'a restart resumes the interrupted addition of a shard, and a reload and a password rotation apply to all shards',
+  'restarting holdfast completes the interrupted addition of a shard, and a later settings reload and password rotation reach all shards',
   { timeout: 900_000 },
   async (t) => {
     const stack = await TestStack.create({ maxShards: 3 });

@@ -4,7 +4,7 @@ import { slowTest } from '../../../testing/tiers.ts';
 import { ShardedInstallation, readStatus } from './testing/on-kubernetes.ts';
 
 slowTest(
-  'a shard that is recreated empty after losing its namespace is not used until an administrator follows the documented replacement procedure',
+  'a lost shard that is recreated empty stays unused until an administrator follows the documented replacement procedure',
   { timeout: 1_800_000 },
   async (t) => {
     const live = new ShardedInstallation('shards-lost', 'mysql.shards=2');

@@ -45,24 +45,28 @@ const runSql = (url: string, sql: string) =>
 const query = async (database: string, sql: string) =>
   runSql((await live.holdfast('database', 'url', database)).trim(), sql);
 
-slowTest('the gateway routes each account to its shard', LIMIT, async () => {
-  await live.install();
-  await live.untilHealthy(2);
-  await live.until('The databases', async () =>
-    /blog.*\b1\b/.test(await live.holdfast('database', 'list')),
-  );
-  const directory = temporaryDirectory('holdfast-shards-');
-  const dump = join(directory, 'blog.sql');
-  writeFileSync(dump, 'CREATE TABLE post (id INT PRIMARY KEY);\nINSERT INTO post VALUES (1);\n');
-  assert.match(await live.holdfast('import', dump, '--database', 'blog'), /on shard 1/);
-  assert.match(await query('blog', 'INSERT INTO post VALUES (2)'), /"affectedRows":1/);
-  assert.equal(
-    await live.holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT id FROM blog.post'),
-    '1\n2\n',
-  );
-  assert.doesNotMatch(await live.holdfast('mysql', '-NBe', 'SHOW DATABASES'), /blog/);
-  assert.match(await query('shop', 'SELECT @@report_host'), /mysql\.shards-two\.svc/);
-});
+slowTest(
+  "the gateway routes each login to the shard that holds the account's database",
+  LIMIT,
+  async () => {
+    await live.install();
+    await live.untilHealthy(2);
+    await live.until('The databases', async () =>
+      /blog.*\b1\b/.test(await live.holdfast('database', 'list')),
+    );
+    const directory = temporaryDirectory('holdfast-shards-');
+    const dump = join(directory, 'blog.sql');
+    writeFileSync(dump, 'CREATE TABLE post (id INT PRIMARY KEY);\nINSERT INTO post VALUES (1);\n');
+    assert.match(await live.holdfast('import', dump, '--database', 'blog'), /on shard 1/);
+    assert.match(await query('blog', 'INSERT INTO post VALUES (2)'), /"affectedRows":1/);
+    assert.equal(
+      await live.holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT id FROM blog.post'),
+      '1\n2\n',
+    );
+    assert.doesNotMatch(await live.holdfast('mysql', '-NBe', 'SHOW DATABASES'), /blog/);
+    assert.match(await query('shop', 'SELECT @@report_host'), /mysql\.shards-two\.svc/);
+  },
+);
 
 slowTest(
   'no request fails when the primaries of two shards are killed at once',

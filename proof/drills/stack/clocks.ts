@@ -26,6 +26,7 @@ export class Clocks {
   }
 
   /**
+   * Compiles the clock library, and gives each named member a clock offset of 0.
    * @param dataDir the data directory of a stack that has never run
    * @throws Problem if a prerequisite is missing
    */
@@ -43,9 +44,12 @@ export class Clocks {
     return clocks;
   }
 
-  /** @param seconds how far the member's clock is ahead */
+  /**
+   * Shifts a member's clock.
+   * @param seconds how far the clock is ahead of the real time
+   */
   set(name: string, seconds: number): void {
-    // Members have this file mapped into their memory: it must be written in place.
+    // Overwrite the file in place, because the member has memory-mapped it.
     const file = openSync(
       join(this.#dataDir, name, 'clock-offset'),
       constants.O_RDWR | constants.O_CREAT,

@@ -46,7 +46,8 @@ export function limitCpu(dataDir: string, cpus: number): Disposable {
     throw new Problem(`This drill requires ${missing ?? 'a running stack'}.`);
   const { supervisor, processes } = record;
   const path = line.exec(readFileSync(`/proc/${supervisor.pid}/cgroup`, 'utf8'))?.[1] ?? '';
-  // In a container, the mount's root can be the container's own cgroup, so the path may not exist.
+  // Fall back to the root of the cgroup mount if the path does not exist. In a container, that root
+  // can be the container's own cgroup.
   const original = existsSync(join(root, path)) ? join(root, path) : root;
   const group = mkdtempSync(join(root, 'holdfast-'));
   using cleanup = new DisposableStack();

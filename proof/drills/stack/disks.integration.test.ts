@@ -63,7 +63,7 @@ test('only synced data survives a power cut', LIMIT, async (t) => {
 });
 
 test(
-  'refuses a fault on an unmounted disk, which would hit the underlying file system',
+  'refuses to inject a fault into an unmounted disk, because the fault would hit the underlying file system',
   LIMIT,
   async (t) => {
     const { directory } = await twoDisks(t);

@@ -123,8 +123,9 @@ export class Disks {
   }
 
   /**
-   * Simulates a simultaneous power loss of the disks, which discards unsynced writes. Kill the
-   * processes that use them first. The directories are empty until {@link powerOn}.
+   * Simulates a simultaneous power loss of the disks, which discards unsynced writes. The caller
+   * must first kill the processes that use the disks. The directories are empty until {@link
+   * powerOn}.
    */
   async powerOff(names = this.#disks.map(({ name }) => name)): Promise<void> {
     const directories = names.map((name) => this.#mounted(name).directory);
@@ -147,7 +148,10 @@ export class Disks {
     }
   }
 
-  /** Returns a disk only if it is mounted. Otherwise a fault would hit the host's file system. */
+  /**
+   * Returns a disk after checking that it is mounted. A fault on an unmounted disk's directory
+   * would hit the host's file system.
+   */
   #mounted(name: string): Disk {
     const disk = this.#named(name);
     if (statSync(disk.directory).dev !== statSync(dirname(disk.directory)).dev) return disk;

@@ -56,7 +56,7 @@ test('a stack is unhealthy before its first write, or without an operator or a p
   ]);
 });
 
-test('reports processes that are not running or not responding', () => {
+test("the stack's health check reports processes that are not running or not responding", () => {
   const processes = [
     ...PROCESSES.slice(0, 2),
     process('web-0', 'web', { health: 'silent' }),
@@ -68,7 +68,7 @@ test('reports processes that are not running or not responding', () => {
   ]);
 });
 
-test('reports members that are missing, lag, have errant transactions or have the wrong role', () => {
+test("the stack's health check reports members that are missing, are lagging, have errant transactions or have the wrong role", () => {
   const found = (...members: MemberView[]) =>
     problemsOf({ ...HEALTHY, operator: { ...OPERATOR, members } });
   assert.deepEqual(found(PRIMARY), ["the operator's status does not list mysql-1"]);

@@ -96,7 +96,8 @@ export class OwnStack extends CliStack implements FaultInjectors {
     const linkPort = needs === 'links' ? await reservePorts() : undefined;
     const [httpPort] = await freePorts(1);
     const members = numbered('mysql').map(({ name }) => name);
-    // Initialize the data directory before adding files: the stack only initializes an empty one.
+    // Initialize the data directory before adding files, because the stack initializes only an
+    // empty directory.
     if (needs === 'disks' || needs === 'clocks' || production) openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
@@ -126,7 +127,8 @@ export class OwnStack extends CliStack implements FaultInjectors {
    * @throws Error if the stack does not become healthy in time
    */
   async start(signal: AbortSignal, checkout: string = ROOT): Promise<Stack> {
-    // The stack has its own process group, so Ctrl-C reaches only the drill, which then stops it.
+    // The stack has its own process group, so Ctrl-C reaches only the drill. The drill then stops
+    // the stack.
     const running = this.launch([], checkout === ROOT ? undefined : join(checkout, 'cli/main.ts'));
     for (const stream of [running.child.stdout, running.child.stderr]) {
       if (stream !== null) createInterface(stream).on('line', this.#say);

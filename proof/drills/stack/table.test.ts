@@ -8,7 +8,7 @@ const FIRST: Contents = {
   checksums: { 'holdfast_operator.epoch': '11', 'holdfast.property': '12' },
 };
 
-test('members are equal if they have the same transactions and the same tables', () => {
+test('differencesOf reports members whose GTID sets or table checksums differ, and nothing for identical members', () => {
   assert.deepEqual(differencesOf([FIRST, { ...FIRST, name: 'mysql-1' }]), []);
   const late = { ...FIRST, name: 'mysql-1', executed: 'u:1-8' };
   const other = { ...FIRST, name: 'mysql-2', checksums: { 'holdfast.property': '13' } };

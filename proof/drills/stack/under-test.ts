@@ -23,7 +23,10 @@ export interface StackUnderTest {
    * @param user defaults to the operator's account
    */
   sql(name: string, user?: string): Promise<Connection>;
-  /** @throws Unhealthy when the stack is not healthy in time */
+  /**
+   * Waits until the stack is healthy.
+   * @throws Unhealthy on a timeout
+   */
   waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void>;
 }
 

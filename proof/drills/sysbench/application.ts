@@ -146,7 +146,8 @@ export class Client implements AsyncDisposable {
   /** Waits until `count` grows. @throws Error with the client's last error if it does not */
   async progresses(): Promise<void> {
     const { signal } = this.#stage;
-    // Wait for two increases, because the first may report work from before this call.
+    // Wait until `count` has increased twice, because the first increase may be for work from
+    // before this call.
     for (let report = 0; report < 2; report += 1) {
       const before = this.count;
       await until({ what: `Progress of ${this.#what}`, timeoutMs: EFFECT_MS, signal }, () => {

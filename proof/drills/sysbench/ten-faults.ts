@@ -17,8 +17,9 @@ const HEAL_MS = 180_000;
  */
 const LARGE_ROWS = 200_000;
 /**
- * The wait between the large commit and the kill. It is long enough to detect a failover caused by
- * the commit, but ends while the replicas are still applying the transaction.
+ * The delay between committing the large transaction and killing the primary. The delay is long
+ * enough to notice if the commit itself causes a failover, and short enough that the replicas are
+ * still applying the transaction.
  */
 const AFTER_COMMIT_MS = 1000;
 

@@ -43,7 +43,10 @@ interface Command {
   readonly printed: (line: RegExp) => Promise<void>;
   /** Kills only the command. The operation continues in the reconciler. */
   readonly kill: () => void;
-  /** Kills the command and ends the operation after its current step, so a test can inspect it. */
+  /**
+   * Kills the CLI process, and stops the upgrade after its current step, so that a test can inspect
+   * the partly upgraded cluster.
+   */
   readonly interrupt: () => Promise<void>;
   /** Waits for the command, and asserts that it succeeded. @returns its output */
   readonly succeeded: () => Promise<string>;
@@ -127,7 +130,7 @@ export class UpgradeTest {
     return (await until(wait, () => this.#installed.stack.operator(this.#t.signal))).members;
   }
 
-  /** The series of each member, as its mysqld reports it. */
+  /** The MySQL release series of each member, such as `8.4`, as its mysqld reports it. */
   series(): Promise<readonly string[]> {
     const { stack } = this.#installed;
     return Promise.all(
@@ -136,8 +139,9 @@ export class UpgradeTest {
   }
 
   /**
-   * Kills the primary, and waits for a primary of a later epoch.
-   * @param name kills this member instead, and waits for a primary of any epoch
+   * Kills the primary, and waits until a failover has completed.
+   * @param name if set, this member is killed instead, and the wait ends as soon as there is a
+   * primary, even without a failover
    */
   async killPrimary(name?: string): Promise<void> {
     const { stack, kill } = this.#installed;
@@ -172,11 +176,11 @@ export class UpgradeTest {
   }
 
   /**
-   * Upgrades an installation that has backups, without faults, and checks that a downgrade is
-   * refused.
+   * Upgrades an installation that has backups, and checks that a downgrade is refused. Injects no
+   * server faults.
    * @param old the value of `--to` for MySQL 8.4
-   * @returns a point in time whose recovery needs a full backup of 8.4 and binary logs of both
-   * series
+   * @returns a point in time whose recovery needs a full backup from 8.4, and binary logs from both
+   * 8.4 and 9.7
    */
   async upgradeUnderLoad(old: string): Promise<string> {
     const { stack } = this.#installed;
@@ -194,8 +198,8 @@ export class UpgradeTest {
         /upgrade operation is in progress/,
       );
       await command.printed(/mysql-2: runs MySQL 9\.7/);
-      // Run one cascading delete on the 8.4 primary and one on the 9.7 primary, because only 9.7
-      // writes the cascaded rows to the binary log.
+      // Run one cascading delete while the primary is on MySQL 8.4, and another once it is on 9.7.
+      // The two are logged differently: only 9.7 writes the cascaded deletes to the binary log.
       await this.sql('DELETE FROM shop.parent WHERE id = 1');
       await command.printed(/POINT OF NO RETURN/);
       await this.sql('DELETE FROM shop.parent WHERE id = 2');
@@ -232,8 +236,8 @@ export class UpgradeTest {
   }
 
   /**
-   * Runs the whole upgrade, killing the primary and interrupting the command at each step. No
-   * request may fail in the steps in which both replicas are up.
+   * Runs the whole MySQL upgrade. At each step, kills the primary and interrupts `holdfast
+   * upgrade-mysql`. In the steps in which both replicas are up, asserts that no API request fails.
    */
   async killAtEachStep(): Promise<void> {
     await this.underLoad('after the checks', 'none', async () => {
@@ -283,8 +287,8 @@ export class UpgradeTest {
 
 /**
  * Wraps a stack so that its health check works during an upgrade. An 8.4 member does not replicate
- * from a 9.7 primary, so it is expected to be out of service (role `closed` or `fenced`), and its
- * data is not compared.
+ * from a 9.7 primary. The check therefore expects such a member to be out of service (role `closed`
+ * or `fenced`), and does not compare that member's data.
  */
 function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
   let { memberNames } = stack;

@@ -55,7 +55,7 @@ const events = async (stack: Stack): Promise<string> =>
   ((await stack.operator())?.events ?? []).map(({ text }) => text).join('\n');
 
 slowTest(
-  'upgrades under load without a failed request, and can restore an earlier backup',
+  'a MySQL upgrade under load fails no request, and a backup from before the upgrade can be restored',
   OPTIONS,
   async (t) => {
     const repository = temporaryDirectory('holdfast-repository-');
@@ -79,50 +79,55 @@ slowTest(
 );
 
 slowTest(
-  'the upgrade finishes without data loss when the primary is killed at each step',
+  'a MySQL upgrade finishes without data loss when the primary is killed at each step',
   OPTIONS,
   async (t) => {
     await (await install(t)).test.killAtEachStep();
   },
 );
 
-slowTest('the upgrade finishes when the supervisor is killed at each step', OPTIONS, async (t) => {
-  const { own, test } = await install(t);
-  const record = async () => (await recordFile(own.dataDir).read()).value;
-  const logged = async (step: string) =>
-    (await record())?.progress.some(({ text }) => text.startsWith(step)) === true;
-  await test.holdfast('passwords', 'change');
-  const killAt = async (step: string): Promise<void> => {
-    await waitFor(step, () => logged(step), HEALTH_MS);
-    process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
-    await own.end();
-  };
-  const isDone = async () => (await record())?.outcome?.kind === 'done';
-  await test.start('--replicas-only').succeeded();
-  test.start('--rollback');
-  await killAt('mysql-1: restarting with MySQL 8.4');
-  await own.start(t.signal);
-  await waitFor('the rollback', isDone, HEALTH_MS);
-  test.start();
-  for (const step of [
-    'upgrade: rec',
-    'mysql-2: res',
-    'mysql-1: res',
-    'switchover: pro',
-    'mysql-0: res',
-  ]) {
-    await killAt(step);
-    // Delete the operation record, to simulate an upgrade that release 0.3.0 left unfinished.
-    if (step === 'mysql-0: res') rmSync(pathsIn(own.dataDir).operation);
-    // Ignore a failed start, because the next kill may come before its health check passes.
-    own.start(t.signal).catch(() => undefined);
-  }
-  await waitFor('the end', isDone, HEALTH_MS);
-  assert.match(await test.holdfast('upgrade-mysql', '--check'), /already run/);
-});
+slowTest(
+  "a MySQL upgrade finishes when the local stack's supervisor is killed at each step",
+  OPTIONS,
+  async (t) => {
+    const { own, test } = await install(t);
+    const record = async () => (await recordFile(own.dataDir).read()).value;
+    const logged = async (step: string) =>
+      (await record())?.progress.some(({ text }) => text.startsWith(step)) === true;
+    await test.holdfast('passwords', 'change');
+    const killAt = async (step: string): Promise<void> => {
+      await waitFor(step, () => logged(step), HEALTH_MS);
+      process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
+      await own.end();
+    };
+    const isDone = async () => (await record())?.outcome?.kind === 'done';
+    await test.start('--replicas-only').succeeded();
+    test.start('--rollback');
+    await killAt('mysql-1: restarting with MySQL 8.4');
+    await own.start(t.signal);
+    await waitFor('the rollback', isDone, HEALTH_MS);
+    test.start();
+    for (const step of [
+      'upgrade: rec',
+      'mysql-2: res',
+      'mysql-1: res',
+      'switchover: pro',
+      'mysql-0: res',
+    ]) {
+      await killAt(step);
+      // Delete the operation record, to simulate an upgrade that release 0.3.0 left unfinished.
+      if (step === 'mysql-0: res') rmSync(pathsIn(own.dataDir).operation);
+      // Ignore a failed start, because the test may kill the supervisor again before the stack is
+      // healthy.
+      own.start(t.signal).catch(() => undefined);
+    }
+    await waitFor('the end', isDone, HEALTH_MS);
+    assert.match(await test.holdfast('upgrade-mysql', '--check'), /already run/);
+  },
+);
 
 slowTest(
-  'refuses to upgrade with options or objects that MySQL 9.7 does not support, or merely because 9.7 is now on PATH',
+  'refuses an upgrade if options or objects are incompatible with MySQL 9.7, and does not upgrade merely because 9.7 is on PATH',
   OPTIONS,
   async (t) => {
     const { own, test } = await install(t);
@@ -257,7 +262,7 @@ slowTest(
 );
 
 slowTest(
-  'an 8.4 member acknowledges commits while the 9.7 replica is frozen, and ends up with equal data',
+  "an 8.4 replica acknowledges a 9.7 primary's commits while the other replica is frozen, and all members have the same data after the upgrade",
   OPTIONS,
   async (t) => {
     const { stack, test, signal } = await install(t);
@@ -268,8 +273,9 @@ slowTest(
     await test.start('--replicas-only').succeeded();
     await test.holdfast('switchover', 'mysql-1');
     await signal('mysql-2', 'SIGSTOP');
-    // Use cascading changes as the hard case: 9.7 writes the cascaded rows to the binary log, which
-    // an 8.4 replica does not expect.
+    // Test foreign key cascades, because the two versions replicate them differently. MySQL 9.7
+    // writes the changed child rows to the binary log, and an 8.4 replica does not expect those
+    // rows.
     try {
       await test.sql('DELETE FROM shop.parent WHERE id = 1; UPDATE shop.parent SET id = 3');
     } finally {

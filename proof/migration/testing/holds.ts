@@ -64,8 +64,8 @@ export const copying: Hold = async (bed, locks) =>
   );
 
 /**
- * Blocks the migration's replication in the middle of a transaction, while `migrate start` waits
- * for it to catch up.
+ * Blocks the migration's replication in the middle of a transaction, while `migrate start` is
+ * waiting for the copy to catch up.
  */
 export const following =
   (destination: Side): Hold =>
@@ -87,8 +87,8 @@ export const verifying: Hold = async (bed, locks) => {
 };
 
 /**
- * Blocks a cutover after the side that took writes has become read-only, but before the destination
- * has caught up.
+ * Blocks a cutover after the previously writable server has become read-only, but before the
+ * destination has caught up.
  */
 export const fenced =
   (destination: Side): Hold =>
@@ -98,8 +98,9 @@ export const fenced =
     const isFenced = `SELECT 1 FROM information_schema.schemata_extensions
       WHERE schema_name = '${bed.database}' AND options LIKE '%READ ONLY=1%'`;
     await origin.query('USE mysql');
-    // The open read transaction delays the cutover's ALTER DATABASE for at most a second. Retry if
-    // a busy machine misses that window.
+    // Pause the cutover at its ALTER DATABASE by keeping a read transaction open, and lock a table
+    // on the destination during the pause. The ALTER times out after one second. If taking the lock
+    // needs longer, start the cutover again.
     for (;;) {
       await origin.query('BEGIN');
       await origin.query(`TABLE ${bed.database}.gate`);
@@ -120,7 +121,8 @@ export const decided =
   (destination: Side): Hold =>
   async (bed, locks) => {
     const root = locks.use(await bed.root(destination));
-    // Make sure that the follower is running, because the lock would also block its startup.
+    // Run `verify` to make sure that the migration's follower process has started, because the
+    // table lock below would block its startup.
     await bed.migrate('verify');
     await root.query('LOCK TABLES mysql.user READ');
     return heldAt(root, waiting('%ACCOUNT UNLOCK%'), bed.command(STEP_TO[destination], '--yes'));

@@ -41,7 +41,10 @@ export class TestBed implements AsyncDisposable {
     this.database = database;
   }
 
-  /** Creates the database, its application's account, and an account without any privilege. */
+  /**
+   * Creates the database and two accounts on the source: one for the application, and one for the
+   * migration, which has no privileges yet.
+   */
   static async create(stack: TestStack, source: PlainServer, database: string): Promise<TestBed> {
     const bed = new TestBed(stack, source, database);
     await source.sql(`CREATE DATABASE ${database}; USE ${database}; ${LEDGER};
@@ -66,7 +69,8 @@ export class TestBed implements AsyncDisposable {
   }
 
   /**
-   * Starts `holdfast migrate …`. A bare `start` gets the source's URL and the options of `grant`.
+   * Starts `holdfast migrate …`. If the only argument is `start`, appends the source's URL and the
+   * options that were passed to {@link grant}.
    */
   command(...args: readonly string[]): RunningCli {
     const rest = args.join() === 'start' ? [this.url, ...this.#options] : [];
@@ -80,7 +84,10 @@ export class TestBed implements AsyncDisposable {
     return stdoutOf(this.command(...args));
   }
 
-  /** The application's connection options for a side. For the cluster, they use the gateway. */
+  /**
+   * The application's connection options for the source or the cluster. Connections to the cluster
+   * go through the gateway.
+   */
   readonly loginAt = (side: Side) => ({
     host: '127.0.0.1',
     port: side === 'source' ? this.source.port : this.stack.config.basePort + 6,

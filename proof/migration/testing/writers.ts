@@ -25,8 +25,8 @@ interface Write {
 
 /**
  * An application that keeps trying to write to both the source and the cluster. Each write takes
- * the next value of a counter, so if both are writable at once, values repeat or alternate between
- * them.
+ * the next value of a counter. If both servers are ever writable at once, counter values repeat, or
+ * alternate between the servers.
  */
 export class Writers extends Clients<Write> {
   readonly #errors = new Map<Side, unknown>();
@@ -46,7 +46,7 @@ export class Writers extends Clients<Write> {
     }
   }
 
-  /** Waits until a side has acknowledged further writes. */
+  /** Waits until the given server (the source or the cluster) has acknowledged more writes. */
   async untilAccepted(side: Side): Promise<void> {
     const { length } = this.acknowledged;
     const hasAccepted = (): boolean => {

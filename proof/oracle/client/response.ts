@@ -38,7 +38,10 @@ function binaryRow(packet: Buffer, columns: readonly Column[]): readonly unknown
   });
 }
 
-/** Decodes one response. `fields` keeps what has arrived if the connection ends. */
+/**
+ * Decodes one response. If the connection closes midway, `fields` still has the part that was
+ * received.
+ */
 export class ResponseReader {
   readonly fields: Field[] = [];
   readonly #wire: Wire;
@@ -58,7 +61,10 @@ export class ResponseReader {
     }
   }
 
-  /** @returns the statement's ID, unless preparing it failed */
+  /**
+   * Reads the response to COM_STMT_PREPARE.
+   * @returns the statement's ID, or undefined on an error
+   */
   async prepared(): Promise<number | undefined> {
     const packet = await this.#wire.read();
     if (packet[0] === 0xff) return void this.#end(packet);
@@ -77,14 +83,18 @@ export class ResponseReader {
       this.#add('column', `${names.join('.')} 0x${attributes.toString('hex')}`);
       columns.push({ type: attributes.readUInt8(7), isVolatile: names[4] === 'volatile' });
     }
-    // The gateway cannot know this EOF packet's warning count and status flags, so only those of
-    // the final packet are compared.
+    // For the EOF packet after the column definitions, compare only the header byte. The gateway
+    // generates that packet before it knows the warning count and status flags. Those two fields
+    // are compared in the response's final packet instead.
     if (this.#hasEof && count > 0)
       this.#add('end of columns', (await this.#wire.read()).readUInt8(0));
     return columns;
   }
 
-  /** @returns the packet after the rows */
+  /**
+   * Reads the rows of a result set.
+   * @returns the packet after the rows
+   */
   async #rows(columns: readonly Column[], format: 'text' | 'binary'): Promise<Buffer> {
     for (;;) {
       const packet = await this.#wire.read();

@@ -37,7 +37,10 @@ export class Wire {
     this.#socket.write(packet);
   }
 
-  /** @throws Disconnected, or Error for a timeout or a wrong sequence number */
+  /**
+   * Reads the payload of the next packet.
+   * @throws Disconnected, or Error for a timeout or a wrong sequence number
+   */
   async read(): Promise<Buffer> {
     while (this.#buffer.length < 4 || this.#buffer.length < 4 + this.#buffer.readUIntLE(0, 3)) {
       if (this.isClosed) throw new Disconnected('The server closed the connection');

@@ -1,7 +1,8 @@
 /**
- * Productions after the chapter "SQL Statements" of the MySQL manual. `<name>` is a production, `[x]`
- * is optional, `{x|y}` is a choice, and `~` is a space that may hold a comment. `sentences.ts` supplies
- * the names and IDs. Results must not depend on the execution plan, or on the values of generated IDs.
+ * An SQL grammar based on the chapter "SQL Statements" of the MySQL manual. `<name>` is a
+ * production, `[x]` is optional, `{x|y}` is a choice, and `~` is a space that may hold a comment.
+ * `sentences.ts` supplies the names and IDs. A statement's result must not depend on the execution
+ * plan, or on the values of generated IDs.
  */
 export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
   digit: ['{1|2|3|4|5|6|7|8|9}'],

@@ -21,7 +21,10 @@ const KEYS = {
 /** A timestamp column. It is INVISIBLE because its values differ between the servers. */
 const TIME = ', at DATETIME(6) INVISIBLE DEFAULT CURRENT_TIMESTAMP(6)';
 
-/** All tables have the columns `id`, `k`, a number, and `ref`. Only `id` and `ref` hold IDs. */
+/**
+ * A generated schema. Every table has the columns `id`, `k` and `ref`, and a numeric column whose
+ * name is in `column`. Only `id` and `ref` hold row IDs.
+ */
 export interface Schema {
   readonly tables: readonly string[];
   /** An unused table name, for DDL statements. */
@@ -35,7 +38,10 @@ export interface Schema {
 type Names = Pick<Schema, 'tables' | 'column'>;
 type ObjectKind = keyof typeof OBJECTS;
 
-/** Generates a write that succeeds on any data, because triggers also fire when rows are reset. */
+/**
+ * Generates a write for a stored program's body. The write must succeed on any data, because
+ * triggers also fire while the test resets the tables' rows.
+ */
 function write(random: Random, { tables, column }: Names, key: string, ref: string): string {
   const table = random.pick(tables.slice(1));
   const into = `INTO ${table} (k, ${column}, ref) VALUES (COALESCE(${key}, 'z'), 1, ${ref})`;
@@ -129,8 +135,8 @@ export function generateSchema(random: Random, withPrograms: boolean): Schema {
 }
 
 /**
- * Returns each table's initial rows. As in real schemas, IDs overlap: the first table's next ID
- * already exists in the other tables.
+ * Returns the SQL that resets each table to its initial rows. As in real schemas, IDs overlap
+ * across tables: the next ID that the first table will generate already exists in the other tables.
  */
 export function seedRows({ tables }: Schema, idBase: number): readonly string[] {
   const parent = idBase + IDS.lastSeeded;

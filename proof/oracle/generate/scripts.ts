@@ -53,7 +53,10 @@ const snapshot: Feature = (sentences) => [
   ...sentences.steps('SELECT * FROM <first> <order>', '<end>'),
 ];
 
-/** A transaction with a savepoint that the gateway cannot replay, because it has read `UUID()`. */
+/**
+ * A transaction that reads `UUID()` and then uses a savepoint. The gateway cannot replay the
+ * transaction, because `UUID()` would return a different value.
+ */
 const DOOMED = sequence(
   '{<begin>|<set>autocommit = 0}',
   'SELECT UUID() AS volatile, COUNT(*) FROM <table>',
@@ -148,8 +151,9 @@ const OBJECT_FEATURES = {
 type Profile = 'plain' | 'read-only' | 'any';
 
 /**
- * Chooses a few features for a script to repeat. That makes them interact, and keeps any single
- * feature from ending most sessions.
+ * Chooses a few SQL features for one generated script. The script uses them repeatedly, so that
+ * they interact. Some features end the session, and a small selection keeps those features out of
+ * most scripts.
  */
 function featuresOf(random: Random, schema: Schema, profile: Profile): readonly Feature[] {
   if (profile === 'plain') return [...DML, ...RESTORABLE];
@@ -240,8 +244,10 @@ export function generateScript(
     capabilities,
     steps,
     isPlain: isPlain && !hasException(steps),
-    // Scripts with high explicit IDs do not retry: after a rollback, only the stock server would
-    // continue its AUTO_INCREMENT values above such an ID.
+    // Do not retry rolled-back transactions if the script inserts explicit IDs above the
+    // AUTO_INCREMENT counter. Such an insert raises the counter on the stock server despite the
+    // rollback, but not on holdfast's new primary. A retry would then generate different IDs on the
+    // two servers.
     retry:
       random.chance(0.5) && !sentences.hasHighIds
         ? random.pick(['retry', ...RETRIES] as const)

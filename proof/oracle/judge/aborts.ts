@@ -4,11 +4,12 @@ import { errorOf, textsOf } from './histories.ts';
 
 /**
  * How a command can end a transaction on a stock server, in ascending order of risk.
- * - `harmless`: it cannot abort the transaction.
- * - `read`: only a metadata lock deadlock aborts it, so a client may ignore this error too.
- * - `implicit`: it commits implicitly.
- * - `rollback`: it rolls back explicitly.
- * - `write`: it locks rows, or commits explicitly.
+ * - `harmless`: the command cannot abort the transaction.
+ * - `read`: the command aborts the transaction only in a metadata lock deadlock, so a client might
+ * ignore the command's errors.
+ * - `implicit`: the command commits implicitly.
+ * - `rollback`: the command rolls back explicitly.
+ * - `write`: the command locks rows, or commits explicitly.
  */
 const RISKS = ['harmless', 'read', 'implicit', 'rollback', 'write'] as const;
 export type Risk = (typeof RISKS)[number];
@@ -25,7 +26,8 @@ const RULES: readonly (readonly [RegExp, Risk])[] = [
   [/^(ALTER|ANALYZE|CREATE|DROP|LOCK|RENAME|TRUNCATE)\b(?! TEMPORARY TABLE)/, 'implicit'],
   [/^(BEGIN|START|COMMIT|CALL|EXECUTE|LOAD)\b|\b(INSERT|REPLACE|UPDATE|DELETE)\b/, 'write'],
   [/\b(FOR|LOCK IN) SHARE\b/, 'write'],
-  // A client that sends SET TRANSACTION believes that it has no open transaction.
+  // SET TRANSACTION is classified like a read, because a client that sends it believes that no
+  // transaction is open.
   [/\b(FROM(?! DUAL$)|LIKE|(?<!^CREATE TEMPORARY )TABLE)\b|^SET TRANSACTION\b/, 'read'],
 ];
 
@@ -65,9 +67,10 @@ const isDeadlock = ({ response }: Outcome): boolean => errorOf(response) === 121
 const hasSucceeded = ({ response }: Outcome): boolean => response.at(-1)?.[0] === 'status';
 
 /**
- * Finds a write or commit that succeeded although the abort had been reported only to a read, whose
- * error the client may have ignored.
- * @returns its index, or -1
+ * Finds a write or commit that wrongly succeeded after its transaction was aborted. Clients may
+ * ignore a failed read. So if only a read has returned the deadlock error, the client may be
+ * unaware of the abort, and the next write or commit must fail too.
+ * @returns the index of that write or commit, or -1
  */
 export function unwittingWrite(outcomes: readonly Outcome[]): number {
   let isUnaware = false;
@@ -82,9 +85,10 @@ export function unwittingWrite(outcomes: readonly Outcome[]): number {
 }
 
 /**
- * Finds a deadlock error (1213) that the gateway repeats although the aborted transaction is over:
- * a write already got the error, or the client rolled back.
- * @returns its index, or -1
+ * The gateway reports an aborted transaction with a deadlock error (1213). It must stop doing so
+ * once a write has received that error, or the client has rolled back. This function finds a
+ * deadlock error after that point.
+ * @returns the index of the repeated error, or -1
  */
 export function repeatedAbort(outcomes: readonly Outcome[]): number {
   const first = outcomes.findIndex(isDeadlock);

@@ -16,7 +16,7 @@ const comparison = () =>
 const accepts = (one: Comparison, stock: number, gateway: number, isAfterFault = true) =>
   !one.difference([['insert ID', `${stock}`]], [['insert ID', `${gateway}`]], isAfterFault);
 
-test("an AUTO_INCREMENT ID from the gateway may be lower than stock MySQL's only after a failover, by at most the number of uncommitted IDs", () => {
+test('the comparison accepts a lower AUTO_INCREMENT ID from the gateway than from stock MySQL only after a failover, and only if no committed row has that ID', () => {
   assert.equal(accepts(comparison(), 10013, 10012), true);
   assert.equal(accepts(comparison(), 10013, 10012, false), false);
   assert.equal(accepts(comparison(), 10013, 10011), false);
@@ -24,7 +24,7 @@ test("an AUTO_INCREMENT ID from the gateway may be lower than stock MySQL's only
   assert.equal(accepts(comparison(), 10012, 10011), false);
 });
 
-test('an AUTO_INCREMENT ID that the client saw before a failover must be the same after it', () => {
+test('the comparison rejects an AUTO_INCREMENT ID that changes in a failover after the client has seen the ID', () => {
   const one = comparison();
   assert.equal(accepts(one, 10013, 10013, false), true);
   assert.equal(accepts(one, 10013, 10012), false);

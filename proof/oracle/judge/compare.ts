@@ -13,8 +13,8 @@ const lastSeeded = (id: number): number => id - (id % IDS.perTable) + IDS.lastSe
 const NOTHING: Field = ['nothing', ''];
 
 /**
- * Returns the IDs stored in AUTO_INCREMENT tables. Skips the initial row with key `a`, whose ID is
- * taken from another table's range.
+ * Returns the IDs stored in AUTO_INCREMENT tables. Skips each table's seed row with the key `a`,
+ * because `seedRows` can give that row an ID from another table's ID range.
  */
 function storedIds(tables: Response): ReadonlySet<number> {
   const rows = tables.flatMap(([, value]) => {
@@ -26,15 +26,19 @@ function storedIds(tables: Response): ReadonlySet<number> {
 }
 
 /**
- * Compares the responses of one session. Replicas do not learn of AUTO_INCREMENT values that were
- * allocated but not committed. So after a fault, an ID above such a gap may be lower than on the stock
- * server. It must then be the same wherever it occurs, and an ID seen before the fault cannot change.
+ * Compares one session's responses through the gateway with those from the stock server. After a
+ * fault, a generated ID may be lower than on the stock server, because replicas do not learn of
+ * AUTO_INCREMENT values that were allocated but never committed. The lower ID must then be used
+ * consistently in all responses, and IDs seen before the fault must not change.
  */
 export class Comparison {
   readonly #stored: ReadonlySet<number>;
   readonly #ids = new Map<number, number>();
 
-  /** @param tables the stock server's final table rows and definitions */
+  /**
+   * Collects the AUTO_INCREMENT IDs that the stock server has stored.
+   * @param tables the stock server's final table rows and definitions
+   */
   constructor(tables: Response) {
     this.#stored = storedIds(tables);
   }

@@ -28,7 +28,7 @@ export function isDdl(script: Script, step: Step): boolean {
   return others.length === 0 && DDL.test(bare(first));
 }
 
-/** Replaces a call of the generated procedure with its body. */
+/** Replaces a CALL of the generated procedure with the statements in the procedure's body. */
 function inline({ schema }: Script, sql: string): readonly string[] {
   const argument = /^CALL p\((\d+)\)/i.exec(bare(sql))?.[1];
   const body = /^CREATE PROCEDURE p\(arg INT\) BEGIN (.*); END$/m.exec(schema.join('\n'))?.[1];
@@ -49,7 +49,8 @@ export function partialRuns(script: Script, step: Step): readonly (readonly Step
 }
 
 /**
- * Returns the steps that reproduce a gateway error, and the state it implies, on the stock server.
+ * Returns the steps that reproduce a gateway error on the stock MySQL server. The steps run the
+ * statements that succeeded, roll back if `rollsBack` is set, and raise the same error with SIGNAL.
  */
 export function failedRun(step: Step, response: Response, rollsBack: boolean): readonly Step[] {
   const [, errno, state, message = ''] =

@@ -10,9 +10,11 @@ const NO_SAVEPOINT = 1305;
 
 export interface Finding extends Difference {
   /**
-   * - `silent`: the results match no permitted run on the stock server.
-   * - `promise`: a guarantee was broken. A session got error 1213 or lost its connection although
-   * it was plain or had no fault, or it keeps getting error 1213.
+   * The kind of gateway bug that was found:
+   * - `silent`: the results differ from every acceptable outcome on the stock server.
+   * - `promise`: the gateway broke a guarantee. A session got error 1213 or was disconnected,
+   * although no fault had occurred yet or its script must survive every fault (`isPlain`). Error
+   * 1213 on every retry also counts.
    * - `refusal`: the gateway returned error 1235 or 1290 where MySQL returns neither.
    */
   readonly kind: 'silent' | 'promise' | 'refusal';
@@ -50,7 +52,8 @@ function exchangesOf(script: Script, seen: Transcript, stock: Transcript): reado
     const sent = { step, response, risk };
     if (valueOf(response, 'closed') !== undefined) return { ...sent, end: 'closed', onStock: [] };
     const errno = errorOf(response);
-    // A client that ignores the error expects its transaction to continue.
+    // Whether the client ignores an error at this step, and so assumes that its transaction is
+    // still open.
     const isIgnored = risk === 'harmless' && script.retry === undefined;
     const isAborted = errno === 1213 || (errno === NO_SAVEPOINT && isIgnored && hasIgnoredAbort);
     hasIgnoredAbort = isIgnored && (hasIgnoredAbort || isAborted);
@@ -62,7 +65,10 @@ function exchangesOf(script: Script, seen: Transcript, stock: Transcript): reado
   });
 }
 
-/** Clears a response's counts, as the gateway does for DDL that committed just before a failure. */
+/**
+ * Clears a response's affected rows, warning count and info string. The gateway responds that way
+ * for DDL that committed just before the primary failed.
+ */
 const withoutCounts = (response: Response): Response =>
   response.map(([name, value]): Field => [
     name,
@@ -70,8 +76,8 @@ const withoutCounts = (response: Response): Response =>
   ]);
 
 /**
- * Adds the read-only status flag (0x2000) wherever a transaction is open (0x1), which is the
- * response expected from the gateway's read-only port.
+ * Converts a stock server's response into the one expected from the gateway's read-only port: adds
+ * the read-only flag (0x2000) to every status that has the in-transaction flag (0x1).
  */
 const asReadOnly = (response: Response): Response =>
   response.map(([name, value]): Field => {

@@ -7,7 +7,10 @@ import type { GatewayBed } from '../../harness/gateway.ts';
 import type { TestMember } from '../../harness/servers.ts';
 import { select } from './databases.ts';
 
-/** Raises limits to fit hundreds of sessions and their tables. No setting affects query results. */
+/**
+ * Raises MySQL's limits to fit hundreds of sessions and their tables. None of these settings
+ * affects query results.
+ */
 const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4000,
   GLOBAL table_definition_cache = 4000, GLOBAL schema_definition_cache = 2000,
   GLOBAL stored_program_definition_cache = 2000, GLOBAL innodb_file_per_table = OFF`;
@@ -16,7 +19,7 @@ const ROOT_CONNECTIONS = 8;
 /** The path of the gateway harness in this version, then in earlier releases. */
 const HARNESS_PATHS = ['proof/harness/gateway.ts', 'gateway/testing/bed.ts'];
 
-/** Imports the gateway harness of the version in `checkout`. */
+/** Imports the gateway test harness from the holdfast source tree at `checkout`. */
 export async function loadHarness(checkout: string): Promise<typeof GatewayBed> {
   const path = HARNESS_PATHS.map((one) => resolve(checkout, one)).find((one) => existsSync(one));
   if (path === undefined) throw new Error(`${checkout} has no ${HARNESS_PATHS.join(' or ')}`);

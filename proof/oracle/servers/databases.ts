@@ -3,7 +3,9 @@ import { PASSWORD } from '../client/login.ts';
 import { anonymous, type Field, type Response } from '../client/response.ts';
 import type { Script } from '../script.ts';
 
-/** A pool of databases with the same schema, and an account that can access only them. */
+/**
+ * A pool of databases with the same schema, and an account that can access only those databases.
+ */
 interface Family {
   readonly user: string;
   readonly free: Database[];
@@ -15,7 +17,10 @@ export interface Database {
   readonly database: string;
   readonly user: string;
   readonly family: Family;
-  /** The `idBase` of the last script that used this database. Undefined until it is created. */
+  /**
+   * The number from which the last test script in this database derived its row IDs. Undefined
+   * until the database is created.
+   */
   idBase?: number;
 }
 
@@ -65,8 +70,9 @@ export class Databases {
   #names = 0;
 
   /**
-   * Reserves a database for a script. Do not call concurrently: an account statement that runs
-   * alongside other transactions can stall a replica for a second.
+   * Reserves a database for a test script. Do not call this method concurrently. It runs account
+   * management statements such as GRANT, which can stall a replica for a second if they overlap
+   * with other transactions.
    */
   async reserve(root: Connection, script: Script): Promise<Database> {
     const family = await this.#familyOf(root, script);
@@ -87,8 +93,9 @@ export class Databases {
       await root.query([create, ...script.schema].join(';'));
       family.initial ??= await readTables(root, database);
     }
-    // Inserting higher IDs than before sets the AUTO_INCREMENT counters. Otherwise DDL must reset
-    // them.
+    // A reused database still has the AUTO_INCREMENT counters of the previous test script. If the
+    // new script uses higher row IDs, inserting its rows advances the counters correctly. Otherwise
+    // the counters are too high, so reset them with ALTER TABLE.
     const stale = (idBase ?? -1) < (script.idBase ?? 0) ? [] : (family.initial ?? []);
     const counters = stale
       .filter(({ definition }) => definition.includes('AUTO_INCREMENT'))
@@ -110,7 +117,8 @@ export class Databases {
         ({ name, definition }) => name !== table.name || definition !== table.definition,
       ),
     );
-    // Reuse a database only after a generated script, which changes nothing but tables and views.
+    // The cleanup below handles only tables and views. So reuse a database only after a generated
+    // script (one with a finite `idBase`), which never changes other kinds of objects.
     if (lent.idBase !== Infinity && tables.length - added.length === initial.length) {
       for (const { kind, name } of added) await root.query(`DROP ${kind} ${name}`);
       free.push(lent);
@@ -126,7 +134,10 @@ export class Databases {
     ];
   }
 
-  /** Drops the schemas that recent rounds have not used. All databases must have been released. */
+  /**
+   * Drops the pooled databases and the account of each schema that recent test rounds have not
+   * used. Call this only after all databases have been released.
+   */
   async endRound(root: Connection): Promise<void> {
     for (const [key, family] of this.#families) {
       family.idleRounds += 1;

@@ -9,9 +9,9 @@ import { asRoot } from './cluster.ts';
 import { select } from './databases.ts';
 
 /**
- * Sends the next command of every session whose command the fault should interrupt at this stage,
- * such as `unreplicated`.
- * @returns the number of those sessions
+ * Sends the next command of every test session that was assigned `timing`. A timing, such as
+ * `unreplicated`, says how far a command gets before the injected fault interrupts it.
+ * @returns the number of sessions that sent a command
  */
 export type Send = (timing: Timing) => number;
 
@@ -41,8 +41,10 @@ async function waitingCommits(root: Connection, expected: number): Promise<numbe
 }
 
 /**
- * Kills the primary while commands are at each stage of replication. The replicas are frozen
- * meanwhile, and still receive the data in their socket buffers when they resume.
+ * Kills the primary while commands are in flight at three stages: replicated, not yet replicated,
+ * and not yet received by the primary. The replicas are frozen first, so that no commit is
+ * acknowledged. The first group of commands still replicates, because the replicas read those
+ * transactions from their socket buffers when they resume.
  */
 export async function kill(bed: GatewayBed, send: Send): Promise<void> {
   const primary = await bed.primary();
@@ -62,15 +64,17 @@ export async function kill(bed: GatewayBed, send: Send): Promise<void> {
   await sleep(50);
   await takeDown(bed.cluster, primary);
   await Promise.all(replicas.map((replica) => replica.thaw()));
-  // Drop the unacknowledged commits, so that the member rejoins without a slow re-seed.
+  // Truncate the unacknowledged commits from the old primary's binary log, so that the member
+  // rejoins without a slow re-seed.
   await truncate(join(primary.dataDir, file), position);
   await anotherPrimary(bed.operator, primary.name);
   bed.cluster.down.delete(primary.name);
 }
 
 /**
- * Runs a switchover while sessions send commands. It cannot be paused at exact points, so commands
- * are sent at its start, 500 ms later, and when the old primary loses its role.
+ * Runs a switchover while sessions send commands. A switchover cannot be paused at exact points, so
+ * commands are sent three times: when the switchover starts, 500 ms later, and when the old primary
+ * loses its role.
  */
 export async function switchover(bed: GatewayBed, send: Send): Promise<void> {
   const { name } = await bed.primary();

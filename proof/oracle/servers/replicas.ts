@@ -2,7 +2,10 @@ import type { GatewayBed } from '../../harness/gateway.ts';
 import { asRoot, settle } from './cluster.ts';
 import { readTables } from './databases.ts';
 
-/** The databases whose tables differ between the members, which a failover would expose. */
+/**
+ * Returns the databases whose tables differ between the members. Clients would see such a
+ * difference after a failover.
+ */
 export async function divergentDatabases(
   bed: GatewayBed,
   databases: readonly string[],

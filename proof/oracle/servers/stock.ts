@@ -42,8 +42,9 @@ export class Stock {
   }
 
   /**
-   * Runs a script. The result is cached for identical scripts until the round ends.
-   * @throws Error if the schema or the rows are invalid
+   * Runs a test script on the stock MySQL server. An identical script gets the cached result, until
+   * `endRound` clears the cache.
+   * @throws Error if the script's schema or initial rows are invalid
    */
   run(script: Script): Promise<StockRun> {
     const key = JSON.stringify(script);

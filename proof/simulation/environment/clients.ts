@@ -24,8 +24,9 @@ export interface Load {
   /** The number of readers. Defaults to 1. */
   readonly readers?: number;
   /**
-   * Whether writers retry failed writes. Without retries, a hung commit is not repeated on the next
-   * primary, so no duplicate key error stops a member from applying both primaries' histories.
+   * Whether writers retry failed writes. Turn retries off to expose bugs in which a member applies
+   * the transactions of both the old and the new primary. With retries, both primaries can have the
+   * same write, so a duplicate key error would stop the member before the bug shows.
    */
   readonly retries?: boolean;
   /** How long a writer waits for a response, ms. */
@@ -93,7 +94,10 @@ export class Clients {
     }
   }
 
-  /** The longest time without an acknowledged write, counted from the first one. */
+  /**
+   * The longest time without an acknowledged write, not counting the time before the first
+   * acknowledged write.
+   */
   gapMs(): number {
     return Math.max(this.#gapMs, this.#world.timeline.now - this.#last);
   }
@@ -136,8 +140,8 @@ export class Clients {
   }
 
   /**
-   * Reads from a random replica if it follows the latest known primary. The invariant checks then
-   * require that the data read is never lost.
+   * Picks a random replica, and reads from it if it replicates from the latest known primary. From
+   * then on, losing any data that this read returned violates an invariant.
    */
   #read(): void {
     const { members, timeline, checks } = this.#world;

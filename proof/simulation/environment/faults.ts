@@ -49,7 +49,10 @@ export class Faults {
     }
   }
 
-  /** Fires matching triggers. Called just before an operator's statement takes effect. */
+  /**
+   * Injects the faults that are scheduled to trigger on a statement that matches `sql`. Called just
+   * before each statement from an operator takes effect on a member.
+   */
   statement(member: ModelMember, host: number, sql: string): void {
     const { now } = this.#world.timeline;
     const awaited = this.#waiting.filter(
@@ -66,7 +69,7 @@ export class Faults {
     }
   }
 
-  /** Cancels pending triggers, and ends the active faults. */
+  /** Ends the active faults, and cancels the faults that are still waiting for a statement. */
   heal(): void {
     this.#waiting.length = 0;
     const { network, members, timeline } = this.#world;

@@ -42,7 +42,10 @@ export class Lease {
   }
 }
 
-/** The maximum delay from a Lease response to the last statement that relies on it. */
+/**
+ * How long after a Lease response an operator may still run statements on the assumption that it
+ * holds the Lease.
+ */
 const LATELY_MS = 3000;
 /** How long the Lease stays valid without renewal. */
 export const LEASE_MS = 5000;

@@ -133,8 +133,8 @@ export class OperatorHost {
   }
 
   /**
-   * Simulates an administrator's decision about rows written without binary logging: keep the
-   * primary's, or discard a replica's.
+   * Simulates an administrator's decision about rows that were written without binary logging:
+   * `holdfast data keep` on the primary, or `holdfast data discard` on a replica.
    */
   decideOnData(order: typeof keep, member: string): void {
     const { context, loop, process } = this;

@@ -44,14 +44,19 @@ function checkpoint(): () => void {
   return new Function('%PerformMicrotaskCheckpoint()') as () => void;
 }
 
-/** Browsers cannot drain microtasks synchronously. `proof/site/live.ts` awaits them instead. */
+/**
+ * Runs all pending promise callbacks. This does nothing in a browser, which cannot drain microtasks
+ * synchronously, so `proof/site/live.ts` awaits them instead.
+ */
 const settlePromises = typeof process === 'undefined' ? () => undefined : checkpoint();
 
 /** The simulated clock and its event queue. Must not be stepped from a promise callback. */
 export class Timeline {
   now = 0;
   /**
-   * Set when callback-only code may have settled a promise. Draining after every step is too slow.
+   * Whether the microtask queue must be drained. Simulated components that use callbacks instead of
+   * promises set this flag when they may have settled a promise. Without the flag, the queue would
+   * have to be drained after every simulation step, which is too slow.
    */
   unsettled = false;
   /** Runs all pending promise callbacks now, which lets a whole schedule run synchronously. */
@@ -60,8 +65,8 @@ export class Timeline {
   readonly #entries: Entry[] = [];
 
   /**
-   * Schedules a callback after `ms`. If it belongs to a process, it runs only while that process
-   * does.
+   * Schedules a callback after `ms`. If `process` is given, the callback runs only while that
+   * process is alive and not frozen.
    */
   after(ms: number, call: () => void, process?: Process, kind: Entry['kind'] = 'timer'): Entry {
     const entry: Entry = { time: this.now + Math.max(0, ms), kind, process, call };

@@ -1,6 +1,8 @@
 import type { Edit } from './mutate.ts';
 
-/* Mutants that each remove one safety rule of docs/internals/durability.md. */
+/*
+ * Code edits for mutation testing. Each removes one safety rule of docs/internals/durability.md.
+ */
 
 const edit = (file: string, find: string, replace: string): Edit => ({
   file: `operator/${file}.ts`,

@@ -3,12 +3,15 @@ import type { Edit } from './mutate.ts';
 import { OVERLOAD_MUTANTS } from './overload.ts';
 import { REWIND_MUTANTS } from './rewind.ts';
 
-/** A code change that removes one of the operator's safety rules. The simulation must detect it. */
+/**
+ * A code change that removes one of the operator's safety rules. The simulation must detect the
+ * change.
+ */
 interface Mutant {
   readonly name: string;
   /**
-   * The simulation scenario that is expected to fail once this safety rule is removed. It runs
-   * before all other scenarios.
+   * The simulation scenario that is expected to fail with this mutant. That scenario runs before
+   * all others.
    */
   readonly scenario: string;
   /** The safety rule that this mutant removes. */

@@ -1,8 +1,8 @@
 import type { Edit } from './mutate.ts';
 
 /*
- * Mutants that each remove one safety rule of docs/internals/rewind.md. For rules that rewind.sh
- * enforces, they edit the model of that script.
+ * Mutants (deliberate bugs) that each remove one safety rule of docs/internals/rewind.md. If
+ * rewind.sh enforces the rule, the mutant edits the simulation's model of that script.
  */
 
 const editOf =

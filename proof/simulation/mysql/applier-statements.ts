@@ -17,8 +17,8 @@ export const waitingApplier: Handler = ({ member, replication }, _, { done }) =>
 };
 
 /**
- * Models KILL of the applier, which finishes its commit but does not wait for the rest of an
- * incomplete transaction (verified on MySQL 9.7.4).
+ * Models KILL of the applier. A killed applier finishes a commit in progress, but does not wait for
+ * the rest of a partially received transaction (verified on MySQL 9.7.4).
  */
 export const killApplier: Handler = (mysqld, _, { done }) => {
   const { applier } = mysqld.replication;

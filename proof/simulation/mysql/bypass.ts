@@ -48,7 +48,7 @@ export function declareGtids(member: ModelMember): void {
   noteSet(member, 'gtid_purged');
 }
 
-/** The operator's `SET GLOBAL gtid_purged = '+…'`. */
+/** Simulates the operator's `SET GLOBAL gtid_purged = '+…'` statement. */
 export const addPurged: Handler = ({ member }, _, { values, done }) => {
   declare(member, String(values[0]).slice(1));
   done(OK);
@@ -67,8 +67,9 @@ export function resetGtids({ disk, mysqld }: ModelMember): void {
 }
 
 /**
- * Delivers an acknowledgment from before a GTID reset. Its position is ahead of all new ones, so
- * commits no longer wait for a replica.
+ * Delivers an acknowledgment that a replica sent before the primary ran RESET BINARY LOGS AND
+ * GTIDS. The reset restarts binary log positions, so the old position appears to acknowledge every
+ * new commit. Commits then no longer wait for a replica.
  */
 export function receiveStaleAck({ mysqld }: ModelMember): void {
   if (mysqld === undefined) return;

@@ -20,8 +20,9 @@ const donorError = (message: string): Outcome => ({
 });
 
 /**
- * Models the CLONE into an invalid directory with which the operator tests a donor without deleting
- * data. The errors were verified on MySQL 9.7.4.
+ * Models how the operator tests a donor: with a CLONE into an invalid directory. That CLONE always
+ * fails without deleting data, and its error shows whether the donor is available. The errors were
+ * verified on MySQL 9.7.4.
  */
 export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
   const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
@@ -50,8 +51,8 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
         'no clone across MySQL series',
         `${member.name} (${member.version}) is cloned from ${donor.name} (${donor.version})`,
       );
-    // Check the safety invariants even if the donor is about to refuse because another CLONE is
-    // running. With different timing, this CLONE would have proceeded.
+    // Check that wiping the recipient is safe before checking whether the donor is busy. An unsafe
+    // CLONE is an operator bug even if a busy donor happens to reject it.
     world.checks.wiped(member);
     checkUnloggedStays(member);
     checkRoom(member);
@@ -81,7 +82,9 @@ class SimulatedCopy implements Copy {
       `CLONE replaces its data with that of ${this.#donor.member.name}`,
     );
     member.loseData();
-    // The CLONE's session keeps the member's lock until a KILL, even if its client disconnects.
+    // The operator's session keeps running the CLONE after the operator disconnects. The session
+    // also keeps holding the leader election lock on this member, so only a KILL frees that lock
+    // early.
     if (session.running !== undefined)
       Object.assign(session.running, {
         outlivesClient: true,

@@ -128,8 +128,8 @@ export function recover(disk: Disk): void {
 }
 
 /**
- * Finds a write that was applied after a later primary's epoch row, and so may overwrite newer
- * data.
+ * Finds a write that came from an old primary, but that this member applied after a newer primary
+ * was promoted. Such a write could overwrite the newer primary's data.
  */
 export function lateWrite({ content }: Disk): Transaction | undefined {
   let primary: string | undefined;

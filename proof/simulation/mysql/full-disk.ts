@@ -7,8 +7,8 @@ export const fullDisks = new WeakMap<ModelMember, number>();
 export const TABLE_FULL = 'The table is full';
 
 /**
- * A CLONE onto a disk that has been full for less than this is not a violation, because the disk
- * may have filled after the operator checked it.
+ * The simulation tolerates a CLONE onto a full disk if the disk filled up less than this long ago.
+ * The operator's free space check may have passed just before the disk filled up.
  */
 const NOTICED_MS = 1000;
 

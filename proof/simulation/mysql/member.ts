@@ -8,22 +8,22 @@ import { Rewind } from './rewind.ts';
 import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
 
 /**
- * The delay range for refusing repeated connection attempts to a closed port. Without the delay, a
- * third of all simulated events would be refusals.
+ * The range of the delay before a closed port refuses a repeated connection attempt. The delay
+ * slows down reconnect loops, which would otherwise cause a third of all simulated events.
  */
 const REFUSAL_MS = [30, 150] as const;
 
 /**
- * The delay ranges from mysqld's exit to its restart by the supervisor, and from there until it
- * listens.
+ * Two ranges of delay: from mysqld's exit until the supervisor restarts it, and from that restart
+ * until mysqld listens.
  */
 const [AGAIN_MS, LISTENS_MS] = [
   [50, 600],
   [200, 900],
 ] as const;
 /**
- * The duration of the extra start after a CLONE, during which mysqld is unreachable. Measured at
- * 0.8 to 2.1 s on a busy machine.
+ * After a CLONE, mysqld starts one extra time, and is unreachable during that start. This is the
+ * range of the start's duration. A real one took 0.8 to 2.1 s on a busy machine.
  */
 const FIRST_START_MS = [700, 2500] as const;
 
@@ -51,8 +51,8 @@ export class SimulatedMember implements ModelMember {
   /** Whether mysqld exited during a CLONE. The partial data is discarded before the next start. */
   #isTorn = false;
   /**
-   * Whether the data is a clone that has not completed its first start. If mysqld is killed then,
-   * it may never start again, so the clone is discarded.
+   * Whether the data comes from a CLONE, and mysqld has not yet completed a start on that data. A
+   * kill during that first start can leave the data unusable, so the data is then discarded.
    */
   #isFresh = false;
   #generation = 0;

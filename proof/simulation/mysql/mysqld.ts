@@ -105,8 +105,8 @@ export class SimulatedMysqld implements Mysqld {
   }
 
   /**
-   * Closes an idle session after wait_timeout. This is modeled only for the session that holds the
-   * operator's lock, because closing it releases that lock.
+   * Closes an idle session after wait_timeout. The simulation models the timeout only for the
+   * session that holds the operator's lock, because closing that session releases the lock.
    */
   #watchIdle(session: ServerSession): void {
     if (this.#watched === session) return;
@@ -197,12 +197,14 @@ export class SimulatedMysqld implements Mysqld {
       this.hung.shift();
       released = true;
       commitTo(this.member.disk, first.transaction);
-      // After SIGTERM, mysqld returns OK for a commit that no replica has. The client's next
-      // statement fails, so the client does not treat that commit as acknowledged.
+      // After SIGTERM, mysqld returns OK even for a commit that no replica has. Such a commit does
+      // not count as acknowledged: the client confirms each commit with a further statement, which
+      // fails during the shutdown.
       const reachesClient =
         first.session?.alive === true && !first.session.killed && !this.stopping;
-      // Check the durability invariants only for client commits. The operator's own commit, the
-      // epoch row, is checked later, when the member starts to accept writes.
+      // Check the durability invariants only for client commits. The operator also commits a record
+      // of each promotion (the epoch row). That commit is checked later, when the promoted member
+      // starts to accept writes.
       if (first.session?.user === USERS.service && reachesClient && !this.hasStaleAck)
         this.world.checks.acknowledged(this.member, first);
       first.finished('committed');

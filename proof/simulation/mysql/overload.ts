@@ -1,6 +1,6 @@
 import type { Handler, ModelMember, Mysqld, World } from '../model.ts';
 
-/* Models heavy client load. It moves to each new primary, as real applications do. */
+/* Models heavy client load. The load follows each new primary, as real applications do. */
 
 /** Under `overload`, commits and status queries complete only at this interval. */
 const QUEUE_MS = 4500;
@@ -37,8 +37,8 @@ function starve({ members, timeline }: World): void {
 }
 
 /**
- * Runs `work` once the simulated disk accepts writes. Under overload, it first waits in a queue
- * that models lock contention.
+ * Runs `work` once the simulated disk accepts writes. If mysqld is overloaded, `work` is first
+ * delayed, to model lock contention.
  */
 export function whenAdmitted(mysqld: Mysqld, work: () => void): void {
   const { world, member, process } = mysqld;

@@ -3,13 +3,14 @@ import type { Mysqld, Handler } from '../model.ts';
 import { OK, type Done, type Outcome } from './protocol.ts';
 
 /**
- * When checking that the operator had a quorum for fencing, a member counts if it was reachable
- * this recently.
+ * The simulation checks that a majority of the members is reachable whenever the operator fences a
+ * member. A member counts as reachable if it was reachable within this many milliseconds.
  */
 const LATELY_MS = 3000;
 /**
- * A fencing statement that is delayed by more than this skips the quorum check, because
- * reachability may have changed since the operator sent it.
+ * If a fencing statement arrives more than this many milliseconds after it was sent, the simulation
+ * does not check that a majority of the members is reachable. Members may have become unreachable
+ * in the meantime.
  */
 const LATE_MS = 1000;
 const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
@@ -20,9 +21,9 @@ const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
 });
 
 /**
- * Models STOP REPLICA, for both threads or only the receiver. It waits for the applier's commit in
- * flight. Even a KILL does not end that wait or release the lock (verified by the conformance
- * test).
+ * Models STOP REPLICA, for both threads or only the receiver. Stopping the applier waits for any
+ * commit in flight. Killing the session neither ends that wait nor releases the session's lock. The
+ * conformance test verifies this against real MySQL.
  */
 export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
   const { replication, world, member } = mysqld;
@@ -72,8 +73,9 @@ export const startReplica: Handler = (mysqld, _, { sql, done }) => {
 };
 
 /**
- * Models CHANGE REPLICATION SOURCE for the default channel, or for the channel that stores the
- * epoch promise. If the applier is stopped, the relay log is discarded.
+ * Models CHANGE REPLICATION SOURCE. On the default channel, the statement discards the relay log if
+ * the applier is stopped. On the `epoch` channel, which never runs, the statement only stores the
+ * operator's failover state.
  */
 export const changeSource: Handler = (mysqld, session, { sql, values, done }) => {
   const { member, replication, world } = mysqld;
@@ -113,8 +115,9 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
 };
 
 /**
- * Whether the member replicates from a fenced replica, which it does only to roll back an
- * incomplete transaction. No client depends on that connection.
+ * Whether the member's replication source is a fenced replica instead of a primary. The operator
+ * sets this up only to roll back a partially received transaction, so no client write depends on
+ * that replication connection.
  */
 function followsFenced({ member, world }: Mysqld): boolean {
   const index = world.addresses.findIndex(({ host }) => host === member.disk.source?.host);

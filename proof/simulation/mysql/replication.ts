@@ -144,7 +144,8 @@ export class SimulatedReplication implements Replication {
       isSemiSync: replica.replication.isSemiSync,
     };
     const refusal = this.#refusal(had);
-    // The handshake takes several round trips, so a replica that has given up is never served.
+    // Ignore a connection attempt that the replica has already abandoned. On real MySQL, such an
+    // attempt also fails, because the handshake needs further responses from the replica.
     if (stopping || !current()) return;
     this.#world.network.send(
       down,
@@ -179,7 +180,8 @@ export class SimulatedReplication implements Replication {
     this.#dataAt = this.#world.timeline.now;
     // Each connection rotates the relay log, which syncs the closed file (verified on MySQL 9.7.4).
     this.#mysqld.member.syncRelayLog();
-    // The first event from any source makes the applier roll an incomplete transaction back.
+    // Discard any incomplete transaction at the end of the relay log. Real MySQL rolls that
+    // transaction back when a new connection, to any source, delivers its first binlog event.
     this.#mysqld.member.disk.endsIncomplete = false;
     this.#watchSilence(stream);
     this.#world.checks.changed(this.#mysqld.member);
@@ -234,9 +236,9 @@ export class SimulatedReplication implements Replication {
       const transaction = disk.log[stream.sent];
       const index = stream.sent;
       if (transaction === undefined) continue;
-      // Transactions that the replica had when it connected are not sent, so they stay
-      // unacknowledged until a later transaction is acknowledged (verified by the conformance
-      // test).
+      // Do not send transactions that the replica already had when it connected. The replica thus
+      // never acknowledges them directly, and their commits wait until it acknowledges a later
+      // transaction. The conformance test verifies that real MySQL behaves the same way.
       if (!stream.had.has(transaction))
         this.#world.network.send(
           stream.down,

@@ -13,8 +13,9 @@ const POLL_MS = 200;
 const STEP_MS = [1, 60] as const;
 const KILL_MS = [1, 1000] as const;
 /**
- * How many of its last transactions a member lists in its first rewind request to the operator. It
- * is lower than in rewind.sh, to exercise the path on which the operator requests more.
+ * When a failed primary asks the operator where to truncate its binary log, the first request lists
+ * this many of the log's last transactions. rewind.sh lists more. The low number tests the case in
+ * which the operator asks for a longer list.
  */
 const LISTED = 2;
 /** The simulated sizes of a transaction and of its GTID event in the binary log. */
@@ -175,8 +176,8 @@ function renewUuid({ disk }: ModelMember): void {
 }
 
 /**
- * Truncates the binary log. A prepared transaction is rolled back. A committed one remains in the
- * data, and its GTID counts as purged.
+ * Truncates the binary log. A truncated transaction is rolled back if InnoDB had not committed it
+ * yet. Otherwise, its changes remain in the data, and its GTID counts as purged.
  */
 function truncate(member: ModelMember, index: number): void {
   const { disk, world, name, bit } = member;

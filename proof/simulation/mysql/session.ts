@@ -101,7 +101,8 @@ function connect(
     const client = new ClientSession(caller.process, up, mysqld, server);
     reply(client);
   };
-  // On arrival, the kernel refuses the connection unless mysqld is listening.
+  // When the connection request arrives, the simulated kernel refuses it unless mysqld is
+  // listening.
   network.send(
     up,
     () => {

@@ -57,7 +57,8 @@ const respond =
     done({ rows: [row(mysqld)] });
 
 /**
- * Makes a statement block while the disk hangs. For process list queries, that is the worst case.
+ * Wraps a statement handler so that it blocks while the simulated disk hangs. Process list queries
+ * are wrapped too, because the simulation assumes the worst case.
  */
 const afterDisk =
   (handler: Handler): Handler =>
@@ -116,9 +117,10 @@ const clients: Handler = ({ sessions }, _, { done }) => {
 };
 
 /**
- * Handles the operator's query for a partially received transaction (`half-received.ts`). A
- * simulated one never reaches an applier worker, so only the queueing and processing columns show
- * it.
+ * Handles the operator's query for a partially received transaction (`half-received.ts`). In the
+ * simulation, such a transaction never reaches an applier worker. The query therefore finds it only
+ * by checking an earlier stage: the receiver (QUEUEING_TRANSACTION) or the coordinator
+ * (PROCESSING_TRANSACTION).
  */
 const leftOver: Handler = ({ member }, _, { sql, done }) => {
   const isSeen = member.disk.endsIncomplete && /(?:QUEUEING|PROCESSING)_TRANSACTION/.test(sql);
@@ -226,8 +228,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
       }) => ({ service: Number(hasTable), operator: Number(hasTable) }),
     ),
   ],
-  // The global read lock succeeds at once and blocks nothing, because the simulation has no
-  // privileged clients and no readers that hold locks.
+  // In the simulation, the global read lock is a no-op. There are no readers with locks for it to
+  // wait for, and no privileged clients for it to block.
   ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
   ['SELECT COUNT(*) AS queued', afterDisk(respond(() => ({ queued: 0 })))],
   [
@@ -239,7 +241,10 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   ['FIND', find],
 ];
 
-/** State-changing statements that require the member's lock. Those in `UNLOCKED` do not. */
+/**
+ * The state-changing statements that require the operator's lock on the member. `UNLOCKED` lists
+ * those that need no lock.
+ */
 const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
   [ORDER_STATEMENT, setOrder],
   [KILL_STATEMENT, requestKill],

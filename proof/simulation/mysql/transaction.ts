@@ -5,31 +5,48 @@ export interface Row {
   readonly serverUuid: string;
 }
 
-/** A transaction. It is compared by object identity, because two can wrongly share a GTID. */
+/**
+ * A simulated transaction. Transactions are compared by object identity, because two different
+ * transactions can wrongly have the same GTID.
+ */
 export interface Transaction {
   readonly uuid: string;
   readonly number: number;
-  /** A `mark` is an empty transaction whose only purpose is to get an acknowledgment. */
+  /**
+   * The kind of transaction. A `mark` is an empty transaction whose only purpose is to get a
+   * replica's acknowledgment.
+   */
   readonly kind: 'write' | 'mark' | 'epoch' | 'schema';
   /** The idempotency key of a client's write. */
   readonly key: string | undefined;
   readonly row: Row | undefined;
-  /** When the originating member wrote it to its binary log, in simulated milliseconds. */
+  /**
+   * When the originating member wrote the transaction to the binary log, in simulated milliseconds.
+   */
   readonly loggedAt: number;
   /**
-   * A bitmask of the members that have it on disk: in the binary log, the data or the relay log.
+   * A bitmask of the members that have the transaction on disk: in the binary log, the data or the
+   * relay log.
    */
   holders: number;
   /**
-   * A bitmask of the members that received it under `mysql.durability: received`, even if they have
-   * since lost it.
+   * A bitmask of the members that received the transaction under `mysql.durability: received`,
+   * including members that have since lost the transaction.
    */
   receivers: number;
-  /** Whether the transaction was acknowledged to or read by a client, and so must never be lost. */
+  /**
+   * Whether a client has received an acknowledgment for the transaction, or has read its data. Such
+   * a transaction must never be lost.
+   */
   kept: boolean;
-  /** When a copy was last lost with a member's disk (simulated ms), or undefined if never. */
+  /**
+   * When a disk loss last destroyed a copy of the transaction (simulated ms), or undefined if none
+   * has.
+   */
   lostAt?: number;
-  /** Set on an epoch row once its primary has opened to clients. */
+  /**
+   * Set on the transaction that wrote an epoch row, once the primary of that epoch accepts clients.
+   */
   wasOpened?: true;
 }
 

@@ -15,8 +15,8 @@ const IGNORED = new Set([
 ]);
 
 /**
- * Models SET GLOBAL for one or more variables. Enabling super_read_only waits for hung commits,
- * although the variable already reads as 1 during that wait.
+ * Models SET GLOBAL for one or more variables. Enabling super_read_only waits for commits that lack
+ * a semisync acknowledgment. The variable already reads as 1 during that wait.
  */
 export const setGlobal: Handler = (mysqld, session, { sql, done }) => {
   if (/super_read_only = ON/.test(sql)) {
@@ -24,7 +24,8 @@ export const setGlobal: Handler = (mysqld, session, { sql, done }) => {
     return;
   }
   if (/GLOBAL read_only = ON/.test(sql) && !mysqld.readOnly && mysqld.hung.length > 0) {
-    // read_only waits for hung commits like super_read_only, but KILL can interrupt it.
+    // Like super_read_only, enabling read_only waits for unacknowledged commits. The difference is
+    // that KILL can interrupt this wait.
     const { running } = session;
     let over = false;
     if (running !== undefined)

@@ -53,8 +53,9 @@ export const find: Handler = (mysqld, _, { done }) => {
 };
 
 /**
- * Models a client's write with an idempotency key. A retry that finds its key commits an empty
- * transaction instead, so that it too waits for a replica's acknowledgment.
+ * Models a client's write with an idempotency key. If the key already exists, the write is a retry
+ * and commits an empty transaction instead. The retry thus also waits for a replica's
+ * acknowledgment.
  */
 export const write: Handler = (mysqld, session, { values, done }) => {
   const { world, member } = mysqld;

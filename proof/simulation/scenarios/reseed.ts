@@ -1,8 +1,8 @@
 import { fault, scenario, type Scenario } from './scenario.ts';
 
 /**
- * Scenarios in which replicas run out of disk space. The random fault generator does not use them,
- * because the full-disk model covers only these cases.
+ * Scenarios in which replicas run out of disk space. The simulation's model of a full disk covers
+ * only these cases, so randomly generated scenarios never fill a disk.
  */
 export const RESEEDS: readonly Scenario[] = [
   scenario('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [

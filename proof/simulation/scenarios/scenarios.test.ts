@@ -43,7 +43,8 @@ test('the operator refuses to fail over if the last writes survive only in the r
   const load = { writers: 1, pauseMs: 408, retries: true };
   const schedule = scheduleOf(faults, { operators: 2, lease: true, load, rewind: 'unsupported' });
   const refusals: string[] = [];
-  // Only some event orders leave the last writes in that relay log, so try several seeds.
+  // Try several seeds, because only some timings leave the last writes in the errant member's relay
+  // log.
   for (let seed = 1; seed <= 12; seed += 1) {
     const lines: string[] = [];
     const { violation, refused } = await outside(() =>

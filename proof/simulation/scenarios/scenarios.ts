@@ -395,8 +395,9 @@ const BROKEN: readonly Scenario[] = [
 ];
 
 /**
- * The primary freezes, a replica writes an epoch row that never replicates, and the primary
- * resumes.
+ * Returns faults that hide a promotion from the other members. The primary freezes. A replica
+ * writes the row that records its own promotion, but loses power before the row replicates. Then
+ * the old primary resumes.
  */
 const hiddenRow = (frozenMs: number, awayMs: number): readonly Fault[] => [
   fault(4900, 'freeze', 0, frozenMs),
@@ -415,8 +416,8 @@ const CHAIN: readonly Fault[] = [
 ];
 /**
  * The seed and load with which the faults in `CHAIN` spread errant transactions from one member to
- * another. Few seeds do that: if the mutation test `unmarked-errant-wins` starts to fail, search
- * for a new one.
+ * another. Few seeds have that effect. If the mutation test `unmarked-errant-wins` starts to fail,
+ * search for a new seed.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
   seed: 88,
@@ -606,7 +607,7 @@ const OLD_COMMITS: readonly Scenario[] = [
   ),
 ];
 
-/** Enough writes that a lagging replica disables relay log syncs to catch up. */
+/** A write load so heavy that a lagging replica disables relay log syncs to catch up. */
 const BUSY = { writers: 2, pauseMs: 40 };
 
 const BACKLOGS: readonly Scenario[] = [

@@ -1,7 +1,8 @@
 import { at, fault, scenario, type Scenario } from './scenario.ts';
 
 /*
- * The scenarios that the demo website narrates. A separate file keeps the others out of its bundle.
+ * The scenarios that the demo website narrates. They have their own file, so that the website's
+ * bundle does not include the other scenarios.
  */
 
 export const LATE_APPLIERS: Scenario = scenario(

@@ -215,7 +215,8 @@ function press({ do: action, part = '', scenario, tell }: DOMStringMap): Promise
   isPaused = false;
   if (action === 'live') watched.ms = MAX_SLOW_MOTION_MS;
   if (action === 'live' || action === 'on') return show();
-  // A new action invalidates everything that was played beyond the current time.
+  // If the user has rewound the simulation, a new action discards the timeline after the current
+  // time.
   furthest = latest?.now ?? 0;
   const order =
     scenario === undefined

@@ -1,6 +1,9 @@
 /** Browser substitutes for the Node.js modules that the operator's code imports. */
 
-/** Unlike `crypto.randomUUID`, this also works on pages that are served without TLS. */
+/**
+ * Returns a random ID. Unlike `crypto.randomUUID`, this function also works on pages that are
+ * served without TLS.
+ */
 export const randomUUID = (): string =>
   [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16)).join('');
 

@@ -2,8 +2,8 @@ const { port1, port2 } = new MessageChannel();
 port1.start();
 
 /**
- * Resolves after one turn of the event loop. A message is delivered as a separate task, so all
- * pending promise callbacks have run by then.
+ * Resolves after all pending promise callbacks have run. It waits for a MessageChannel message,
+ * which the browser delivers only in a later turn of the event loop.
  */
 export const turn = (): Promise<void> =>
   new Promise((resolve) => {

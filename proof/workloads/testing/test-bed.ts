@@ -52,8 +52,8 @@ export class TestBed {
   }
 
   /**
-   * The member that the latest promotion recorded as the primary in the epoch table. This is
-   * correct even while that member is briefly unresponsive.
+   * The most recently promoted member, according to the epoch table, which records promotions. The
+   * member is returned even while it is briefly unresponsive.
    */
   get primary(): TestMember {
     return this.cluster.member(highestRow(this.operator.loop.observe().members)?.member ?? '');
@@ -134,7 +134,10 @@ export class TestBed {
     await waitFor('the operator to act', () => this.operator.context.locks.leads, STRICT);
   }
 
-  /** Runs a task, and waits until the operator has replaced a replica's data because of it. */
+  /**
+   * Runs `cause`, which must trigger a re-seed, and waits until the operator has replaced the
+   * replica's data.
+   */
   async reseeds(replica: TestMember, cause: () => Promise<void>): Promise<void> {
     const uuid = async (): Promise<string> =>
       String(await this.rows(replica, 'SELECT @@server_uuid'));
@@ -183,8 +186,8 @@ export class TestBed {
 }
 
 /**
- * Returns a `test` whose cases share one cluster. Each case must leave it healthy, with no
- * acknowledged write lost. After a failure the next case gets a new cluster.
+ * Returns a `test` function whose cases share one cluster. Each case must leave the cluster
+ * healthy, with no acknowledged write lost. After a failure, the next case gets a new cluster.
  */
 export function sharedCluster(): (name: string, replay: (bed: TestBed) => Promise<void>) => void {
   let shared: TestBed | undefined;

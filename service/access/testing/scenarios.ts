@@ -30,7 +30,10 @@ export const FIRST_TOKENS = `shop: ${OLD} ${NEW}\nreports: ${OTHER}\n`;
 
 const bearer = (token: string): Record<string, string> => ({ authorization: `Bearer ${token}` });
 
-/** @returns how many requests the load made */
+/**
+ * Replaces the HTTPS certificate while clients send requests.
+ * @returns the number of requests sent
+ */
 export async function replaceCertificateUnderLoad(stack: SecuredStack): Promise<number> {
   const served = (): Promise<readonly string[]> =>
     Promise.all(stack.httpsUrls.map(async (url) => (await overHttp1(url)).serial));

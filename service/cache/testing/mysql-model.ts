@@ -14,17 +14,30 @@ import { type VirtualTime, call } from './virtual-time.ts';
 /** A bug that the model injects, to verify that the freshness check detects it. */
 export type Weakness =
   | 'none'
-  /** Missing sequence numbers are never polled again. */
+  /** The cache never polls again for sequence numbers that were missing from the change feed. */
   | 'gaps are forgotten'
-  /** The position is read only after the changes, so writes in between wrongly count as known. */
+  /**
+   * Injected bug: the cache reads the GTID position only after reading the change feed. The cache
+   * then wrongly assumes that it has seen the writes that committed between the two reads.
+   */
   | 'position only after the changes'
-  /** The position is read only before the changes, so responses that lack them count as fresh. */
+  /**
+   * Injected bug: the cache reads the GTID position only before reading the change feed. Cached
+   * responses that lack the changes committed between the two reads then wrongly count as fresh.
+   */
   | 'position only before the changes'
-  /** A change that is visible before it enters `gtid_executed` gets too early a position. */
+  /**
+   * Injected bug: when polling the change feed, the cache overlooks that a commit's rows can be
+   * visible before its GTID is in `gtid_executed`. The cache then assigns those changes a GTID
+   * position that is too early.
+   */
   | 'commits under way are forgotten'
   /** A lagging replica reports that it has caught up. */
   | 'replicas do not wait'
-  /** A process trusts its primary although it cannot reach any other member. */
+  /**
+   * An API process assumes that its primary is still current, although the process cannot reach any
+   * other member to confirm that.
+   */
   | 'deposed primaries are believed';
 
 /** The table's state after one transaction. */
@@ -52,7 +65,10 @@ interface Term {
 }
 
 interface FeedRow {
-  /** The sequence number in the feed table, or 0 for an insert, which is found by its id. */
+  /**
+   * The change's sequence number in the feed table. It is 0 for an insert, because inserts are
+   * found by row ID instead.
+   */
   readonly number: number;
   readonly change: Change;
   /** The transaction's index in the history, or undefined while the transaction is open. */
@@ -93,9 +109,10 @@ export class MysqlModel {
   }
 
   /**
-   * Starts a transaction that changes one row. It takes its sequence number immediately, and
-   * commits later or never.
-   * @returns the committed state, once acknowledged. Never settles if the transaction is lost
+   * Starts a simulated transaction that changes one row. The transaction takes its sequence number
+   * in the change feed immediately, but commits only after a delay, if at all.
+   * @returns the table's state once the commit is acknowledged. Never settles if the transaction is
+   * lost
    */
   write(client: string): Promise<State> {
     const term = this.#terms.at(-1) as Term;
@@ -189,7 +206,10 @@ export class MysqlModel {
     return [[{ ...position, isLate }], [{ state: this.history[length() - 1] }]];
   }
 
-  /** Emulates a feed poll: the position, new feed entries and new rows, then the position again. */
+  /**
+   * Emulates a poll of the change feed, which reads the GTID position, then new feed entries and
+   * new rows, and then the position again.
+   */
   async #changes(sql: string, values: readonly number[], length: () => number): Promise<Row[][]> {
     const before = this.#position(length());
     const responses: Row[][] = [];

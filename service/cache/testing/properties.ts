@@ -28,9 +28,10 @@ export function applied(rows: Rows, { id, to }: Change): Rows {
 }
 
 /**
- * Returns a random insert, or an update or delete of one of the latest rows, so that changes often
- * overlap.
- * @param newId an unused id, since MySQL does not reuse ids within an epoch
+ * Returns a random insert, update or delete. Updates and deletes pick one of the latest rows, so
+ * that several changes often affect the same row.
+ * @param newId the ID for an insert. It must never have been used, because a real cluster reuses an
+ * AUTO_INCREMENT ID only after a failover.
  */
 export function someChange(rows: Rows, newId: number, random: () => number): Change {
   const table = 'property';
@@ -103,8 +104,9 @@ export function pageOf(
 }
 
 /**
- * Builds a response from the MySQL model on a cache miss. The model's `select` returns the whole
- * table state instead of rows.
+ * Returns the function that builds the response for `key` on a cache miss. That function picks out
+ * the requested rows itself, because the simulated `select` always returns a snapshot of the whole
+ * table.
  */
 export const fillOf =
   (key: string): Fill =>

@@ -22,7 +22,7 @@ const LENGTH_MS = 20_000;
 const ALLOWED_MS = 1000;
 /** Maximum interval between a process's topology polls. */
 const POLL_MS = 500;
-/** The processes take turns receiving no reads for this long, so that their feeds become idle. */
+/** Each process in turn receives no reads for this long, so that its change feed becomes idle. */
 const QUIET_MS = 7000;
 const SILENT = pino({ level: 'silent' });
 
@@ -99,7 +99,10 @@ class TopologyModel implements Topology {
   }
 }
 
-/** A store that responds late or not at all, loses entries, and returns old ones. */
+/**
+ * A model of the Redis cache that responds late or not at all, loses entries, and returns stale
+ * entries.
+ */
 class StoreModel implements PageStore {
   readonly #time: VirtualTime;
   #pages = new Map<string, string>();

@@ -25,7 +25,8 @@ const signal = (): AbortSignal => AbortSignal.timeout(60_000);
 const quietly = (): void => undefined;
 
 /**
- * Finds a key that moves from shard 0 through `owners` (such as "1,2") as shards 1 and 2 are added.
+ * Finds an idempotency key that starts on shard 0, and is reassigned as shards 1 and 2 are added.
+ * @param owners the shards to which the key must be reassigned, in order, such as "1,2"
  */
 function keyThrough(prefix: string, owners: string): string {
   for (let index = 0; ; index += 1) {
@@ -38,7 +39,7 @@ function keyThrough(prefix: string, owners: string): string {
 const insert = (db: Client, limits: WriteLimits) =>
   db.insert('property', { address: limits.once }, limits);
 
-/** Creates a row as a newly started process does. */
+/** Creates a row with fresh clients and a fresh shard map, as a newly started web process would. */
 async function create(shards: number, once: string, work = insert): Promise<number> {
   await using clients = await clientsOf(shards);
   await waitFor(
@@ -57,7 +58,10 @@ async function generationOn(member: TestMember | undefined): Promise<number> {
   return await value(connection, 'SELECT generation FROM shard_routing');
 }
 
-/** Wraps clients so that they run `hook` before they advance a routing row. */
+/**
+ * Wraps each shard's client so that `hook` runs before the client increases the generation in
+ * `shard_routing`.
+ */
 const beforeAdvance = (
   clients: readonly Client[],
   hook: (shard: number, generation: unknown) => Promise<void>,
@@ -78,7 +82,7 @@ let firstResponses: readonly ApiResponse[] = [];
 let movesTwiceId = 0;
 
 test(
-  'until a new shard is given its share of the idempotency keys, all rows are created on shard 0',
+  'POSTs create all rows on shard 0 until a share of the idempotency keys is routed to the new shard',
   LIMIT,
   async (t) => {
     const web = await startWeb(t, 1);
@@ -98,8 +102,8 @@ test(
     using a = await sqlOn(heir);
     using b = await sqlOn(follower);
     const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
-    // Make the replicas lag with a table lock. If their appliers were stopped, the client would no
-    // longer read from them.
+    // Make the replicas lag with a table lock. The test needs the service to query a lagging
+    // replica, and the service would skip a replica whose applier thread is stopped.
     await onReplicas('LOCK TABLES property READ');
     const laggingId = await create(2, lagging);
 
@@ -115,7 +119,7 @@ test(
     await grow(clients, quietly, signal());
 
     await t.test(
-      "the lookup of an idempotency key on its old shard ignores a replica that has not applied the key's move",
+      "a POST that is retried after a shard was added returns the original row, even if the old shard's replicas do not have that row yet",
       async () => {
         assert.equal(await create(2, lagging), laggingId);
       },
@@ -123,7 +127,7 @@ test(
     await onReplicas('UNLOCK TABLES');
 
     await t.test(
-      "a frozen process that resumes with an outdated shard map does not insert on the key's previous shard",
+      'a web process that was frozen while a shard was added does not insert a duplicate row on the old shard when it resumes',
       async () => {
         const id = await create(2, frozenKey).finally(thawed.resolve);
         assert.equal(shardOfId(id), 1);
@@ -136,7 +140,7 @@ test(
 const secondMove = keyThrough('second move', '1,2');
 
 test(
-  'adding shard 2 completes even if the primary of shard 0 dies while handing over its idempotency keys',
+  'adding shard 2 completes even if the primary of shard 0 dies while idempotency keys are being reassigned to shard 2',
   LIMIT,
   async (t) => {
     const secondMoveId = await create(2, secondMove);
@@ -144,8 +148,8 @@ test(
     const current = await startWeb(t, 3);
     assert.equal((await ask(outdated.url, API_PATH)).status, 200);
 
-    // `inFlight` imitates a running POST, whose shared lock on the routing row blocks the key
-    // handover.
+    // `inFlight` imitates a running POST. Its shared lock on `shard_routing` keeps shard 0 from
+    // handing idempotency keys over to the new shard.
     await using clients = await clientsOf(3);
     using inFlight = await sqlOn(first);
     await inFlight.query('UPDATE shard_routing SET shards = 3');
@@ -176,7 +180,7 @@ test(
     assert.equal(await generationOn(heir), 3);
 
     await t.test(
-      "a POST that is retried after shards were added gets its original response from the key's previous shard",
+      'a POST that is retried after shards were added gets the original response from the shard that stored its idempotency key',
       async () => {
         const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
         assert.deepEqual(again.map(sameResponse), firstResponses.map(sameResponse));
@@ -188,7 +192,7 @@ test(
     );
 
     await t.test(
-      'an idempotency key that changed shards twice is found on either previous shard',
+      'a retried POST returns the original row even if its idempotency key was rerouted from shard 0 to shard 1 and then to shard 2',
       async () => {
         assert.deepEqual([movesTwiceId, secondMoveId].map(shardOfId), [0, 1]);
         assert.equal(await create(3, movesTwice), movesTwiceId);
@@ -197,7 +201,7 @@ test(
     );
 
     await t.test(
-      'a process that does not know a new shard responds with 503, not with 404 or an incomplete list',
+      "a web process that is not configured for a new shard returns 503 for that shard's rows, instead of 404 or an incomplete list",
       async () => {
         const id = await create(3, keyThrough('unknown', '2'));
         const late = { 'x-request-id': '0'.repeat(32), 'x-waited': '9.5' };
@@ -217,22 +221,27 @@ test(
   },
 );
 
-test('a process configured for one shard refuses to run on sharded data', LIMIT, async () => {
-  const [port, metricsPort] = await freePorts(2);
-  const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
-  const { members } = stack.mysql;
-  // Run twice: with all members, and without the primary, so that a replica must reveal the shard
-  // count.
-  for (const known of [members, members.filter((member) => member !== heir)]) {
-    await assert.rejects(runService({ ...env, MYSQL_MEMBERS: membersText(known) }), {
-      code: 78,
-      stdout: /The data has 3 shards/,
-    });
-  }
-});
+test(
+  'the API service refuses to start if it is configured for one shard but the data has three',
+  LIMIT,
+  async () => {
+    const [port, metricsPort] = await freePorts(2);
+    const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
+    const { members } = stack.mysql;
+    // Start the service twice: with the addresses of all members, and then with only the replicas'
+    // addresses. The second start checks that the service can also read the shard count from a
+    // replica.
+    for (const known of [members, members.filter((member) => member !== heir)]) {
+      await assert.rejects(runService({ ...env, MYSQL_MEMBERS: membersText(known) }), {
+        code: 78,
+        stdout: /The data has 3 shards/,
+      });
+    }
+  },
+);
 
 test(
-  'if a shard loses the record of handing over its idempotency keys, the handover is repeated without duplicating a row',
+  "if a shard's routing row is reset to an older version, a retried POST creates no duplicate, and the routing row is repaired",
   LIMIT,
   async () => {
     const key = keyThrough('undone', '2');

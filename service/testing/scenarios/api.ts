@@ -112,30 +112,34 @@ test('a matching If-None-Match gets 304, and HEAD returns no body', LIMIT, async
 /** The number of hits in the in-process cache. */
 const hits = (): Promise<number> => metric('holdfast_cache_hits_total{where="memory"}');
 
-test('serves identical responses from the cache until a write changes them', LIMIT, async () => {
-  const { path } = await create({ address: '7 Same Street', sold_time: '1990-01-01T00:00:00Z' });
-  await waitFor(
-    'the cache to be on',
-    async () => (await call('GET', path)).status === 200 && (await hits()) > 0,
-  );
-  for (const target of [path, `${PATH}?limit=2`, `${PATH}?limit=100&start=0`]) {
-    const first = await call('GET', target);
-    const before = await hits();
-    const responses = [first, await call('GET', target), await call('GET', target)];
-    assert.equal((await hits()) - before, 2);
-    const comparable = responses.map(({ status, body, headers }) => {
-      const { date, 'x-request-id': _, ...rest } = headers;
-      return [status, body, typeof date, rest];
-    });
-    assert.deepEqual(comparable.slice(1), [comparable[0], comparable[0]]);
-    assert.equal(new Set(responses.map(({ headers }) => headers['x-request-id'])).size, 3);
-  }
-  assert.equal((await put(path, { address: '8 Other Street' })).status, 200);
-  const { address } = (await call('GET', path)).json() as { address: string };
-  assert.equal(address, '8 Other Street');
-  assert.equal((await call('DELETE', path)).status, 204);
-  assertProblem(await call('GET', path), 404);
-});
+test(
+  'repeated GETs return the same response from the cache until the row is updated or deleted',
+  LIMIT,
+  async () => {
+    const { path } = await create({ address: '7 Same Street', sold_time: '1990-01-01T00:00:00Z' });
+    await waitFor(
+      'the cache to be on',
+      async () => (await call('GET', path)).status === 200 && (await hits()) > 0,
+    );
+    for (const target of [path, `${PATH}?limit=2`, `${PATH}?limit=100&start=0`]) {
+      const first = await call('GET', target);
+      const before = await hits();
+      const responses = [first, await call('GET', target), await call('GET', target)];
+      assert.equal((await hits()) - before, 2);
+      const comparable = responses.map(({ status, body, headers }) => {
+        const { date, 'x-request-id': _, ...rest } = headers;
+        return [status, body, typeof date, rest];
+      });
+      assert.deepEqual(comparable.slice(1), [comparable[0], comparable[0]]);
+      assert.equal(new Set(responses.map(({ headers }) => headers['x-request-id'])).size, 3);
+    }
+    assert.equal((await put(path, { address: '8 Other Street' })).status, 200);
+    const { address } = (await call('GET', path)).json() as { address: string };
+    assert.equal(address, '8 Other Street');
+    assert.equal((await call('DELETE', path)).status, 204);
+    assertProblem(await call('GET', path), 404);
+  },
+);
 
 test('If-Match prevents a lost update between two editors', LIMIT, async () => {
   const { path, response } = await create({ address: 'edited' });
@@ -167,18 +171,22 @@ const TEXTS = [
   'caf\uFFFD',
 ];
 
-test('prices and texts come back as they were sent', LIMIT, async () => {
-  for (const price of [0, 0.01, 0.29, 1.1, 8_388_608.07, 9_999_999_999_999.99]) {
-    const { path } = await create({ address: 'priced', price });
-    const { body } = await call('GET', path);
-    assert.equal(body.match(/"price":([^,]*)/)?.[1], String(price));
-  }
-  for (const address of TEXTS) {
-    const { path } = await create({ address, suburb_name: address });
-    const read = (await call('GET', path)).json() as { address: string; suburb_name: string };
-    assert.deepEqual([read.address, read.suburb_name], [address, address]);
-  }
-});
+test(
+  'the API returns decimal prices and strings with special characters exactly as they were written',
+  LIMIT,
+  async () => {
+    for (const price of [0, 0.01, 0.29, 1.1, 8_388_608.07, 9_999_999_999_999.99]) {
+      const { path } = await create({ address: 'priced', price });
+      const { body } = await call('GET', path);
+      assert.equal(body.match(/"price":([^,]*)/)?.[1], String(price));
+    }
+    for (const address of TEXTS) {
+      const { path } = await create({ address, suburb_name: address });
+      const read = (await call('GET', path)).json() as { address: string; suburb_name: string };
+      assert.deepEqual([read.address, read.suburb_name], [address, address]);
+    }
+  },
+);
 
 type Listed = { readonly id: number; readonly sold_time: string | null };
 
@@ -244,7 +252,7 @@ function send(...parts: readonly string[]): Promise<string> {
   return text(socket);
 }
 
-test('the 100 kB limit also applies to a chunked body', LIMIT, async () => {
+test('a chunked request body over 100 kB gets 413', LIMIT, async () => {
   const head = [
     `POST ${PATH} HTTP/1.1`,
     'Host: x',
@@ -277,15 +285,19 @@ test('an unsupported method gets 405 with an Allow header', LIMIT, async () => {
   assert.deepEqual([options.status, options.headers.allow], [204, 'GET, HEAD, OPTIONS, POST']);
 });
 
-test('rejects unexpected query parameters by name, and changes nothing', LIMIT, async () => {
-  const { path } = await create({ address: 'without a query' });
-  const added = await call('POST', `${PATH}?dry_run=1&x=2`, { body: { address: 'x' } });
-  assertProblem(added, 400, ['dry_run', 'x']);
-  for (const method of ['GET', 'DELETE', 'PUT'])
-    assertProblem(await call(method, `${path}?version=1`), 400, ['version']);
-  const { address } = (await call('GET', path)).json() as { address: string };
-  assert.equal(address, 'without a query');
-});
+test(
+  'a request with an unexpected query parameter gets an error that names the parameter, and changes no data',
+  LIMIT,
+  async () => {
+    const { path } = await create({ address: 'without a query' });
+    const added = await call('POST', `${PATH}?dry_run=1&x=2`, { body: { address: 'x' } });
+    assertProblem(added, 400, ['dry_run', 'x']);
+    for (const method of ['GET', 'DELETE', 'PUT'])
+      assertProblem(await call(method, `${path}?version=1`), 400, ['version']);
+    const { address } = (await call('GET', path)).json() as { address: string };
+    assert.equal(address, 'without a query');
+  },
+);
 
 const NOTHING = [
   '/',
@@ -338,20 +350,25 @@ test(
   },
 );
 
-test("the log has the request's id and no secret", LIMIT, async () => {
-  const id = String((await call('GET', `${PATH}?limit=1`)).headers['x-request-id']);
-  assert.match(id, /^[0-9a-f-]{36}$/);
-  const linesOf = (): string[] =>
-    web
-      .log()
-      .split('\n')
-      .filter((line) => line.includes(id));
-  await waitFor('the request in the log', () => linesOf().length > 0);
-  const lines = linesOf().map((line) => JSON.parse(line) as Record<string, unknown>);
-  assert.deepEqual(
-    lines.map(({ name, method, path, status, msg }) => [name, method, path, status, msg]),
-    [['web-0', 'GET', PATH, 200, 'Request completed']],
-  );
-  const all = [stack.mysql, stack.redis].flatMap(({ passwords }) => Object.values(passwords));
-  for (const secret of [...all, 'a secret for tests only']) assert.ok(!web.log().includes(secret));
-});
+test(
+  'the service logs a request with its X-Request-Id, and logs no passwords or other secrets',
+  LIMIT,
+  async () => {
+    const id = String((await call('GET', `${PATH}?limit=1`)).headers['x-request-id']);
+    assert.match(id, /^[0-9a-f-]{36}$/);
+    const linesOf = (): string[] =>
+      web
+        .log()
+        .split('\n')
+        .filter((line) => line.includes(id));
+    await waitFor('the request in the log', () => linesOf().length > 0);
+    const lines = linesOf().map((line) => JSON.parse(line) as Record<string, unknown>);
+    assert.deepEqual(
+      lines.map(({ name, method, path, status, msg }) => [name, method, path, status, msg]),
+      [['web-0', 'GET', PATH, 200, 'Request completed']],
+    );
+    const all = [stack.mysql, stack.redis].flatMap(({ passwords }) => Object.values(passwords));
+    for (const secret of [...all, 'a secret for tests only'])
+      assert.ok(!web.log().includes(secret));
+  },
+);

@@ -107,27 +107,31 @@ test(
   },
 );
 
-test('a retry that is batched with new writes gets its original response', LIMIT, async () => {
-  const first = await post('known', 'known');
-  const begun = await sent();
-  const fresh = crowd('fresh', 20);
-  const replay = post('known', 'known');
-  const other = post('unwanted', 'known');
-  const more = crowd('fresher', 20);
-  const twice = [post('either', 'either'), post('or', 'either')];
-  assert.deepEqual(statuses(await Promise.all([...fresh, ...more])), [201]);
-  assert.deepEqual(sameResponse(await replay), sameResponse(first));
-  assert.equal((await other).status, 422, 'another body under the same key');
-  assert.deepEqual(new Set(statuses(await Promise.all(twice))), new Set([201, 422]));
-  const transactions = (await sent()).transactions - begun.transactions;
-  assert.ok(transactions < 22, `${transactions} transactions`);
-  const counts = await Promise.all(['fresh', 'fresher', 'known', 'unwanted'].map(count));
-  assert.deepEqual(counts, [20, 20, 1, 0]);
-  assert.equal((await count('either')) + (await count('or')), 1);
-});
+test(
+  'a retried POST gets the response of its first attempt, even if the retry is batched with new writes',
+  LIMIT,
+  async () => {
+    const first = await post('known', 'known');
+    const begun = await sent();
+    const fresh = crowd('fresh', 20);
+    const replay = post('known', 'known');
+    const other = post('unwanted', 'known');
+    const more = crowd('fresher', 20);
+    const twice = [post('either', 'either'), post('or', 'either')];
+    assert.deepEqual(statuses(await Promise.all([...fresh, ...more])), [201]);
+    assert.deepEqual(sameResponse(await replay), sameResponse(first));
+    assert.equal((await other).status, 422, 'another body under the same key');
+    assert.deepEqual(new Set(statuses(await Promise.all(twice))), new Set([201, 422]));
+    const transactions = (await sent()).transactions - begun.transactions;
+    assert.ok(transactions < 22, `${transactions} transactions`);
+    const counts = await Promise.all(['fresh', 'fresher', 'known', 'unwanted'].map(count));
+    assert.deepEqual(counts, [20, 20, 1, 0]);
+    assert.equal((await count('either')) + (await count('or')), 1);
+  },
+);
 
 test(
-  "if another session stores a POST's idempotency key while its batch is running, the POST returns the stored result",
+  "if another session stores a result under a POST's idempotency key while the POST is running, the POST returns that stored result",
   LIMIT,
   async () => {
     using locker = await stack.connect(0, 'migration');
@@ -160,19 +164,23 @@ test(
   },
 );
 
-test('a client that disconnects does not affect the other writes in its batch', LIMIT, async () => {
-  await onReplicas('freeze');
-  const first = crowd('hung', 1);
-  const headers = { 'content-type': 'application/json' };
-  const gone = request(`${webs[0].url}${PATH}`, { method: 'POST', headers });
-  gone.on('error', () => undefined);
-  gone.end(JSON.stringify({ address: 'gone' }));
-  const neighbors = crowd('beside', 10);
-  await sleep(400);
-  gone.destroy();
-  await sleep(100);
-  await onReplicas('thaw');
-  assert.deepEqual(statuses(await Promise.all([...first, ...neighbors])), [201]);
-  assert.equal(await count('beside'), 10);
-  assert.ok((await count('gone')) <= 1);
-});
+test(
+  "when the API batches writes from several clients, one client's disconnect does not affect the other writes",
+  LIMIT,
+  async () => {
+    await onReplicas('freeze');
+    const first = crowd('hung', 1);
+    const headers = { 'content-type': 'application/json' };
+    const gone = request(`${webs[0].url}${PATH}`, { method: 'POST', headers });
+    gone.on('error', () => undefined);
+    gone.end(JSON.stringify({ address: 'gone' }));
+    const neighbors = crowd('beside', 10);
+    await sleep(400);
+    gone.destroy();
+    await sleep(100);
+    await onReplicas('thaw');
+    assert.deepEqual(statuses(await Promise.all([...first, ...neighbors])), [201]);
+    assert.equal(await count('beside'), 10);
+    assert.ok((await count('gone')) <= 1);
+  },
+);

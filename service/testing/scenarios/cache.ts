@@ -198,12 +198,14 @@ test('reads fall back to the primary while the replicas lag', LIMIT, async (t) =
 });
 
 test(
-  "a read checks a replica's replication position only if the replica may lack the required write",
+  "a read that must see an earlier write skips checking the replica's position if the replica is already known to have that write",
   LIMIT,
   async (t) => {
     const client = openClient(t);
     const { position } = await client.insert('property', { address: 'early' });
-    // FOUND_ROWS() identifies the previous statement: 1 for the position query, 2 for this query.
+    // Use FOUND_ROWS() to detect whether the client checked the replica's position just before this
+    // query. The value is 1 after that one-row check. Without the check, the value is 2, left by
+    // the previous run of this two-row query.
     const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
     await waitFor('a read without the question', async () => {
       const { rows, source } = await client.reader.upTo(position, { sql, values: [] });

@@ -35,7 +35,7 @@ async function openWire(target: number) {
 }
 
 test(
-  'a process that reaches only a deposed primary marks its responses as possibly stale',
+  'an API process marks its responses as possibly stale if the only member it can reach is a former primary',
   LIMIT,
   async () => {
     const { members } = stack.mysql;
@@ -55,7 +55,8 @@ test(
     );
     const [, next, other] = members;
     assert.ok(next && other);
-    // Partition the process from both replicas. The old primary does not learn of its successor.
+    // Cut the API process off from both replicas, and promote one of them. The old primary does not
+    // learn that it was replaced.
     for (const wire of wires.slice(1)) wire.cut();
     await promote(next, [other], 2);
     const acknowledged: { readonly id: number; readonly at: number }[] = [];

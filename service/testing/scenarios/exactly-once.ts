@@ -33,16 +33,20 @@ test(
   },
 );
 
-test('a write can be retried across a deployment that adds an optional field', LIMIT, async () => {
-  await post('updated', { 'idempotency-key': 'key-3' });
-  // The stored request hash excludes omitted fields, so a new optional field would not change it.
-  const fingerprint = '[[["address","updated"]],null]';
-  const keys = 'SELECT COUNT(*) FROM idempotency_key WHERE body_hash = UNHEX(SHA2(?, 256))';
-  assert.equal(await value<number>(primary, keys, [fingerprint]), 1);
-});
+test(
+  'the stored request hash ignores omitted fields, so a retry still matches after a deployment adds an optional field',
+  LIMIT,
+  async () => {
+    await post('updated', { 'idempotency-key': 'key-3' });
+    // The stored request hash excludes omitted fields, so a new optional field would not change it.
+    const fingerprint = '[[["address","updated"]],null]';
+    const keys = 'SELECT COUNT(*) FROM idempotency_key WHERE body_hash = UNHEX(SHA2(?, 256))';
+    assert.equal(await value<number>(primary, keys, [fingerprint]), 1);
+  },
+);
 
 test(
-  'key-theft: idempotency keys are distinct if they differ in case, sender (client or nginx), method or path',
+  'key-theft: two requests are separate writes if they differ in the letter case of the idempotency key, the sender of the key (client or nginx), the method or the path',
   LIMIT,
   async () => {
     const id = 'ab'.repeat(16);
@@ -69,7 +73,7 @@ test('an Idempotency-Key must be 1 to 255 printable ASCII characters', LIMIT, as
 });
 
 test(
-  "nginx's request ID is the idempotency key, unless the client sends its own",
+  "nginx's request ID serves as the idempotency key, unless the client sends an Idempotency-Key",
   LIMIT,
   async () => {
     const nginx = { 'x-request-id': 'cd'.repeat(16), ...WAITED };
@@ -108,7 +112,7 @@ test(
 );
 
 test(
-  'no-op-acks, replay-acks: every write commits a transaction before it responds, even a retry or one that changes nothing',
+  'no-op-acks, replay-acks: the API commits a transaction before responding to any write request, even a retry or a request that changes nothing',
   LIMIT,
   async () => {
     const key = { 'idempotency-key': 'commits' };

@@ -32,7 +32,7 @@ test(
 );
 
 test(
-  'a write with an unknown outcome gets 503, and a retry with the same key resolves it',
+  'a write with an unknown outcome gets 503, and a retry with the same idempotency key gets a definite result',
   LIMIT,
   async () => {
     const key = { 'idempotency-key': 'unknown' };
@@ -47,7 +47,7 @@ test(
 );
 
 test(
-  'frozen-in-transaction: another process completes a write that a frozen process began',
+  'frozen-in-transaction: if a web process freezes during a write, a retry on another web process succeeds, and the write is applied once',
   LIMIT,
   async () => {
     const [frozen, other] = webs;

@@ -11,7 +11,10 @@ const LIMIT = { timeout: 60_000 };
 /** The documented maximum time until API reads reflect a change. */
 const SEEN_MS = 2000;
 
-/** Waits until all processes return this address (or 404) for a property, which also caches it. */
+/**
+ * Waits until every API process returns the expected address (or 404) for a property. These
+ * requests also put the response into the cache.
+ */
 const shown = (id: number, expected: string | 404): Promise<unknown> =>
   Promise.all(
     webs.map(({ url }) =>
@@ -76,7 +79,8 @@ test('a client sees its own write right after a TRUNCATE', LIMIT, async () => {
 test('replacing the table with RENAME TABLE invalidates the cache', LIMIT, async () => {
   const id = await create('original');
   await shown(id, 'original');
-  // Wait a second, because MySQL records a table's creation time in whole seconds.
+  // Wait a second, so that the new table gets a different creation time, by which the API detects
+  // the replacement. MySQL records that time in whole seconds.
   await primary.query('DO SLEEP(1)');
   await primary.query('CREATE TABLE restored LIKE property');
   await primary.query("INSERT INTO restored (id, address) VALUES (?, 'restored')", [id]);

@@ -11,7 +11,10 @@ import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;
 
-/** Polls until a response is not marked as possibly stale, and returns its address or status. */
+/**
+ * Requests a property until the response is not marked as possibly stale. Returns the `address`
+ * field, or the HTTP status if the response has no address.
+ */
 async function shown(
   id: number,
   headers = { 'cache-control': 'no-cache' } as {},
@@ -32,7 +35,7 @@ const move = (id: number, address: string): Promise<unknown> =>
   primary.query('UPDATE property SET address = ? WHERE id = ?', [address, id]);
 
 test(
-  'a table recreated without its change feed triggers bypasses the cache until the migrations restore them',
+  'a table that was recreated without change feed triggers bypasses the cache until the schema migrations restore the triggers',
   LIMIT,
   async () => {
     const id = await create('copied');

@@ -20,7 +20,7 @@ const fieldOf = (response: ApiResponse, name: string): unknown =>
 const outcome = (response: ApiResponse): unknown => [response.status, fieldOf(response, 'code')];
 
 test(
-  'accepts JSON with a byte order mark, in UTF-16, or in declared Windows-1252',
+  'the API accepts JSON that has a byte order mark, is UTF-16, or is declared as Windows-1252',
   LIMIT,
   async () => {
     const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
@@ -40,25 +40,29 @@ test(
   },
 );
 
-test('names a JSON syntax error and its position', LIMIT, async () => {
-  const errors = {
-    '{"address":"x",}': 'trailing comma before "}" at position 15 (line 1, column 16)',
-    '{\n"address": None}': 'unexpected character "N" at position 13 (line 2, column 12)',
-    '{"address":"x"': 'unexpected end of input at position 14 (line 1, column 15)',
-    '{"address":': 'unexpected end of input at position 11 (line 1, column 12)',
-    'address=x': 'unexpected character "a" at position 0 (line 1, column 1)',
-  };
-  for (const [body, error] of Object.entries(errors)) {
-    const response = await post(body);
-    assert.deepEqual(outcome(response), [400, 'INVALID_JSON']);
-    assert.equal(fieldOf(response, 'detail'), `The body is not valid JSON: ${error}`);
-  }
-  const twice = await post('{"address":"{\\"a\\":","price":1,"price":2}');
-  assert.deepEqual([twice.status, fieldOf(twice, 'detail')], [422, 'price must occur only once']);
-});
+test(
+  'the response to malformed JSON describes the syntax error and its position',
+  LIMIT,
+  async () => {
+    const errors = {
+      '{"address":"x",}': 'trailing comma before "}" at position 15 (line 1, column 16)',
+      '{\n"address": None}': 'unexpected character "N" at position 13 (line 2, column 12)',
+      '{"address":"x"': 'unexpected end of input at position 14 (line 1, column 15)',
+      '{"address":': 'unexpected end of input at position 11 (line 1, column 12)',
+      'address=x': 'unexpected character "a" at position 0 (line 1, column 1)',
+    };
+    for (const [body, error] of Object.entries(errors)) {
+      const response = await post(body);
+      assert.deepEqual(outcome(response), [400, 'INVALID_JSON']);
+      assert.equal(fieldOf(response, 'detail'), `The body is not valid JSON: ${error}`);
+    }
+    const twice = await post('{"address":"{\\"a\\":","price":1,"price":2}');
+    assert.deepEqual([twice.status, fieldOf(twice, 'detail')], [422, 'price must occur only once']);
+  },
+);
 
 test(
-  'accepts JSON with the default content types of curl and fetch(), except from another origin',
+  'the API accepts JSON sent with the default Content-Type of curl or fetch(), unless the request is cross-origin',
   LIMIT,
   async () => {
     for (const type of ['application/json; utf-8', 'Application/JSON;', 'application/ld+json'])
@@ -135,7 +139,7 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
     },
   );
 
-  test(`GET /api is a 404 problem document at ${name}`, LIMIT, async () => {
+  test(`${name} responds to GET /api with a 404 problem document`, LIMIT, async () => {
     assert.deepEqual(outcome(await ask(url, '/api')), [404, 'NOT_FOUND']);
   });
 }

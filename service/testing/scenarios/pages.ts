@@ -72,20 +72,24 @@ test(
   },
 );
 
-test('a deep cursor page reads about as many rows as the first page', LIMIT, async () => {
-  const first = await touchedBy({ limit: 10, start: 0 });
-  // Pick cursors among the null times, among many equal times, and near the end.
-  const places = await select(
-    `SELECT sold_time, id FROM (
+test(
+  'with cursor pagination, a page far into the list makes MySQL read about as many rows as the first page',
+  LIMIT,
+  async () => {
+    const first = await touchedBy({ limit: 10, start: 0 });
+    // Pick cursors among the null times, among many equal times, and near the end.
+    const places = await select(
+      `SELECT sold_time, id FROM (
       SELECT sold_time, id, ROW_NUMBER() OVER (ORDER BY sold_time, id) AS place FROM property
     ) AS places WHERE place IN (10, 1000, 10000, ?)`,
-    [ROWS - 100],
-  );
-  assert.equal(places.length, 4);
-  for (const { sold_time: sortedBy, id } of places) {
-    const after = { sortedBy: sortedBy as string | null, id: Number(id) };
-    const cost = await touchedBy({ limit: 10, after });
-    assert.ok(cost <= first + 40, `${cost} behind ${after.id}, ${first} for the first page`);
-  }
-  assert.ok((await touchedBy({ limit: 10, start: 10_000 })) > 10_000, 'an offset does cost');
-});
+      [ROWS - 100],
+    );
+    assert.equal(places.length, 4);
+    for (const { sold_time: sortedBy, id } of places) {
+      const after = { sortedBy: sortedBy as string | null, id: Number(id) };
+      const cost = await touchedBy({ limit: 10, after });
+      assert.ok(cost <= first + 40, `${cost} behind ${after.id}, ${first} for the first page`);
+    }
+    assert.ok((await touchedBy({ limit: 10, start: 10_000 })) > 10_000, 'an offset does cost');
+  },
+);

@@ -84,8 +84,9 @@ test('a resource without a shard setting stores its rows on shard 0', LIMIT, asy
   const created = await ask(url, PATH, { method: 'POST', body: { address: 'default' } });
   assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [1, 0, 0]);
   await ask(url, String(created.headers.location), { method: 'DELETE' });
-  // Leave a cached response with a replication position of shard 0 in Redis. The next test moves
-  // the now empty resource to shard 1, where that response must not be reused.
+  // Cache a response from shard 0 in Redis, as a setup for the next test. That test moves this API
+  // resource, now empty, to shard 1. The API must then ignore the cached response, whose
+  // replication position is valid only on shard 0.
   const headers = { 'cache-control': 'no-cache' };
   assert.deepEqual(addresses(await ask(url, PATH, { headers })), []);
 });
@@ -122,7 +123,7 @@ test(
 );
 
 test(
-  'a resource with rows outside its configured shard gets 503 instead of appearing empty',
+  'requests for an API resource get 503 instead of an empty result if the resource has rows outside its configured shard',
   LIMIT,
   async (t) => {
     const web = await start(t, 2);
@@ -144,7 +145,7 @@ test(
 );
 
 test(
-  'while another shard is down, a new process serves a resource only if it already has rows on its own shard',
+  'while one shard is down, a newly started API process serves a resource from another shard only if the resource already has rows there',
   LIMIT,
   async (t) => {
     await second.freeze();
@@ -164,7 +165,7 @@ test(
 );
 
 test(
-  'a resource gets 503 once an outdated process writes rows to its previous shard',
+  'after an API resource moves to another shard, requests for the resource get 503 if new rows appear on the old shard',
   LIMIT,
   async (t) => {
     const { url } = await start(t, 1);
@@ -177,12 +178,16 @@ test(
   },
 );
 
-test('a resource responds with 503 while its shard is being added', LIMIT, async (t) => {
-  place(1);
-  await stack.migrate(only(single), source);
-  const variables = { ...only(single), MYSQL_SHARDS_WANTED: '2' };
-  const web = await stack.startWeb('early', variables, source);
-  t.after(() => web.kill('SIGKILL'));
-  assert.match(detailOf(await ask(web.url, PATH)), /shard 1, which is not in use yet/);
-  await untilStatus(web.url, '/api/property', 200);
-});
+test(
+  "requests for an API resource get 503 while the resource's shard is still being added",
+  LIMIT,
+  async (t) => {
+    place(1);
+    await stack.migrate(only(single), source);
+    const variables = { ...only(single), MYSQL_SHARDS_WANTED: '2' };
+    const web = await stack.startWeb('early', variables, source);
+    t.after(() => web.kill('SIGKILL'));
+    assert.match(detailOf(await ask(web.url, PATH)), /shard 1, which is not in use yet/);
+    await untilStatus(web.url, '/api/property', 200);
+  },
+);

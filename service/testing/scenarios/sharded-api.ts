@@ -22,7 +22,10 @@ interface Property {
   readonly sold_time: string | null;
 }
 
-/** A client that keeps its cookies, and alternates between processes. */
+/**
+ * Creates an HTTP client that keeps its cookies, and sends each request to the next of the given
+ * URLs.
+ */
 function browser(urls: readonly string[]) {
   const jar = new Map<string, string>();
   let turn = 0;
@@ -110,7 +113,7 @@ test(
 );
 
 test(
-  'a shard that is down does not delay other shards, and lists fail rather than omit its rows',
+  'while one shard is down, requests to other shards are not delayed, and list requests fail instead of returning incomplete results',
   LIMIT,
   async (t) => {
     const [patient, web] = await Promise.all([
@@ -136,7 +139,7 @@ test(
 );
 
 test(
-  'a shard refuses ids outside its range, and a restart restores the range after TRUNCATE',
+  'a shard rejects row IDs outside its ID range, and after TRUNCATE, rerunning the schema migrations moves AUTO_INCREMENT back into that range',
   LIMIT,
   async () => {
     using sql = await sqlOn(second);
@@ -153,7 +156,7 @@ test(
 );
 
 test(
-  'a list across shards returns the right rows at an offset that takes several queries to skip',
+  'listing rows across shards returns the right page when the offset is too large to skip in one query',
   LIMIT,
   async (t) => {
     await onAllShards('DELETE FROM property');
@@ -175,7 +178,7 @@ const seeding = (rows: number): string =>
   SELECT n, '2020-01-01' + INTERVAL n SECOND FROM numbers`;
 
 slowTest(
-  'a cursor page reads the same number of rows from a table of 1,000,000 as of 100,000',
+  'fetching a page with a cursor reads the same number of rows whether the table has 100,000 or 1,000,000 rows',
   { timeout: 600_000 },
   async (t) => {
     const connections = await Promise.all(primaries.map(sqlOn));

@@ -8,7 +8,8 @@ import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
 import { second, single, stack, startWeb, third } from '../shards.ts';
 
-// The probes and metrics of a new process on three shards.
+// Tests the health probes and metrics of a newly started API process in an installation with three
+// shards.
 
 const LIMIT = { timeout: 120_000 };
 
@@ -67,7 +68,8 @@ suite('the startup probe fails', { concurrency: true }, () => {
   for (const [what, shards, variables, reason] of MISCONFIGURED)
     test(`/startupz returns 503 in a process that ${what}`, LIMIT, async (t) => {
       const { url } = await startWeb(t, shards, variables);
-      // A successful probe stays successful, so seeing the error proves that it never succeeded.
+      // Once /startupz succeeds, it never fails again. So an error now proves that the probe never
+      // succeeded earlier.
       await until('the reason', async () => reason.test((await ask(url, '/startupz')).body));
       assert.equal((await ask(url, '/startupz')).status, 503);
     });

@@ -14,7 +14,10 @@ const LIMIT = { timeout: 60_000 };
 const canWrite = (web: TestWeb): Promise<void> =>
   waitFor('the first write', async () => (await post('first', {}, web)).status === 201);
 
-/** The status and Connection header of the readiness probe, on this agent's connection. */
+/**
+ * Requests the readiness endpoint through the given HTTP agent, and returns the response's status
+ * and Connection header.
+ */
 async function readiness({ url }: TestWeb, agent: Agent): Promise<readonly unknown[]> {
   const { status, headers } = await ask(url, '/readyz', { agent });
   return [status, headers.connection];
@@ -47,7 +50,7 @@ test(
 );
 
 test(
-  'a stopping process completes direct writes, and hands proxied writes back to nginx',
+  'on SIGTERM, a web process hands a waiting write back to nginx for a retry, but completes the write itself if the client connected directly',
   LIMIT,
   async () => {
     const web = await stack.startWeb('stopping');
@@ -78,15 +81,19 @@ const WRONG = [
   'REDIS_SENTINELS',
 ];
 
-test('reports all invalid settings, and a port that is in use', LIMIT, async () => {
-  const env = { PORT: '0', LOG_LEVEL: 'loud', COOKIE_SECRET: 'hunter2' };
-  const { code, stdout, stderr } = (await runService(env).catch((error) => error)) as Ended;
-  assert.equal(code, 78);
-  for (const variable of WRONG) assert.match(stderr, new RegExp(`^  ${variable}[: ]`, 'm'));
-  assert.doesNotMatch(stdout + stderr, /hunter2/);
+test(
+  'the service reports all invalid settings at startup, and also reports a port that is already in use',
+  LIMIT,
+  async () => {
+    const env = { PORT: '0', LOG_LEVEL: 'loud', COOKIE_SECRET: 'hunter2' };
+    const { code, stdout, stderr } = (await runService(env).catch((error) => error)) as Ended;
+    assert.equal(code, 78);
+    for (const variable of WRONG) assert.match(stderr, new RegExp(`^  ${variable}[: ]`, 'm'));
+    assert.doesNotMatch(stdout + stderr, /hunter2/);
 
-  const { port } = webs[0];
-  const second = runService({ ...stack.environment, PORT: String(port) });
-  const message = `Listening on 127\\.0\\.0\\.1:${port} failed; free the port or set another one`;
-  await assert.rejects(second, { code: 1, stdout: new RegExp(message) });
-});
+    const { port } = webs[0];
+    const second = runService({ ...stack.environment, PORT: String(port) });
+    const message = `Listening on 127\\.0\\.0\\.1:${port} failed; free the port or set another one`;
+    await assert.rejects(second, { code: 1, stdout: new RegExp(message) });
+  },
+);

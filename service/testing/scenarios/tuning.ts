@@ -30,8 +30,9 @@ test(
       /^holdfast_cache_redis_usable 1$/m.test(await web.metrics()),
     );
 
-    // A write that has spent 5 s in nginx must now fail for good. With the default WRITE_DEADLINE_MS,
-    // it would have 5 s left, and be handed back to nginx for a retry.
+    // Send a write that has already waited 5 s in nginx. That uses up this test's short
+    // WRITE_DEADLINE_MS, so the write must fail without a retry. With the default deadline, 5 s
+    // would remain, and the service would ask nginx to retry the write.
     await onReplicas('freeze');
     t.after(() => onReplicas('thaw'));
     const waited = { 'x-request-id': 'ef'.repeat(16), 'x-waited': '5.000' };

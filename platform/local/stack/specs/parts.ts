@@ -21,15 +21,15 @@ export interface StackDependencies {
    * `programs`.
    */
   readonly upgrade?: UpgradeRecord | undefined;
-  /** Undefined if the virtual IP is off. */
+  /** The virtual IP's private network, or undefined if the virtual IP is off. */
   readonly network?: VirtualNetwork | undefined;
   /** The number of shards that the web processes are configured with. Default: 1. */
   readonly shards?: number;
-  /** Undefined if backups are off. */
+  /** The password for backups, or undefined if backups are off. */
   readonly backupPassword: string | undefined;
 }
 
-/** The programs for a Redis or nginx process. */
+/** Returns the server binaries, including Redis and nginx. Throws for a database-only stack. */
 export function apiPrograms({ programs }: StackDependencies): Programs {
   if ('nginx' in programs) return programs;
   throw new Error('A database-only stack has neither Redis nor nginx.');

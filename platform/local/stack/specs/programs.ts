@@ -35,7 +35,7 @@ interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopT
 
 /**
  * Node options for a small heap. With V8's defaults, garbage accumulates and the operator uses 145
- * MB instead of 62.
+ * MB instead of 62 MB.
  */
 const SMALL = ['--max-semi-space-size=1', '--optimize-for-size'];
 
@@ -76,8 +76,9 @@ function specForAllShards(parts: StackDependencies, { env, ...program }: OwnProg
   const { dataDir, shards = 1 } = parts;
   return {
     ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
-    // A reload restarts the process when `revision` changes. The additional shards' passwords are
-    // left out, because a password rotation does its own restart.
+    // `holdfast reload` restarts the process when `revision` changes. The additional shards'
+    // passwords need not be in `revision`, because a password rotation already includes a restart
+    // of this process.
     revision: JSON.stringify({ ...env, shards }),
   };
 }
@@ -197,8 +198,8 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
   });
   return {
     ...spec,
-    // A reload updates the gateway when `revision` changes. `env` is left out, because its settings
-    // cannot change while the stack runs.
+    // `holdfast reload` updates the gateway when `revision` changes. `revision` omits `env`,
+    // because those variables cannot change while the stack runs.
     revision: JSON.stringify({ ...reloadable(parts), shards }),
     launch: (signal) => {
       writeVariables(directory, gatewayVariables(parts), 'remove');

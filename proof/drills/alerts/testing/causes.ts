@@ -24,9 +24,9 @@ export interface Cause {
    */
   readonly mayFire?: readonly string[];
   /**
-   * Checks the fault against the unmodified alert rules, because the test's sped-up rules would
-   * treat seconds as minutes. List such faults first, since an unmodified alert keeps firing after
-   * its drill.
+   * Checks this fault against the production alert rules, because the fault lasts only seconds.
+   * Other faults use sped-up rules, in which seconds count as minutes. List brief faults first.
+   * Otherwise, production alerts caused by an earlier, longer fault would still be firing.
    */
   readonly isBrief?: true;
   /**
@@ -69,7 +69,10 @@ const tableLocked = (fired: Fired): Fault =>
     });
   });
 
-/** Locks the table's first row. That row is from an earlier drill, so the load is not blocked. */
+/**
+ * Locks the table's first row. An earlier drill wrote that row, so the lock does not block this
+ * drill's clients.
+ */
 const rowLocked = (fired: Fired): Fault =>
   inSteps(async (stage, steps) => {
     const { name } = await primary(stage);
@@ -163,8 +166,8 @@ export const CAUSES: readonly Cause[] = [
   {
     name: 'a table lock blocks writes',
     fires: ['HoldfastWritesUnavailable'],
-    // The service returns 503 to nginx every second for a blocked write, so the error alert can
-    // fire before any client sees an error.
+    // While a write is blocked, Koa returns 503 to nginx every second, and nginx retries the write.
+    // These 503s can fire HoldfastApiErrors before any client sees an error.
     mayFire: ['HoldfastApiErrors'],
     fault: tableLocked,
   },
@@ -194,8 +197,8 @@ export const CAUSES: readonly Cause[] = [
       'HoldfastMemberDown',
       'HoldfastApiErrors',
     ],
-    // The backup process may have been streaming from a killed member. The frozen supervisor is a
-    // scrape target, so it may be reported as down.
+    // Backups fail if they were streaming binlogs from a killed member. Prometheus may also report
+    // the supervisor as down, because `keptDown` freezes the supervisor to prevent restarts.
     mayFire: ['HoldfastFailover', 'HoldfastBackupFailing', 'HoldfastInstanceDown'],
     fault: keptDown(primary, replica),
   },

@@ -34,8 +34,8 @@ export const copyBlocked = (fired: () => Promise<string>): Fault =>
     using root = await stage.stack.root((await primary(stage)).name);
     const command = await holdCopy(root, 'shop.item', migration.start);
     steps.did('A session took the lock that the copy needs.');
-    // Keep the session active, because the migration process kills an idle session that holds the
-    // lock it needs.
+    // Keep the session active, because the migration would kill an idle session that holds this
+    // lock.
     const pings = setInterval(() => void root.ping().catch(() => undefined), 1000);
     steps.saw(await fired().finally(() => clearInterval(pings)));
     await root.end();

@@ -27,7 +27,8 @@ export class Browser {
   }
 
   /**
-   * @param form the fields to POST; without it, the request is a GET
+   * Sends an HTTP request with the stored cookies.
+   * @param form the fields to POST; if omitted, the request is a GET
    * @returns the response body
    * @throws Error if the status is not `expected`
    */

@@ -14,9 +14,9 @@ import { requireToolchains } from '../toolchains.ts';
 import { Browser, VISITORS, visitorsOf, type Site } from './visitors.ts';
 
 /**
- * A wp-config.php that disables outbound requests and automatic updates. Without `$locale`, a
- * request that is disconnected while it reads the locale retries forever, because the error page
- * reads the locale again.
+ * A wp-config.php that disables outbound requests and automatic updates. It sets `$locale` so that
+ * WordPress does not read the locale from the database. A lost connection during that read would
+ * cause endless retries, because the error page reads the locale again.
  */
 const CONFIG = `<?php
 define('DB_HOST', file_get_contents(__DIR__ . '/db-host'));
@@ -34,7 +34,11 @@ require_once ABSPATH . 'wp-settings.php';
 
 const POSTS = '/?rest_route=/wp/v2/posts';
 
-/** @returns the directory with WordPress. @throws Problem when it or PHP is missing */
+/**
+ * Finds the installed WordPress.
+ * @returns its directory
+ * @throws Problem if WordPress or PHP is missing
+ */
 export async function findWordpress(): Promise<string> {
   const check = "exit(extension_loaded('mysqli') && extension_loaded('openssl') ? 0 : 1);";
   await requireToolchains([['PHP with mysqli and openssl (php)', ['php', '-r', check]]]);
@@ -77,7 +81,8 @@ export async function serveWordpress(
 ): Promise<Wordpress> {
   const cwd = mkdtempSync(join(tmpdir(), 'holdfast-wordpress-'));
   resources.defer(() => rmSync(cwd, { recursive: true, force: true }));
-  // Skip these paths: they may be symlinks into a real site, and wp-content may hold its plugins.
+  // Do not copy these paths. They may be symlinks into a real WordPress site, and wp-content may
+  // hold that site's plugins.
   const filter = (path: string): boolean => !/\/(wp-config\.php|\.htaccess|wp-content)$/.test(path);
   cpSync(await findWordpress(), cwd, { recursive: true, filter });
   writeFileSync(join(cwd, 'wp-config.php'), CONFIG);

@@ -46,7 +46,10 @@ export class DriverSession implements AsyncDisposable {
     this.#encode = encode;
   }
 
-  /** @throws Error with the driver's message */
+  /**
+   * Sends a command to the client program, and returns the integer that the program prints.
+   * @throws Error with the driver's message if the command fails
+   */
   async execute(...command: Command): Promise<number> {
     this.#child.process.stdin.write(`${this.#encode(command)}\n`);
     const timeout = Promise.withResolvers<never>();

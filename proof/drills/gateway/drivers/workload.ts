@@ -6,7 +6,10 @@ import { runClients, type Client, type Send } from '../journal.ts';
 import { installDrivers } from './install.ts';
 import { DriverSession } from './session.ts';
 
-/** The pause before each request, and twice in each transaction so that faults hit open ones. */
+/**
+ * The pause before each request. Each transaction also pauses twice, so that faults are likely to
+ * hit open transactions.
+ */
 const PAUSE_MS = 25;
 /**
  * The size of the AUTO_INCREMENT range of each client's table. The ranges are disjoint, because the

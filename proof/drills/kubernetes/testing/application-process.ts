@@ -35,7 +35,10 @@ let count = 0;
 /** The gateway builds connection IDs as 2³⁰ + gateway index × 2²⁴ + counter. */
 const gatewayOf = ({ threadId }: Connection): number => (threadId - 2 ** 30) >> 24;
 
-/** @returns whether all statements succeeded */
+/**
+ * Runs the statements that write one unique row, and records the outcome in the report.
+ * @returns whether all statements succeeded
+ */
 async function write(
   target: Pick<Connection, 'query'>,
   who: Pick<Failure, 'client' | 'gateway'>,

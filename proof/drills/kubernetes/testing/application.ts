@@ -48,8 +48,8 @@ const objectsIn = (namespace: string): readonly object[] => [
 ];
 
 /**
- * mysql2 clients of the gateway's Service, in a pod of another namespace. The account `shop` may use
- * plaintext, and `secure` requires TLS.
+ * A test application: mysql2 clients that connect to the gateway's Service from a pod in another
+ * namespace. The account `shop` may use plaintext, and the account `secure` requires TLS.
  */
 export class Application {
   readonly kubectl: Kubectl;
@@ -80,6 +80,7 @@ export class Application {
   }
 
   /**
+   * Runs a query from the application's pod.
    * @param options mysql2 connection options
    * @returns the rows as arrays, or the error code
    */
@@ -93,9 +94,10 @@ export class Application {
   }
 
   /**
-   * Writes through a pool, and through one single connection to each of two gateways. Asserts that
-   * the table then has each acknowledged row once, and no other.
-   * @param mode `recycle`: only through a pool whose connections last for up to 20 seconds
+   * Writes while `fault` runs, through a pool and through one connection to each of two gateways.
+   * Then asserts that the table has each acknowledged row exactly once, and no other rows.
+   * @param mode with `recycle`, writes only through a pool whose connections last for up to 20
+   * seconds
    * @returns the statements that failed
    */
   async writeDuring(

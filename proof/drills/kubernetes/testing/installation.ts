@@ -54,8 +54,9 @@ export class Installation extends Kubectl {
   #removed = new AbortController();
 
   /**
-   * @param settings such as `redis.layer=double`
-   * @param objects applied with the manifests, such as the Secret for backups
+   * @param settings holdfast settings, such as `redis.layer=double`
+   * @param objects extra Kubernetes objects to apply with the manifests, such as the Secret for
+   * backups
    */
   constructor(
     namespace: string,
@@ -117,7 +118,10 @@ export class Installation extends Kubectl {
     writeFileSync(file, text.replace(pattern, replacement));
   }
 
-  /** `kubectl apply`. @returns its output */
+  /**
+   * Applies the manifests with `kubectl apply`.
+   * @returns kubectl's output
+   */
   async apply(...options: readonly string[]): Promise<string> {
     // Omit --namespace, because shards and the virtual IP have their own namespaces.
     const output = await this.#runProgram('kubectl', 'apply', '-f', this.#manifests, ...options);
@@ -192,7 +196,10 @@ export class Installation extends Kubectl {
     );
   }
 
-  /** @param workloads such as `statefulset/mysql` */
+  /**
+   * Waits until the rollouts of the workloads have finished.
+   * @param workloads such as `statefulset/mysql`
+   */
   async rolledOut(...workloads: readonly string[]): Promise<void> {
     const options = { signal: this.#removed.signal, timeoutMs: 2 * STEP_MS };
     for (const workload of workloads) await this.run(['rollout', 'status', workload], options);

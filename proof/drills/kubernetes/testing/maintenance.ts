@@ -30,8 +30,8 @@ export const signalReconciler = (
   signalServer(kube, pod, { container: 'maintenance', process: 'node|*/node' }, signal);
 
 /**
- * Starts a CLI command, and kills it once the reconciler has begun the maintenance operation that
- * it requested.
+ * Starts a CLI command that requests a maintenance operation. Kills the CLI process once the
+ * reconciler has begun the operation.
  */
 export async function requestAndLeave(
   kube: Installation,
@@ -45,15 +45,16 @@ export async function requestAndLeave(
 }
 
 /**
- * Kills the reconciler process. After a first restart, deletes the pod instead, to avoid kubelet's
- * restart backoff.
+ * Kills the reconciler process. If the container has already restarted, deletes the pod instead, to
+ * avoid kubelet's restart backoff.
  */
 async function endReconciler(kube: Kube): Promise<true> {
   const { holderIdentity: name = '', renewTime = 0 } = await leaseOf(kube);
   const container = async () => (await kube.find('pods', name))?.status.containerStatuses?.[0];
   const { restartCount: before, state } = (await container()) ?? {};
-  // Only kill a process that has renewed the Lease. One that is still starting has done no work,
-  // and its successor would have to wait for the Lease to expire.
+  // Kill the reconciler process only after it has renewed the Lease. A process that is still
+  // starting has no work to interrupt, and killing it would only make the next process wait for the
+  // Lease to expire.
   const startedAt = new Date(state?.running?.startedAt ?? NaN);
   assert.ok(new Date(renewTime) > startedAt, `No running process of ${name} has the Lease.`);
   // Ignore errors, because killing the container can also end the exec session.
@@ -69,7 +70,8 @@ export const killReconciler = (kube: Kube): Promise<true> =>
   );
 
 /**
- * Kills the reconciler at each step of the current operation, and asserts that it still succeeds.
+ * Kills the reconciler at each step of the current maintenance operation, and asserts that the
+ * operation still succeeds.
  */
 export async function killReconcilerAtEachStep(t: TestContext, kube: Kube): Promise<void> {
   const steps = new Set<string | null>();

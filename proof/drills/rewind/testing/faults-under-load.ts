@@ -18,7 +18,10 @@ export interface Target {
   /** Returns a local port through which a gateway can be reached. */
   readonly gatewayPort: () => Promise<number>;
   readonly signal: (member: string, signal: 'KILL' | 'STOP' | 'CONT') => Promise<void>;
-  /** @returns a function that ends the partition */
+  /**
+   * Cuts a member off the network.
+   * @returns a function that ends the partition
+   */
   readonly partition: (member: string) => Promise<() => Promise<void>>;
   /** Waits until a verified backup has all writes so far. */
   readonly backedUp: () => Promise<unknown>;
@@ -37,8 +40,9 @@ const POLL_MS = 250;
 const BETWEEN_FAULTS_MS = 3000;
 
 /**
- * @param counts `KILLS,FREEZES,PARTITIONS`
- * @returns the faults to inject, with the three kinds interleaved
+ * Builds the sequence of faults to inject.
+ * @param counts the number of faults of each kind, as `KILLS,FREEZES,PARTITIONS`
+ * @returns the faults, with the three kinds interleaved
  */
 function faultsOf(counts: string): readonly Kind[] {
   assert.match(counts, /^\d+,\d+,\d+$/, 'REWIND_FAULTS must be KILLS,FREEZES,PARTITIONS');
@@ -150,9 +154,10 @@ async function injectAll(
 }
 
 /**
- * Fails the primary repeatedly under load. No member may be cloned, no write may be lost, and all
- * members and a restore must be equal.
- * @param counts `KILLS,FREEZES,PARTITIONS`, unless REWIND_FAULTS is set
+ * Fails the primary repeatedly under load. Asserts that no member is cloned, that no write is lost,
+ * and that all members and a restored backup have the same data.
+ * @param counts the number of faults of each kind, as `KILLS,FREEZES,PARTITIONS`. The environment
+ * variable REWIND_FAULTS overrides this value.
  */
 export async function faultsUnderLoad(
   t: TestContext,

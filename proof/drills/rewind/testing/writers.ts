@@ -11,7 +11,10 @@ export const TABLES = [
   'CREATE TABLE shop.counter (id INT PRIMARY KEY, n INT NOT NULL)',
 ];
 
-/** Half of the writers use transactions. */
+/**
+ * Returns the statements of one write. Even-numbered writers use autocommit, and odd-numbered
+ * writers use a transaction.
+ */
 function write(writer: number, n: number): readonly string[] {
   const insert = `INSERT INTO written (n) VALUES (${n})`;
   const update = `INSERT INTO counter VALUES (${writer}, 1) ON DUPLICATE KEY UPDATE n = n + 1`;
@@ -30,7 +33,8 @@ const changeSchema = (n: number): readonly string[] => [
 
 /**
  * Sixteen clients that write without a pause, and one that runs DDL. All reconnect after an error.
- * The ledger has the `written.n` value of each acknowledged write.
+ * Each write inserts a unique number into `written.n`, and `acknowledged` lists the numbers of the
+ * successful writes.
  */
 export class Writers extends Clients<number> {
   schemaChanges = 0;

@@ -35,8 +35,9 @@ export const lockMigrations = (shard: Stack): Promise<Hold> =>
   lock(shard, "SELECT GET_LOCK('holdfast.migrations', 60)", 'GET_LOCK');
 
 /**
- * Blocks the UPDATE of the `shard_routing` row. The lock is shared, so that API writes, which read
- * that row, continue until the UPDATE arrives.
+ * Pauses the addition of a shard at the step that updates the `shard_routing` row. API writes read
+ * the same row, so this takes only a shared lock. Those writes then continue until the UPDATE
+ * starts waiting for the lock.
  */
 export const lockRoutingRow = (shard: Stack): Promise<Hold> =>
   lock(shard, `SELECT id FROM ${DATABASE}.shard_routing FOR SHARE`, 'UPDATE shard_routing');

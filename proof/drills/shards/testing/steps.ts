@@ -30,8 +30,9 @@ export const shardOf = ({ dataDir }: Stack, shard: number): Promise<Stack> =>
   Stack.find(shardDirectory(dataDir, shard));
 
 /**
- * Returns the reconciler's latest progress message for a step. Ignores schema migrations of earlier
- * shards, which run while the new shard starts.
+ * Returns the maintenance reconciler's latest progress message, which identifies the current step
+ * of adding a shard. Skips messages about schema migrations of existing shards. Those migrations
+ * run while the new shard starts, so their messages would hide that step.
  */
 export function lastReport({ dataDir }: Stack, added: number): string {
   const { operation: path } = pathsIn(dataDir);
@@ -93,7 +94,8 @@ function preparation(stack: Stack, supervisor: number, added: number): readonly 
   const directory = shardDirectory(stack.dataDir, added);
   const migrating = `migrating the schema of shard ${added}`;
   const migration = () => (lastReport(stack, added) === migrating ? find('service/migrate.') : []);
-  // Match only the restarted web-0, not the old process that is draining, and not web-1.
+  // Find the restarted web-0 by its new shard count. The old, draining web-0 and web-1 still have
+  // the old count.
   const newWeb = (): readonly number[] =>
     find('service/main.').filter((pid) => variablesOf(pid).includes(`MYSQL_SHARDS=${added + 1}`));
   return [
