@@ -50,7 +50,7 @@ const STOCK_PREPARED_STATEMENTS = 16_382;
  */
 function connectionOptions(availableMiB: number, webProcesses: number): string {
   const further = 100 * Math.floor(availableMiB / 2 / SESSION.mebibytes / 100);
-  // Grow in large steps, because changing max_connections restarts the members.
+  // The limit rises only once per 40 Koa processes, because changing it restarts the members.
   const forKoa = CONNECTIONS.least * Math.ceil(webProcesses / 40);
   const connections = Math.max(forKoa, Math.min(CONNECTIONS.most, CONNECTIONS.least + further));
   return `max_connections = ${connections}

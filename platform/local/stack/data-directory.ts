@@ -175,8 +175,7 @@ export function readSecrets(path: string): Secrets {
     supervisor: take(USERS.supervisor),
     root: take('root'),
   };
-  // `redis_service` is missing while a stack of an older release is still running. The next start
-  // adds it.
+  // The secrets file of an older release lacks the `redis_service` password until the next start.
   const redis = { password: take('redis'), servicePassword: found?.['redis_service'] ?? '' };
   return { mysql, redis, cookie: take('cookie') };
 }

@@ -13,7 +13,7 @@ export function clientPortsIn({ httpPort, settings }: LocalConfig): readonly num
   return certificate === '' ? [httpPort] : [httpPort, port];
 }
 
-/** The settings of the keepalived beside the nginx with this index. */
+/** Returns the keepalived settings of one edge node. */
 export function nodeSettings(config: LocalConfig, index: number): NodeSettings {
   const { virtualIp } = config.settings.edge;
   const healthUrlOf = (node: number): string =>
