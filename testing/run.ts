@@ -5,7 +5,14 @@
  */
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { COMMANDS, serverTestOptions, suiteOf, testFiles, type Suite } from './tiers.ts';
+import {
+  COMMANDS,
+  runsConcurrently,
+  serverTestOptions,
+  suiteOf,
+  testFiles,
+  type Suite,
+} from './tiers.ts';
 
 function filesOf(suite: string): readonly string[] {
   const files = testFiles().filter((file) => suiteOf(file) === suite);
@@ -13,20 +20,30 @@ function filesOf(suite: string): readonly string[] {
   throw new Error(`Unknown suite "${suite}". Use one of: ${Object.keys(COMMANDS).join(', ')}.`);
 }
 
-function run(suite: string): number {
+function runFiles(suite: string, files: readonly string[], concurrency: number): number {
+  if (files.length === 0) return 0;
   const hasServers = suite !== 'unit' && suite !== 'property';
   const args = [
     '--require=./common/node-24.cjs',
     '--test',
     '--test-reporter=./testing/reporter.ts',
-    ...(hasServers ? serverTestOptions(suite === 'cluster') : ['--test-timeout=120000']),
+    ...(hasServers
+      ? serverTestOptions(suite === 'cluster', concurrency)
+      : ['--test-timeout=120000']),
     // Run unit tests on all cores, since Node's default leaves one idle. Property tests keep the
     // default, because they start their own workers.
     ...(suite === 'unit' ? [`--test-concurrency=${availableParallelism()}`] : []),
-    ...(process.env['TEST_FILES']?.match(/\S+/g) ?? filesOf(suite)),
+    ...files,
   ];
   const env = { HOLDFAST_TIER: 'quick', ...process.env };
   return spawnSync(process.execPath, args, { env, stdio: 'inherit' }).status ?? 1;
+}
+
+function run(suite: string): number {
+  const files = process.env['TEST_FILES']?.match(/\S+/g) ?? filesOf(suite);
+  const sequential = files.filter((file) => !runsConcurrently(file));
+  const concurrent = files.filter(runsConcurrently);
+  return Math.max(runFiles(suite, sequential, 1), runFiles(suite, concurrent, 2));
 }
 
 function reportSkipped(suite: Suite): void {

@@ -42,6 +42,20 @@ const RELEASE_FILES: readonly string[] = [
   'proof/drills/shards/operating.*',
 ];
 
+/**
+ * Patterns of the integration test files that run two at a time, after all others. They mostly wait
+ * for timers or for one server. Do not add a file whose assertions depend on timing or on free CPU.
+ */
+const CONCURRENT_FILES: readonly string[] = [
+  '{backup,migrate}/**',
+  'cli/compat/release-*',
+  'operator/{emptied,gtid-reset,keyless,unlogged}.*',
+  'platform/local/mysql/repair.*',
+];
+
+export const runsConcurrently = (file: string): boolean =>
+  suiteOf(file) === 'integration' && CONCURRENT_FILES.some((pattern) => matchesGlob(file, pattern));
+
 export const testFiles = (): readonly string[] =>
   globSync('!(node_modules|lib)/**/*.test.ts', { cwd: ROOT }).sort();
 
@@ -54,11 +68,11 @@ export function suiteOf(file: string): Suite {
 }
 
 /** Node's options for the tests that start servers. */
-export const serverTestOptions = (isOnCluster: boolean): readonly string[] => [
+export const serverTestOptions = (isOnCluster: boolean, concurrency = 1): readonly string[] => [
   '--require=./testing/whole-reports.cjs',
   '--test-force-exit',
   `--test-timeout=${isOnCluster ? 1_200_000 : 180_000}`,
-  `--test-concurrency=${isOnCluster ? 1 : (process.env['TESTS_AT_ONCE'] ?? 1)}`,
+  `--test-concurrency=${isOnCluster ? 1 : (process.env['TESTS_AT_ONCE'] ?? concurrency)}`,
 ];
 
 /** Declares a test that the suites skip. The release check and `node --test FILE` run it. */

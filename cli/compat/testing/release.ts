@@ -50,6 +50,9 @@ export async function checkOut(commit: string): Promise<string> {
       if (existsSync(program)) symlinkSync(program, join(cwd, '.cache/programs', name));
     }
     renameSync(cwd, directory);
+  } catch (error) {
+    // The rename fails if a concurrent test has checked out the same release first.
+    if (!existsSync(directory)) throw error;
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
