@@ -54,7 +54,14 @@ export function assemble({
   });
   const options = { operator: login, open, replicationPassword, members: members.length };
   const controls = new Map(
-    locks.all.map((lock) => [lock.member.name, new MemberControl({ ...options, lock })]),
+    locks.all.map((lock) => {
+      const { name } = lock.member;
+      const routes = platform.syncProxies?.get(name)?.routes;
+      return [
+        name,
+        new MemberControl({ ...options, lock, routes, syncProxy: () => watch.syncProxy(name) }),
+      ];
+    }),
   );
   const context: Context = {
     platform,

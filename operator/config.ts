@@ -1,4 +1,5 @@
 import { MEMBERS_SETTING } from '../common/mysql/members.ts';
+import { SYNC_PROXIES_SETTING } from '../common/mysql/sync-proxy.ts';
 import { oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
 import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 
@@ -24,6 +25,7 @@ const COMMON = {
     meaning: 'port of the status and metrics endpoints',
   },
   members: MEMBERS_SETTING,
+  syncProxies: SYNC_PROXIES_SETTING,
   logLevel: {
     variable: 'LOG_LEVEL',
     parse: oneOf(LOG_LEVELS),

@@ -27,7 +27,13 @@ export const EVENT_CODES = {
   PARTIAL_TRANSACTION_STUCK: warning('A partially received transaction still holds row locks.'),
   REPLICATION_STARTED: info('A member replicates from the primary.'),
   REPLICATION_START_FAILED: warning('A member could not start replicating from the new primary.'),
-  BACKLOG_RECEIVED: info('A lagging replica has received its backlog of transactions.'),
+  BACKLOG_RECEIVED: info(
+    'Up to 0.4.0: a lagging replica has received its backlog of transactions.',
+  ),
+  SYNC_PROXY_BYPASSED: warning(
+    'A replica cannot use its sync proxy, so it replicates more slowly.',
+  ),
+  SYNC_PROXY_CONNECTED: info('A replica has moved from a direct connection to its sync proxy.'),
   APPLIER_FAILED: warning('The applier thread of a replica has stopped with an error.'),
   ERRANT_TRANSACTIONS: warning('A member has transactions that the primary never had.'),
   REWIND_RESTART: info('An old primary with hung commits is killed, so that it can be rewound.'),

@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../common/mysql/members.ts';
+import type { ProxyRoute, SyncProxyReport } from '../common/mysql/sync-proxy.ts';
 
 /** The operator's interface to its platform. `local/` and `kubernetes/` implement it. */
 export interface Platform {
@@ -41,6 +42,18 @@ export interface Platform {
   readonly freeBytes?: (directory: string) => Promise<number>;
   /** How many threads of a mysqld are running or waiting for a CPU. */
   readonly runnableThreads?: (member: SilentMember) => Promise<number>;
+  /** The sync proxy of each member, by the member's name. Without one, a replica connects directly. */
+  readonly syncProxies?: ReadonlyMap<string, SyncProxyAccess>;
+}
+
+/** The operator's access to one member's sync proxy. */
+export interface SyncProxyAccess {
+  readonly routes: readonly ProxyRoute[];
+  /**
+   * @returns undefined if the member must not use a proxy now, as during an upgrade from 0.4.0
+   * @throws Error if the proxy does not respond in time
+   */
+  readonly poll: (timeoutMs: number) => Promise<SyncProxyReport | undefined>;
 }
 
 /** A member that has yet to respond to a query. */

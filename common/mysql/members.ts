@@ -15,6 +15,13 @@ export interface Endpoint {
   readonly port: number;
 }
 
+export const isSameEndpoint = (one: Endpoint, other: Endpoint): boolean =>
+  one.host === other.host && one.port === other.port;
+
+/** Endpoints in the form that {@link parseEndpoints} reads. */
+export const endpointsText = (endpoints: readonly Endpoint[]): string =>
+  endpoints.map(({ host, port }) => `${host}:${port}`).join(',');
+
 const PORT = String.raw`(\d{1,5})`;
 const MEMBER = new RegExp(String.raw`^([a-z0-9][a-z0-9-]{0,62})=([^\s:=,/]+):${PORT}/${PORT}$`);
 const ENDPOINT = new RegExp(String.raw`^([^\s:=,/]+):${PORT}$`);

@@ -119,7 +119,7 @@ export class ThisMachine implements Platform {
    */
   readonly parts = (): readonly Seen[] =>
     this.#processes
-      .filter(({ kind }) => !['keepalived', 'relay', 'follower'].includes(kind))
+      .filter(({ kind }) => !['keepalived', 'relay', 'follower', 'sync'].includes(kind))
       .map((one) => ({
         name: one.name,
         kind: one.kind,

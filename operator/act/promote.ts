@@ -1,11 +1,9 @@
 import { ofServer, subtract, union } from '../../common/gtid/set.ts';
-import { backlogOf, SMALL_BACKLOG } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
 import { keepsRelayLog } from '../decide/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { resumeSyncs } from '../mysql/durability.ts';
-import { receiveBacklog } from './backlog.ts';
 import { controlOf, settleEnough, type Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
 import { dropHalfReceived } from './half-received.ts';
@@ -40,9 +38,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   try {
     if (status.guarantor !== undefined) await resumeSyncs(control);
     await control.becomeSource(acknowledgments, status);
-    // The new primary's first commit needs a replica's acknowledgment. A replica sends no
-    // acknowledgments while it fetches a large backlog, so wait until enough replicas have caught
-    // up.
+    // The new primary's first commit needs a replica's acknowledgment.
     if (!isForced)
       await settleEnough(context.clock, ready, { enough: acknowledgments, graceMs: 0 });
     // This call throws if this operator has lost its leader election locks.
@@ -85,13 +81,6 @@ interface NewPrimary extends PromotionMember {
 }
 
 /**
- * Whether a replica can acknowledge commits as soon as it connects to the new primary. The replica
- * must have acknowledgments enabled, and be at most SMALL_BACKLOG transactions behind.
- */
-const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
-  status.acknowledges && backlogOf(status, primary) <= SMALL_BACKLOG;
-
-/**
  * Starts a background task that makes a member replicate from the new primary.
  * @returns a promise that resolves once the member is ready to acknowledge commits, and rejects if
  * the task fails
@@ -101,16 +90,15 @@ function startFollowing(
   follower: PromotionMember,
   primary: NewPrimary,
 ): Promise<void> {
-  const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
-  // A nearly caught-up replica counts as ready to acknowledge commits at once. A former primary may
-  // be shutting down, so it counts as ready only after it has started replicating.
-  if (isClose(follower.status, primary.status) && !needsDemotion(follower.status)) resolve();
-  const following = follow(context, follower, { ...primary, caughtUp: resolve });
+  const { promise: ready, resolve, reject } = Promise.withResolvers<void>();
+  // A former primary may be shutting down, so it is ready only once it has started replicating.
+  if (!needsDemotion(follower.status)) resolve();
+  const following = follow(context, follower, { ...primary, ready: resolve });
   context.followings.set(follower.name, following);
   void following.then(reject);
   // Avoid an unhandled rejection: this promise is never awaited if the promotion fails first.
-  caughtUp.catch(() => undefined);
-  return caughtUp;
+  ready.catch(() => undefined);
+  return ready;
 }
 
 /**
@@ -120,7 +108,7 @@ function startFollowing(
 async function follow(
   context: Context,
   { name, status }: PromotionMember,
-  primary: NewPrimary & { readonly caughtUp: () => void },
+  primary: NewPrimary & { readonly ready: () => void },
 ): Promise<void> {
   const { clock, journal } = context;
   const began = clock.now();
@@ -144,10 +132,7 @@ async function follow(
     journal.note('REPLICATION_STARTED', `${name} replicates from ${primary.name}`, {
       durationMs: clock.now() - began,
     });
-    if (!isClose(status, primary.status)) {
-      await receiveBacklog(context, { member: name, primary: primary.name });
-    }
-    primary.caughtUp();
+    primary.ready();
     if (mustHide && (await primary.isOpen)) await control.openAsReplica();
   } catch (error) {
     journal.warn(

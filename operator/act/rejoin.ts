@@ -6,23 +6,22 @@ import {
   subtract,
   type GtidSet,
 } from '../../common/gtid/set.ts';
-import type { Endpoint } from '../../common/mysql/members.ts';
 import { isApplying } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
-import { responding, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
+import { everything, responding, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { whyNotReceive } from '../decide/quorum.ts';
-import { needsDemotion } from '../decide/roles.ts';
+import { follows, needsDemotion } from '../decide/roles.ts';
 import { isCloneFaster } from '../decide/seed.ts';
 import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { counted } from '../diagnose/text.ts';
-import { setAcknowledging } from '../mysql/acknowledging.ts';
 import { postponeForOutsideCause } from './applier-error.ts';
-import { receiveBacklog } from './backlog.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { demote } from './demote.ts';
 import { catchUpTarget, enterMode } from './durability.ts';
+import { pollDurableCopies } from './durable-copies.ts';
 import { readPrimary } from './read-primary.ts';
+import { rerouteIfNeeded } from './reroute.ts';
 import {
   checkWipe,
   isOnlyAwaitingCopy,
@@ -66,10 +65,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  // Re-enable this member's semisynchronous acknowledgments, which the primary may need during the
-  // repair. backlog.ts disables acknowledgments while a replica downloads missed transactions, and
-  // an interrupted download leaves them disabled.
-  if (!before.acknowledges) await setAcknowledging(control, true, before);
+  if (!before.acknowledges) await control.resumeAcknowledging(before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
   if (isCloneFaster(context.watch.known(), task, before)) {
@@ -191,10 +187,6 @@ async function isOnlyLagging(
   );
 }
 
-/** Whether the endpoint is the member's configured source, connected or not. */
-const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean =>
-  receiver.host === host && receiver.port === port;
-
 /**
  * Checks that it is safe for a member whose data was wiped to replicate from `primary`. The member
  * has lost its record of failovers, and so cannot tell whether `primary` was replaced. The other
@@ -306,8 +298,9 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
     const control = controlOf(context, member);
     const source = controlOf(context, primary);
     const { executed: primarySet } = await source.status();
-    await context.watch.refresh();
-    const input = { members: context.watch.known(), victim: member, primary, primarySet };
+    const own = everything({ status: await control.status() });
+    const members = await pollDurableCopies(context, member, own);
+    const input = { members, victim: member, primary, primarySet };
     if (mayDiscardRelayLog(input)) await control.follow(source.address, await control.status());
   });
 
@@ -317,7 +310,6 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
  */
 async function catchUp(context: Context, task: Reseeding, source: MemberStatus): Promise<void> {
   const control = controlOf(context, task.member);
-  await receiveBacklog(context, task);
   const target = await catchUpTarget(context, task, source);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
@@ -336,6 +328,7 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
         `its replication applier thread stopped: ${now.applier.error.slice(0, SHOWN)}`,
       );
     }
+    await rerouteIfNeeded(context, task, now);
     const why = now.receiver.error === '' ? '' : ` (${now.receiver.error.slice(0, SHOWN)})`;
     return {
       left: count(subtract(target, now.executed)),

@@ -4,6 +4,7 @@ import { controlOf, forTask, type Context } from './context.ts';
 import { detach, stopWrites } from './demote.ts';
 import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
+import { purgeRelayLog, reroute } from './reroute.ts';
 import { killIfHung } from './rewind.ts';
 
 /** Backoff after the first failure, ms. It doubles with each failure, up to the maximum. */
@@ -103,7 +104,11 @@ export class Repairs {
     }
   }
 
-  async #repair({ member, action }: Repair, primary: string, signal: AbortSignal): Promise<void> {
+  async #repair(
+    { member, action, reason }: Repair,
+    primary: string,
+    signal: AbortSignal,
+  ): Promise<void> {
     const context = forTask(this.#context, signal);
     const report = (text: string): void => {
       const running = this.#running.get(member);
@@ -113,6 +118,10 @@ export class Repairs {
       case 'rejoin':
         if (await killIfHung(context, member)) return;
         return rejoin(context, { member, primary, signal, report });
+      case 'reroute':
+        return reroute(context, { member, primary, signal, report }, reason);
+      case 'purge relay log':
+        return purgeRelayLog(context, { member, primary, signal, report });
       case 'detach':
         return detach(context, member);
       case 'release commits':

@@ -14,6 +14,7 @@ import { killWaitingApplier } from '../mysql/applier.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
 import { whyNotClone } from './check-clone.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
+import { pollDurableCopies } from './durable-copies.ts';
 import { whyHold } from './hold.ts';
 
 /** How long to wait for a member to restart with its cloned data, ms. */
@@ -227,8 +228,7 @@ export async function checkWipe(
   const held = await whyHold(context, { member, primary });
   if (held !== undefined) throw new MustWaitError(held);
   const primarySet = (await controlOf(context, primary).status()).executed;
-  await context.watch.refresh();
-  const members = context.watch.known();
+  const members = await pollDurableCopies(context, member, primarySet);
   const reason = whyNotWipe({ members, victim: member, primary, primarySet });
   if (reason !== undefined) throw new MustWaitError(reason);
 }

@@ -1,12 +1,6 @@
 import { count, subtract } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
-/**
- * A replica that lacks at most this many transactions counts as nearly caught up. So few
- * transactions arrive quickly, even if the replica syncs its relay log after each one.
- */
-export const SMALL_BACKLOG = 50;
-
 /** How many of the source's transactions the replica has not received. */
 export const backlogOf = (replica: MemberStatus, source: MemberStatus): number =>
   count(subtract(source.executed, everything({ status: replica })));

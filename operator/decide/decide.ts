@@ -18,6 +18,7 @@ import { mayFence } from './quorum.ts';
 import { repairsFor } from './repair.ts';
 import { hears, isClosed, isHalfDone, isOpen, lastPrimary } from './roles.ts';
 import { planSwitchover } from './switchover.ts';
+import { describeFallback } from './sync-proxy.ts';
 
 /**
  * A primary counts as silent when neither the operator nor the replicas have heard from it for this
@@ -251,6 +252,7 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
       ({ name, status }) =>
         `${name} cannot connect to ${primary.name}: ${status.receiver.error.slice(0, 200)}`,
     ),
+    ...responding(members).flatMap(describeFallback),
     ...working.map(({ name, work }) => `${name}: ${work}`),
   ];
   if (trouble.length > 0) {

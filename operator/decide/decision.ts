@@ -43,6 +43,8 @@ export interface Repair {
    * - `rejoin`: compare the member with the primary, then start replication or a re-seed.
    * - `detach`: close the member to clients and stop its receiver thread, since the member runs an
    * older MySQL than the primary.
+   * - `reroute`: move the replica to its sync proxy, or to a direct connection.
+   * - `purge relay log`: remove an applied relay log whose sync has failed.
    * - `fix settings`: restore the settings that acknowledgments rely on.
    * - `release commits`: commit a no-op, whose acknowledgment also covers all earlier commits.
    * - `stop writes`: make the only member with data read-only until another is re-seeded.
@@ -53,6 +55,8 @@ export interface Repair {
   readonly action:
     | 'rejoin'
     | 'detach'
+    | 'reroute'
+    | 'purge relay log'
     | 'fix settings'
     | 'release commits'
     | 'stop writes'

@@ -56,8 +56,19 @@ const addressOf = (index: number): MemberObservation['address'] => ({
   port: 3000 + index,
 });
 
+const CONNECTED: MemberStatus['receiver'] = {
+  state: 'on',
+  ...addressOf(0),
+  isProxied: false,
+  autoPosition: true,
+  error: '',
+  heardMs: 100,
+  queueingMs: undefined,
+};
+
 const SYNCED = {
   acknowledges: true,
+  syncPeriod: 1,
   durability: 'synced',
   skipsSyncs: false,
   guarantor: undefined,
@@ -110,12 +121,7 @@ export function member(index: number, sketch: Sketch = {}): ReachableMember {
     promise:
       promise === null ? undefined : { epoch: Math.abs(promise), own: promise > 0, isLastCopy },
     receiver: {
-      state: 'on',
-      ...addressOf(0),
-      autoPosition: true,
-      error: '',
-      heardMs: 100,
-      queueingMs: undefined,
+      ...CONNECTED,
       ...receiver,
     },
     applier: { running: true, error: '', applyingMs: undefined, ...applier },

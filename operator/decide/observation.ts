@@ -1,6 +1,7 @@
 import { contains, EMPTY_GTID_SET, union, type GtidSet } from '../../common/gtid/set.ts';
 import type { Durability } from '../../common/mysql/durability.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
+import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
 import type { Inspection } from './inspection.ts';
 
@@ -35,8 +36,11 @@ export interface EpochPromise {
 /** The receiver: the thread that fetches the primary's transactions. */
 export interface Receiver {
   readonly state: 'on' | 'connecting' | 'off';
+  /** The source's host and port, even if the receiver connects through its sync proxy. */
   readonly host: string;
   readonly port: number;
+  /** The replication channel points at the member's own sync proxy. */
+  readonly isProxied: boolean;
   /** SOURCE_AUTO_POSITION: the receiver requests missing transactions by GTID. */
   readonly autoPosition: boolean;
   readonly error: string;
@@ -69,7 +73,7 @@ export interface MemberStatus {
   /** The version of mysqld, such as `9.7.4`. */
   readonly version: string;
   readonly executed: GtidSet;
-  /** All transactions that the member has received as a replica, applied or not. */
+  /** All transactions that the member has received as a replica, even if not yet synced or applied. */
   readonly received: GtidSet;
   /**
    * The transactions that were purged from this member's binary logs. A replica that lacks any of
@@ -100,11 +104,10 @@ export interface MemberStatus {
   readonly disk: { readonly binlogBytes: number; readonly syncs: number };
   /** No commit has finished since mysqld began to wait for free space. */
   readonly isDiskFull?: boolean;
-  /**
-   * Whether the member acknowledges commits as a replica. False while the member fetches a large
-   * backlog of transactions without syncing its relay log: see `act/backlog.ts`.
-   */
+  /** `rpl_semi_sync_replica_enabled`. An operator of 0.4.0 or older may have left it off. */
   readonly acknowledges: boolean;
+  /** `sync_relay_log`: mysqld syncs the relay log after this many events, or never if it is 0. */
+  readonly syncPeriod: number;
   /** The `mysql.durability` with which mysqld was started. */
   readonly durability: Durability;
   /** The member acknowledges commits before syncing its relay log. A restart resets this. */
@@ -161,6 +164,16 @@ export interface Load {
   readonly diskWaitMs: number;
 }
 
+/** The state of a member's sync proxy. */
+export interface SyncProxy {
+  /** Whether the last poll succeeded. */
+  readonly responds: boolean;
+  /** The last report, however old. */
+  readonly report: SyncProxyReport | undefined;
+  /** Why the proxy should not be used, worded to follow "its sync proxy". */
+  readonly problem: string | undefined;
+}
+
 /** One member as the operator sees it now. */
 export interface MemberObservation {
   readonly name: string;
@@ -169,6 +182,8 @@ export interface MemberObservation {
   readonly contact: Contact;
   /** The member's last status, however old; undefined if it has never responded. */
   readonly status: MemberStatus | undefined;
+  /** Undefined if the member has no sync proxy. */
+  readonly syncProxy?: SyncProxy | undefined;
   /** The result of the member's last inspection (the slower, less frequent checks), however old. */
   readonly inspection?: Inspection | undefined;
   /**

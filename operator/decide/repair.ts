@@ -1,5 +1,4 @@
 import { acknowledgments } from '../../common/mysql/members.ts';
-import { backlogOf } from './backlog.ts';
 import { hasHungCommits } from './compare.ts';
 import type { Repair } from './decision.ts';
 import {
@@ -9,6 +8,7 @@ import {
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
+import { hasFailedSync, whyImproveRoute, whyLeaveProxy } from './sync-proxy.ts';
 import { isInItsMode } from './witness.ts';
 
 /**
@@ -22,12 +22,6 @@ export const ERRANT_MS = 1000;
  * it, the replica's acknowledgment is considered lost.
  */
 export const LOST_ACKNOWLEDGMENT_MS = 300;
-/**
- * If a connected replica lags by more than this many transactions, the operator turns off
- * `sync_relay_log` so that the replica catches up faster. A smaller lag is ignored, because it can
- * result from polling the replica and the primary at different times.
- */
-const LARGE_BACKLOG = 2000;
 
 /**
  * Lists the repairs that members need under a working primary. Skips members that already have a
@@ -59,7 +53,33 @@ export function repairsFor(
         acknowledgersWithout(member, { members, primary, repairs }) >= needed);
     repairs.push(...repairOfReplica(mayStop ? member : withoutSuspicion(member), primary));
   }
-  return repairs;
+  return [...repairs, ...routeImprovement({ members, primary, repairs })];
+}
+
+/**
+ * Plans a change of route that is not urgent. A replica acknowledges nothing while it reconnects,
+ * so only one changes at a time, and none while commits hang.
+ */
+function routeImprovement({ members, primary, repairs }: Others): readonly Repair[] {
+  const isRerouting =
+    repairs.some(({ action }) => action === 'reroute') ||
+    members.some(({ work }) => work?.startsWith('reroute'));
+  if (isRerouting || primary.stalledMs >= LOST_ACKNOWLEDGMENT_MS) return [];
+  const idle = responding(members).filter(
+    ({ name, work }) =>
+      name !== primary.name && work === undefined && repairs.every(({ member }) => member !== name),
+  );
+  for (const member of idle) {
+    const reason = whyImproveRoute(member);
+    if (reason !== undefined) return [{ member: member.name, action: 'reroute', reason }];
+  }
+  return idle
+    .filter(({ syncProxy }) => syncProxy?.responds === true && hasFailedSync(syncProxy))
+    .map(({ name, syncProxy }) => ({
+      member: name,
+      action: 'purge relay log',
+      reason: `its sync proxy ${syncProxy?.problem}`,
+    }));
 }
 
 /** Treats the member as not errant, which postpones the check of suspected errant transactions. */
@@ -110,6 +130,8 @@ function repairOfReplica(member: ReachableMember, primary: ReachableMember): rea
   const { name, status } = member;
   const reason = whyRejoin(member, primary);
   if (reason !== undefined) return [{ member: name, action: 'rejoin', reason }];
+  const failure = whyLeaveProxy(member, primary);
+  if (failure !== undefined) return [{ member: name, action: 'reroute', reason: failure }];
   return status.unsafe.length > 0
     ? [
         {
@@ -171,16 +193,11 @@ export function whyRejoin(
     return 'it is new or re-seeded, and does not count toward the quorum yet';
   if (errantMs >= ERRANT_MS) return `it has errant transactions that ${primary.name} lacks`;
   if (status.isMarkedErrant) return 'it is marked as errant';
-  return status.offline ? 'it is in offline_mode' : whyCatchUp(status, primary);
+  return status.offline ? 'it is in offline_mode' : whyCatchUp(status);
 }
 
-function whyCatchUp(status: MemberStatus, primary: ReachableMember): string | undefined {
+function whyCatchUp(status: MemberStatus): string | undefined {
   if (!status.acknowledges) return 'it does not acknowledge commits';
-  if (!isInItsMode(status)) return `it must catch up for mysql.durability: ${status.durability}`;
-  if (status.skipsSyncs) return undefined;
-  const isBehind =
-    status.receiver.state === 'on' && backlogOf(status, primary.status) > LARGE_BACKLOG;
-  return isBehind
-    ? `it has a backlog of more than ${LARGE_BACKLOG} transactions to receive`
-    : undefined;
+  if (isInItsMode(status)) return undefined;
+  return `it must catch up for mysql.durability: ${status.durability}`;
 }

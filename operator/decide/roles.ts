@@ -1,3 +1,4 @@
+import { isSameEndpoint, type Endpoint } from '../../common/mysql/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import { highestPromise, highestRow } from './epoch.ts';
 import {
@@ -24,6 +25,10 @@ export const isFenced = ({ status }: ReachableMember): boolean =>
  */
 export const needsDemotion = (status: MemberStatus): boolean =>
   !status.superReadOnly || status.source || !status.readOnly;
+
+/** Whether the endpoint is the member's configured source, connected or not. */
+export const follows = ({ receiver }: MemberStatus, source: Endpoint): boolean =>
+  isSameEndpoint(receiver, source);
 
 /** A replica is considered to have lost its source after this long without hearing from it, ms. */
 const HEARD_MS = 1000;

@@ -1,5 +1,5 @@
 import { count, subtract } from '../../common/gtid/set.ts';
-import { backlogOf, SMALL_BACKLOG } from './backlog.ts';
+import { backlogOf } from './backlog.ts';
 import type { Decision } from './decision.ts';
 import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
@@ -133,15 +133,10 @@ function lateFollowers(
   const remaining = members.filter(
     ({ name }) => name !== primary.name && name !== next && !leaving.includes(name),
   );
-  // A replica under repair must be closer to caught up than other replicas before the switchover
-  // starts. The repair may be fetching a backlog of transactions, and the switchover would
-  // interrupt that transfer.
-  const mayLack = ({ work }: ReachableMember): number =>
-    work === undefined ? MAY_LACK : SMALL_BACKLOG;
   const isClose = (member: ReachableMember): boolean =>
     hears(member, primary) &&
     member.status.acknowledges &&
-    backlogOf(member.status, primary.status) <= mayLack(member);
+    backlogOf(member.status, primary.status) <= MAY_LACK;
   if (responding(remaining).some(isClose)) return [];
   const awaited = leaving.includes(primary.name)
     ? remaining

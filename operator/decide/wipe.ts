@@ -15,6 +15,7 @@ import { isSameSeries, seriesName } from './series.ts';
 
 /** The input of {@link whyNotWipe}. */
 export interface WipeInput {
+  /** From `act/durable-copies.ts`, which syncs the relay logs that serve as copies. */
   readonly members: readonly MemberObservation[];
   /** The member whose data would be replaced. */
   readonly victim: string;
@@ -70,7 +71,9 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeInput): strin
   const others = reachable.filter(({ name }) => name !== victim && name !== primary);
   const isRelied = own === undefined || own.promise?.own === true;
   const isCopy = isRelied ? counts : keepsItsData;
-  const copies = others.filter((member) => isCopy(member) && contains(synced(member), primarySet));
+  const copies = others.filter(
+    (member) => isCopy(member) && contains(everything(member), primarySet),
+  );
   const needed = acknowledgments(members.length);
   if (copies.length >= needed) return undefined;
   return (
@@ -102,7 +105,10 @@ export function mayDiscardRelayLog({ members, victim, primary, primarySet }: Wip
   const data = everything(own);
   const copies = reachable.filter(
     (member) =>
-      member !== own && member !== source && keepsItsData(member) && contains(synced(member), data),
+      member !== own &&
+      member !== source &&
+      keepsItsData(member) &&
+      contains(everything(member), data),
   );
   return (
     contains(primarySet, data) &&
@@ -110,10 +116,6 @@ export function mayDiscardRelayLog({ members, victim, primary, primarySet }: Wip
     copies.length >= acknowledgments(members.length)
   );
 }
-
-/** The member's transactions that would survive a power loss. */
-const synced = (member: ReachableMember): GtidSet =>
-  member.status.acknowledges ? everything(member) : member.status.executed;
 
 /**
  * Whether every replica is empty or marked for a re-seed. Normally, a replica is re-seeded only
@@ -140,7 +142,7 @@ function describeOthers(others: readonly ReachableMember[], primarySet: GtidSet)
   if (others.length === 0) return 'none is reachable';
   return others
     .map((member) =>
-      contains(synced(member), primarySet)
+      contains(everything(member), primarySet)
         ? `${member.name} does not count toward the quorum yet`
         : `${member.name} is lagging`,
     )

@@ -5,11 +5,13 @@ import { runnableThreads } from '../../common/system/processes.ts';
 import type { LocalConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
 import type { Platform } from '../ports.ts';
+import { syncProxiesAt } from '../sync-proxies.ts';
 
 type Settings = Pick<
   LocalConfig,
   'members' | 'initializedMark' | 'operatorPassword' | 'replicationPassword'
-> & { readonly outdated?: string };
+> &
+  Partial<Pick<LocalConfig, 'outdated' | 'syncProxies'>>;
 
 /** The adapter for a single machine. Events go only to the log, and there is nothing to close. */
 export const localHost = (settings: Settings): Host => ({
@@ -25,11 +27,17 @@ export const localHost = (settings: Settings): Host => ({
  * Builds the operator's platform adapter for a local stack. The members come from the settings, a
  * file records that the cluster is initialized, and there is no Kubernetes Lease.
  */
-function platformOf({ members, initializedMark: mark, outdated = '' }: Settings): Platform {
+function platformOf({
+  members,
+  initializedMark: mark,
+  outdated = '',
+  syncProxies = [],
+}: Settings): Platform {
   let known = false;
   let paused = false;
   return {
     members,
+    syncProxies: syncProxiesAt(members, syncProxies),
     initialized: () => (known ||= existsSync(mark)),
     markInitialized: async () => {
       await writeDurably(mark);

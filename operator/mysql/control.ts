@@ -1,6 +1,7 @@
 import { contains } from '../../common/gtid/set.ts';
 import { promiserOf } from '../../common/mysql/lineage.ts';
-import type { MemberAddress } from '../../common/mysql/members.ts';
+import { isSameEndpoint, type Endpoint, type MemberAddress } from '../../common/mysql/members.ts';
+import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
 import {
   EPOCH_CHANNEL,
   FENCED_HOST,
@@ -8,7 +9,9 @@ import {
   promisedEpochHost,
   USERS,
 } from '../../common/names.ts';
-import { hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
+import { hasAppliedAll, type MemberStatus, type SyncProxy } from '../decide/observation.ts';
+import { follows } from '../decide/roles.ts';
+import { hasFailedSync, wantsProxy } from '../decide/sync-proxy.ts';
 import { recordGuarantor } from './durability.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
@@ -58,6 +61,9 @@ const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
  */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
+/** Safe only once the replication channel points at the member's sync proxy. */
+const LEAVE_SYNCS_TO_PROXY = 'SET GLOBAL sync_relay_log = 0';
+
 /** Options for {@link MemberControl}. */
 export interface ControlOptions {
   readonly lock: MemberLock;
@@ -66,6 +72,10 @@ export interface ControlOptions {
   readonly replicationPassword: string;
   /** The number of members in the cluster. */
   readonly members: number;
+  /** The routes of the member's sync proxy. */
+  readonly routes?: readonly ProxyRoute[] | undefined;
+  /** Returns the current state of the member's sync proxy. */
+  readonly syncProxy?: () => SyncProxy | undefined;
   /** Called before each statement. It throws to prevent the statement from being sent. */
   readonly guard?: () => void;
 }
@@ -130,7 +140,8 @@ export class MemberControl {
 
   /** Queries the member's current status. */
   async status(deadlineMs = QUICK_MS): Promise<MemberStatus> {
-    return askStatus((sql) => this.run(sql, deadlineMs), this.#options.members);
+    const { members, routes } = this.#options;
+    return askStatus((sql) => this.run(sql, deadlineMs), members, routes);
   }
 
   /** Stops the receiver thread. The relay log is kept, and the applier is not affected. */
@@ -141,6 +152,29 @@ export class MemberControl {
   /** Starts the receiver thread with its existing source. */
   async startReceiver(): Promise<void> {
     await this.#replicate('START REPLICA IO_THREAD');
+  }
+
+  /** Rotates the relay log, which syncs it. */
+  async flushRelayLog(): Promise<void> {
+    await this.#replicate('FLUSH LOCAL RELAY LOGS');
+  }
+
+  /**
+   * Makes mysqld sync each event of the relay log, and syncs what it already has. A new connection
+   * needs both, because its request acknowledges all transactions that the replica has received.
+   */
+  async #syncEachEvent(status: MemberStatus): Promise<void> {
+    await this.run('SET GLOBAL sync_relay_log = 1');
+    if (status.receiver.state !== 'off' || !hasAppliedAll(status)) await this.flushRelayLog();
+  }
+
+  /** Turns acknowledgments on. A running receiver reconnects, because only that applies them. */
+  async resumeAcknowledging(status: MemberStatus): Promise<void> {
+    const isRunning = status.receiver.state !== 'off';
+    if (isRunning) await this.stopReceiver();
+    await this.#syncEachEvent(status);
+    await this.run('SET GLOBAL rpl_semi_sync_replica_enabled = ON');
+    if (isRunning) await this.startReceiver();
   }
 
   /** Starts the applier thread, unless the member has never been a replica. */
@@ -162,7 +196,7 @@ export class MemberControl {
     await this.startApplier(status);
     const { host } = status.receiver;
     if (host === FENCED_HOST) return;
-    if (host !== '' && !(await this.#keepsApplying(status))) return;
+    if (host !== '' && !(await this.keepsApplying(status))) return;
     await this.#replicate(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${FENCED_HOST}'`);
   }
 
@@ -171,7 +205,7 @@ export class MemberControl {
    * is not enough: after a restart, a broken applier runs for a few milliseconds before it fails at
    * the same transaction again.
    */
-  async #keepsApplying(before: MemberStatus): Promise<boolean> {
+  async keepsApplying(before: MemberStatus): Promise<boolean> {
     for (let polls = 0; polls < APPLIER_POLLS; polls += 1) {
       const now = await this.status();
       const goesOn = now.applier.running && !contains(before.executed, now.executed);
@@ -311,19 +345,45 @@ export class MemberControl {
   }
 
   /**
-   * Starts replication from a primary. If GTID auto-positioning is still off, both replication
-   * threads are stopped first, because MySQL cannot enable auto-positioning while they run. If the
-   * member already has this source and an unapplied relay log, only the receiver thread is started.
+   * Starts replication from a primary. If the member already has this source and an unapplied relay
+   * log, it keeps its route, and only the receiver thread is started.
    */
   async follow(source: MemberAddress, status: MemberStatus): Promise<void> {
-    const { name, host, port } = source;
+    const { name } = source;
     if ((status.guarantor ?? name) !== name) await recordGuarantor(this, name);
+    if (!status.acknowledges) await this.resumeAcknowledging(status);
+    const { autoPosition, isProxied } = status.receiver;
+    const isSame = follows(status, source);
+    if (!isSame || !autoPosition || hasAppliedAll(status)) return this.changeSource(source, status);
+    if (!status.skipsSyncs)
+      await (isProxied ? this.run(LEAVE_SYNCS_TO_PROXY) : this.#syncEachEvent(status));
+    await this.startReceiver();
+  }
+
+  /** The port of the member's sync proxy that leads to `source`, if the member should use it now. */
+  #proxyTo(source: Endpoint, status: MemberStatus): Endpoint | undefined {
+    const { routes, syncProxy } = this.#options;
+    const proxy = syncProxy?.();
+    // A power loss would truncate the relay log at the failed write, with all that follows it.
+    if (hasFailedSync(proxy) && !hasAppliedAll(status))
+      throw new Error('a sync of its relay log has failed, so it must apply that log first');
+    if (!wantsProxy(status, proxy)) return undefined;
+    return routes?.find((route) => isSameEndpoint(route.source, source))?.proxy;
+  }
+
+  /**
+   * Connects the member to a source, through its sync proxy if that works. MySQL deletes the relay
+   * log unless the applier is running. If GTID auto-positioning is still off, both replication
+   * threads are stopped first, because MySQL cannot enable it while they run.
+   */
+  async changeSource(source: MemberAddress, status: MemberStatus): Promise<void> {
     const { receiver, applier, wroteSinceStart } = status;
     const { autoPosition } = receiver;
-    const isSame = receiver.host === host && receiver.port === port;
-    if (isSame && autoPosition && !hasAppliedAll(status)) return this.startReceiver();
+    const proxy = this.#proxyTo(source, status);
+    const { host, port } = proxy ?? source;
     if (!autoPosition) await this.stopReplica();
     else if (receiver.state !== 'off') await this.stopReceiver();
+    if (proxy === undefined && !status.skipsSyncs) await this.#syncEachEvent(status);
     const login = [USERS.replication, this.#options.replicationPassword];
     await this.#replicate(
       `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?,
@@ -334,6 +394,7 @@ export class MemberControl {
       '',
       [host, port, ...login],
     );
+    if (proxy !== undefined) await this.run(LEAVE_SYNCS_TO_PROXY);
     if (!wroteSinceStart) await this.run(RECORD_WRITES);
     await this.#replicate(
       autoPosition && applier.running ? 'START REPLICA IO_THREAD' : 'START REPLICA',

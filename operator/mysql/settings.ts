@@ -43,13 +43,13 @@ export const DURABLE: readonly string[] = [
 /**
  * Finds the settings that make a member's acknowledgments unreliable.
  * @param members the number of members in the cluster
- * @param skipsSyncs the operator has let the member acknowledge without syncing its relay log
+ * @param isSyncOptional mysqld itself need not sync the relay log, for example because its proxy does
  * @returns a message for each setting to change
  */
 export function unsafeSettings(
   settings: DurableSettings,
   members: number,
-  skipsSyncs = false,
+  isSyncOptional = false,
 ): readonly string[] {
   const count = Math.max(1, acknowledgments(members));
   const needed = {
@@ -62,7 +62,7 @@ export function unsafeSettings(
   if (
     settings.rpl_semi_sync_replica_enabled === 1 &&
     settings.sync_relay_log !== 1 &&
-    !skipsSyncs
+    !isSyncOptional
   ) {
     wrong.push('sync_relay_log must be 1');
   }

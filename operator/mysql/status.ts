@@ -1,7 +1,15 @@
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { isSameLineage, lineageOf, promiserOf } from '../../common/mysql/lineage.ts';
+import { isSameEndpoint } from '../../common/mysql/members.ts';
+import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
 import { readMark } from '../../common/mysql/unlogged-mark.ts';
-import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../../common/names.ts';
+import {
+  EPOCH_CHANNEL,
+  EPOCH_TABLE,
+  FENCED_HOST,
+  OLD_EPOCH_TABLE,
+  USERS,
+} from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
 import { readDurability } from './durability.ts';
 import { isElsewhere } from './epoch-row.ts';
@@ -125,11 +133,13 @@ export const STATUS_STATEMENT_WITHOUT_ROW = statement('NULL');
  * Queries a member's status.
  * @param run runs one statement
  * @param members the number of members in the cluster
+ * @param routes the routes of the member's own sync proxy
  * @throws whatever `run` throws
  */
 export async function askStatus(
   run: (sql: string) => Promise<readonly Row[]>,
   members: number,
+  routes: readonly ProxyRoute[] = [],
 ): Promise<MemberStatus> {
   const ask = async (sql: string): Promise<RawStatus | undefined> => {
     const [found] = await run(sql).catch((error: unknown) => {
@@ -139,13 +149,13 @@ export async function askStatus(
     return found?.['status'] as RawStatus | undefined;
   };
   const now = await ask(STATUS_STATEMENT);
-  if (now !== undefined && now.row !== null) return readStatus(now, members);
+  if (now !== undefined && now.row !== null) return readStatus(now, members, routes);
   const old = await ask(STATUS_STATEMENT_OLD);
   if (old !== undefined && old.row !== null) {
-    return { ...readStatus(old, members), hasOldTable: true };
+    return { ...readStatus(old, members, routes), hasOldTable: true };
   }
   const [none] = await run(STATUS_STATEMENT_WITHOUT_ROW);
-  return readStatus(none?.['status'] as RawStatus, members);
+  return readStatus(none?.['status'] as RawStatus, members, routes);
 }
 
 /**
@@ -187,7 +197,7 @@ const isMarkedErrant = ({ promise, serverUuid }: RawStatus): boolean =>
  */
 export const GIVEN_UP = 'wiped';
 
-function readStatus(raw: RawStatus, members: number): MemberStatus {
+function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute[]): MemberStatus {
   const receiver = raw.receiver ?? NO_RECEIVER;
   const isGivenUp = raw.promise?.user === GIVEN_UP;
   // After a failed CLONE the data is gone, but mysqld still reports its old received GTID set, so
@@ -195,6 +205,10 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
   const hasNothing = isGivenUp && raw.executed === '';
   const executed = parseGtidSet(raw.executed);
   const { durability, guarantor, skipsSyncs } = readDurability(raw);
+  const route = routes.find(({ proxy }) => isSameEndpoint(proxy, receiver));
+  const isProxied = route !== undefined;
+  // A fenced member acknowledges nothing, and sync_relay_log is set before it connects again.
+  const isSyncOptional = skipsSyncs || isProxied || receiver.host === FENCED_HOST;
   return {
     serverUuid: raw.serverUuid,
     version: raw.version.replace(/-.*/, ''),
@@ -211,7 +225,8 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     durability,
     guarantor,
     skipsSyncs,
-    receiver: readReceiver(receiver),
+    syncPeriod: raw.durable.sync_relay_log,
+    receiver: { ...readReceiver(receiver), ...route?.source, isProxied },
     applier: readApplier(raw),
     row: raw.row ?? undefined,
     hasOldTable: false,
@@ -220,7 +235,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     isMarkedErrant: isMarkedErrant(raw),
     mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
     gap: gapIn(raw, executed),
-    unsafe: unsafeSettings(raw.durable, members, skipsSyncs),
+    unsafe: unsafeSettings(raw.durable, members, isSyncOptional),
   };
 }
 
@@ -270,7 +285,7 @@ function readReceiver({
   queued,
   queueing,
   writing,
-}: RawReceiver): MemberStatus['receiver'] {
+}: RawReceiver): Omit<MemberStatus['receiver'], 'isProxied'> {
   const microseconds = Math.min(heartbeat ?? Infinity, queued ?? Infinity);
   const heardMs = toMs(microseconds === Infinity ? null : microseconds);
   return {

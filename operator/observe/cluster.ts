@@ -6,9 +6,10 @@ import {
   responding,
   type ClusterObservation,
   type MemberObservation,
+  type SyncProxy,
 } from '../decide/observation.ts';
 import { isBusy } from '../decide/overload.ts';
-import { isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
+import { follows, isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
 import { ErrantTransactions } from './errant.ts';
@@ -17,6 +18,7 @@ import { HungDisk } from './hung-disk.ts';
 import { Inspector } from './inspector.ts';
 import { LoadSampler } from './load.ts';
 import { Standstill } from './standstill.ts';
+import { SyncProxyWatcher, withProxySync } from './sync-proxy.ts';
 import { MemberWatcher } from './watcher.ts';
 
 /** Interval between polls of all members, ms. */
@@ -61,6 +63,7 @@ export class ClusterWatch {
   readonly watchers: readonly MemberWatcher[];
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
+  readonly #proxies: ReadonlyMap<string, SyncProxyWatcher>;
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
   readonly #hungCommits = new HungCommits();
@@ -82,8 +85,15 @@ export class ClusterWatch {
           ...rest,
           member,
           members: platform.members.length,
+          routes: platform.syncProxies?.get(member.name)?.routes,
           isBusy: () => this.#isBusy(member.name),
         }),
+    );
+    this.#proxies = new Map(
+      [...(platform.syncProxies ?? [])].map(([name, access]) => [
+        name,
+        new SyncProxyWatcher(access, rest.clock, rest.nudge),
+      ]),
     );
     this.#inspectors = new Map(
       platform.members.map((member) => [member.name, new Inspector({ ...rest, member })]),
@@ -106,12 +116,28 @@ export class ClusterWatch {
     for (const { name, status } of responding(this.known())) {
       this.#inspectors.get(name)?.poll(status.serverUuid);
     }
+    this.#pollProxies();
     this.#sampleLoad(now);
     nudge();
     const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
     const next = Math.max(due + delay, now + delay / 2);
     this.#standstill.expect(next);
     this.#cancel = clock.after(next - now, () => this.#round(next));
+  }
+
+  #pollProxies(): void {
+    const reachable = responding(this.known());
+    for (const [name, proxy] of this.#proxies) {
+      void proxy.poll(this.graceMs(name));
+      const status = reachable.find((member) => member.name === name)?.status;
+      const hasSource = status && reachable.some(({ address }) => follows(status, address));
+      proxy.checkConnection(hasSource ? status.receiver : undefined);
+    }
+  }
+
+  /** The state of a member's sync proxy; undefined if it has none. */
+  syncProxy(name: string): SyncProxy | undefined {
+    return this.#proxies.get(name)?.state;
   }
 
   #sampleLoad(now: number): void {
@@ -215,11 +241,13 @@ export class ClusterWatch {
   known(): readonly MemberObservation[] {
     return this.watchers.map((watcher) => {
       const { name, host, port } = watcher.member;
+      const syncProxy = this.syncProxy(name);
       return {
         name,
         address: { host, port },
         contact: watcher.contact(),
-        status: watcher.status,
+        status: withProxySync(watcher.status, syncProxy),
+        syncProxy,
         stalledMs: 0,
         errantMs: 0,
         work: undefined,

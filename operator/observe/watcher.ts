@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
 import { Latency } from '../../mysql-client/latency.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
 import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
@@ -53,6 +54,8 @@ export interface WatcherOptions {
   readonly login: Login;
   /** The number of members in the cluster. */
   readonly members: number;
+  /** The routes of the member's sync proxy. */
+  readonly routes?: readonly ProxyRoute[] | undefined;
   readonly open: OpenSession;
   readonly clock: Clock;
   /** Called when something has changed that may need a decision at once. */
@@ -162,11 +165,11 @@ export class MemberWatcher {
   async #ask(): Promise<void> {
     try {
       const session = (this.#session ??= await this.#connect());
-      const { clock, members, isBusy } = this.#options;
+      const { clock, members, routes, isBusy } = this.#options;
       const askedAt = clock.now();
       const timeoutMs = this.#failures > 0 && isBusy?.() === true ? BUSY_RESPONSE_MS : RESPONSE_MS;
       const run = (sql: string): Promise<readonly Row[]> => session.query(sql, timeoutMs);
-      let status = await askStatus(run, members);
+      let status = await askStatus(run, members, routes);
       if (this.#status !== undefined && syncsWithoutCommits(this.#status, status))
         status = {
           ...status,

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { membersText } from '../../common/mysql/members.ts';
+import { endpointsText, membersText } from '../../common/mysql/members.ts';
 import type { TestCluster } from '../../proof/harness/cluster.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
@@ -21,7 +21,7 @@ export interface OperatorProcess {
  * stops.
  */
 export async function spawnOperator(
-  { members, passwords, mark, over }: TestCluster,
+  { members, proxies, passwords, mark, over }: TestCluster,
   name: string,
 ): Promise<OperatorProcess> {
   const [port = 0] = await freePorts(1);
@@ -30,6 +30,7 @@ export async function spawnOperator(
     NAME: name,
     OPERATOR_PORT: String(port),
     MYSQL_MEMBERS: membersText(members),
+    SYNC_PROXIES: endpointsText(proxies),
     INITIALISED_MARK: mark,
     LOG_LEVEL: 'silent',
     MYSQL_OPERATOR_PASSWORD: passwords['operator'],

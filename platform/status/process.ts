@@ -1,6 +1,7 @@
 /** The kind of a process. It determines the stop order and the position in the status table. */
 export type ProcessKind =
   | 'mysql'
+  | 'sync'
   | 'redis'
   | 'sentinel'
   | 'web'

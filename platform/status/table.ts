@@ -35,6 +35,7 @@ const SHOWN_ORDER = [
   'redis',
   'sentinel',
   'mysql',
+  'sync',
   'operator',
   'maintenance',
   'follower',

@@ -12,7 +12,9 @@ import { NO_NOTICE, type MemberNotice } from '../../operator/ports.ts';
 import type { Passwords } from '../../servers/mysql/accounts.ts';
 import type { MemberSettings } from '../../servers/mysql/settings.ts';
 import { temporaryDirectory } from './directory.ts';
+import { startGuardian } from './process.ts';
 import { startMembers, testPrograms, type TestMember } from './servers.ts';
+import { startProxy, type TestProxy } from './sync-proxy.ts';
 import { STRICT, waitFor } from './wait.ts';
 
 /**
@@ -21,6 +23,8 @@ import { STRICT, waitFor } from './wait.ts';
  */
 export interface TestCluster {
   readonly members: readonly TestMember[];
+  /** The sync proxy of each member, in the same order. */
+  readonly proxies: readonly TestProxy[];
   readonly passwords: Passwords;
   readonly mark: string;
   /** Starts an operator in this process. */
@@ -60,8 +64,11 @@ export async function startCluster(
     servers.members.find((one) => one.name === name) ?? assert.fail(`There is no member ${name}`);
   const notices = new Map<string, MemberNotice>();
   const { members, passwords } = servers;
+  const guardian = startGuardian('sync-proxy');
+  const proxies = await Promise.all(members.map((one) => startProxy(guardian, one, members)));
   const local = localHost({
     members,
+    syncProxies: proxies,
     initializedMark: mark,
     operatorPassword: passwords.operator,
     replicationPassword: passwords.replication,
@@ -77,9 +84,20 @@ export async function startCluster(
   const stop = async (): Promise<void> => {
     over.abort();
     await Promise.all(operators.map((one) => one.stop()));
-    await servers.stop();
+    await Promise.all([guardian.end(), servers.stop()]);
   };
-  return { members, passwords, mark, operate, notices, member, over: over.signal, down, stop };
+  return {
+    members,
+    proxies,
+    passwords,
+    mark,
+    operate,
+    notices,
+    member,
+    over: over.signal,
+    down,
+    stop,
+  };
 }
 
 async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal): Promise<void> {

@@ -81,7 +81,6 @@ starts_empty() {
 
 # Whether every acknowledged write is on two other members: one is an open primary, and the rest
 # are its replicas and have all that it has. A replica follows no primary of an earlier epoch.
-# 10001 is the sync period with mysql.durability: received.
 others_have_everything() {
   for primary in $peers; do
     found=$(ask "$primary" "SELECT CONCAT(@@server_uuid, ' ', REPLACE(@@gtid_executed, '\n', ''))
@@ -94,11 +93,21 @@ others_have_everything() {
       FROM performance_schema.replication_connection_status c
         JOIN performance_schema.replication_applier_status a USING (channel_name)
       WHERE channel_name = '' AND c.service_state = 'ON' AND a.service_state = 'ON'
-        AND c.source_uuid = '${found%% *}' AND NOT @@offline_mode AND @@sync_relay_log IN (1, 10001)
+        AND c.source_uuid = '${found%% *}' AND NOT @@offline_mode
         AND GTID_SUBSET('${found#* }', CONCAT(@@gtid_executed, ',', c.received_transaction_set))
     ")" = 1 ] || return 1
+    applies_soon "$peer" "${found#* }" || return 1
   done
 } 2>/dev/null
+
+# applies_soon PEER GTIDS: waits up to 15 s. Received transactions may not be on disk, but applied
+# ones are.
+applies_soon() {
+  for _ in 1 2 3 4 5; do
+    [ "$(ask "$1" "SELECT WAIT_FOR_EXECUTED_GTID_SET('$2', 3)")" != 0 ] || return 0
+  done
+  return 1
+}
 
 # A re-seed needs as much as the old data without its binary and relay logs.
 has_room() {

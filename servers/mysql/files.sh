@@ -68,8 +68,8 @@ prepare_start() {
   rm -f "$kill_request"
   # Crash recovery may commit part of this log, so it is not cut after this start.
   { binlog_state >"$recovery_mark" && sync "$recovery_mark"; } 2>/dev/null
-  # mysqld may have been killed while it received a backlog without syncs. From this start on it
-  # acknowledges again, which vouches for all earlier relay logs.
+  # A killed mysqld leaves unsynced relay logs. At its start, it durably records their GTIDs as
+  # received, and would not request them again after a power loss.
   for log in "$data"/relay.[0-9]*; do [ ! -e "$log" ] || sync "$log" || return 1; done
   # first-start.pid must be on the disk, or gone from it, also after a power cut.
   sync "$data"

@@ -67,10 +67,6 @@ rpl_semi_sync_source_wait_point = AFTER_SYNC
 rpl_semi_sync_source_enabled = OFF
 rpl_semi_sync_replica_enabled = ON`;
 
-const COMPRESSED = `
-# A replica syncs its relay log after each event. A compressed transaction is two events.
-binlog_transaction_compression = ON`;
-
 const RECEIVED = `
 # Tells the operator to raise sync_relay_log once this member has caught up as a replica.
 rpl_semi_sync_source_trace_level = ${RECEIVED_TRACE_LEVEL}`;
@@ -174,7 +170,7 @@ plugin_load_add = mysql_clone.so
 rpl_semi_sync_source_wait_for_replica_count = ${acknowledgments(members)}
 sync_relay_log = 1
 ${sizeOptions(resources)}
-${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}${durability === 'received' ? RECEIVED : ''}
+${DURABLE}${binlogCompatibility ? COMPATIBLE : ''}${durability === 'received' ? RECEIVED : ''}
 ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import type { MemberAddress } from '../../../common/mysql/members.ts';
+import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
+import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { Counts } from '../../../config/sections/counts.ts';
 
@@ -78,6 +79,7 @@ export const portsFrom = (base: number) =>
     relay: base + 79,
     nginxHealth: (index: number) => base + 80 + index,
     keepalived: (index: number) => base + 85 + index,
+    syncProxy: (index: number) => base + 90 + SYNC_PROXY_PORTS * index,
   }) as const;
 
 /** Lists the stack's ports, each with the name of the process that listens on it. */
@@ -91,6 +93,9 @@ export function allPorts(
   return [
     ...of('mysql', ports.mysql),
     ...of('mysql', ports.mysqlAdmin),
+    ...syncProxiesFrom(base).flatMap(({ name, port: first }) =>
+      span(first, first + SYNC_PROXY_PORTS - 1).map((port) => ({ port, name })),
+    ),
     ...of('redis', ports.redis),
     ...of('sentinel', ports.sentinel),
     ...of('web', ports.web),
@@ -110,6 +115,17 @@ export const membersFrom = (base: number): readonly MemberAddress[] =>
     const { mysql, mysqlAdmin } = portsFrom(base);
     return { name, host: LOOPBACK, port: mysql(index), adminPort: mysqlAdmin(index) };
   });
+
+/** The process name of a member's sync proxy: `sync-0` for `mysql-0`. */
+export const syncProxyName = (member: string): string => member.replace('mysql', 'sync');
+
+/** The names and status endpoints of the sync proxies, in the order of the members. */
+export const syncProxiesFrom = (base: number): readonly (Endpoint & { readonly name: string })[] =>
+  numbered('mysql').map(({ name, index }) => ({
+    name: syncProxyName(name),
+    host: LOOPBACK,
+    port: portsFrom(base).syncProxy(index),
+  }));
 
 /** The paths in a data directory. */
 export const pathsIn = (dataDir: string) =>

@@ -23,6 +23,7 @@ export interface Rollout {
  */
 const ORDER: readonly ProcessKind[] = [
   'mysql',
+  'sync',
   'operator',
   'backup',
   'gateway',

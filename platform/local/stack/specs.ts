@@ -6,7 +6,7 @@ import { numbered, pathsIn } from './layout.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
 import type { StackDependencies } from './specs/parts.ts';
-import { backupSpec, gatewaySpec, operatorSpec, webSpec } from './specs/programs.ts';
+import { backupSpec, gatewaySpec, operatorSpec, syncProxySpec, webSpec } from './specs/programs.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
 /**
@@ -39,6 +39,7 @@ export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
         (now: StackDependencies) =>
           mysqlSpec(now, index),
     ),
+    ...numbered('mysql').map((member) => (now: StackDependencies) => syncProxySpec(now, member)),
     operatorSpec,
     ...(config.backupRepository === undefined ? [] : [backupSpec]),
     ...gatewayIndexes(config.settings).map(

@@ -129,6 +129,7 @@ function roleOf(
     case 'web':
       return 'serves';
     case 'gateway':
+    case 'sync':
       return 'proxy';
     case 'nginx':
       return 'edge';

@@ -11,6 +11,7 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'backup',
   'operator',
   'mysql',
+  'sync',
   'sentinel',
   'redis',
 ];

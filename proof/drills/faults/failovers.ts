@@ -5,11 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet, subtract } from '../../../common/gtid/set.ts';
-import { membersText } from '../../../common/mysql/members.ts';
+import { endpointsText, membersText } from '../../../common/mysql/members.ts';
 import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { isAlive } from '../../../common/system/processes.ts';
-import { membersFrom, pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
+import {
+  membersFrom,
+  pathsIn,
+  portsFrom,
+  syncProxiesFrom,
+} from '../../../platform/local/stack/layout.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
@@ -138,6 +143,7 @@ async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
       HOST: '127.0.0.1',
       OPERATOR_PORT: String(port),
       MYSQL_MEMBERS: membersText(membersFrom(stack.basePort)),
+      SYNC_PROXIES: endpointsText(syncProxiesFrom(stack.basePort)),
       INITIALISED_MARK: paths.initializedMark,
       MYSQL_OPERATOR_PASSWORD: stack.password(USERS.operator),
       MYSQL_REPLICATION_PASSWORD: stack.password(USERS.replication),

@@ -2,12 +2,17 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SETTINGS_VARIABLE } from '../../../../common/deployment/gateway-settings.ts';
 import { Problem } from '../../../../common/errors/problem.ts';
-import { membersText } from '../../../../common/mysql/members.ts';
+import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
 import { gatewayPort } from '../../../../config/sections/gateway.ts';
 import { shardBasePort } from '../../../../config/sections/shards.ts';
+import { memberDirectory } from '../../../../servers/mysql/files.ts';
 import { MYSQL_PROGRAMS } from '../../../../servers/programs/installed.ts';
+import {
+  SYNC_PROXY_NODE_OPTIONS,
+  SYNC_PROXY_PROGRAM,
+} from '../../../../servers/sync-proxy/launch.ts';
 import { accessVariables } from '../../edge.ts';
 import { gatewayAddress, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
@@ -18,7 +23,15 @@ import { shardDirectory } from '../../shards/paths.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-directory.ts';
-import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
+import {
+  inherited,
+  membersFrom,
+  pathsIn,
+  portsFrom,
+  syncProxiesFrom,
+  syncProxyName,
+  type NumberedProcess,
+} from '../layout.ts';
 import { PATIENCE, type StackDependencies } from './parts.ts';
 
 /** One of holdfast's own programs that serves HTTP. */
@@ -90,6 +103,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     LOG_LEVEL: config.settings.logLevel,
     OPERATOR_PORT: String(port),
     MYSQL_MEMBERS: membersText(membersForOperator(config)),
+    SYNC_PROXIES: endpointsText(syncProxiesFrom(config.basePort)),
     MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
     MYSQL_REPLICATION_PASSWORD: secrets.mysql.replication,
     INITIALISED_MARK: pathsIn(dataDir).initializedMark,
@@ -103,6 +117,28 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     envAtStart: () => ({ OUTDATED_MEMBERS: outdatedMembers(dataDir).join() }),
     nodeOptions: [...SMALL, '--max-old-space-size=64'],
     stopTimeoutMs: 10_000,
+  });
+}
+
+export function syncProxySpec(
+  { dataDir, config }: StackDependencies,
+  member: NumberedProcess,
+): ProcessSpec {
+  const port = portsFrom(config.basePort).syncProxy(member.index);
+  const env = {
+    SYNC_PROXY_PORT: String(port),
+    MYSQL_MEMBER: member.name,
+    MYSQL_MEMBERS: membersText(membersForOperator(config)),
+    MYSQL_DATA_DIRECTORY: memberDirectory(pathsIn(dataDir).process(member.name)).data,
+  };
+  return ownSpec(dataDir, {
+    name: syncProxyName(member.name),
+    kind: 'sync',
+    port,
+    file: SYNC_PROXY_PROGRAM,
+    env,
+    nodeOptions: SYNC_PROXY_NODE_OPTIONS,
+    stopTimeoutMs: 2000,
   });
 }
 

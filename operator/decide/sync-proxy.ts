@@ -1,0 +1,47 @@
+import type { MemberObservation, MemberStatus, ReachableMember, SyncProxy } from './observation.ts';
+import { hears } from './roles.ts';
+
+/* Chooses between a replica's sync proxy and a direct connection: docs/internals/group-sync.md. */
+
+/** If commits hang for this long, a proxy that does not respond is assumed to be the cause, ms. */
+const BLAME_MS = 300;
+
+/** Whether a new replication connection should go through the proxy. */
+export const wantsProxy = ({ skipsSyncs }: MemberStatus, proxy: SyncProxy | undefined): boolean =>
+  !skipsSyncs && proxy !== undefined && proxy.problem === undefined;
+
+/** Whether a sync has failed, so that the relay log on disk may have a gap. */
+export const hasFailedSync = (proxy: SyncProxy | undefined): boolean =>
+  typeof proxy?.report?.syncError === 'string';
+
+/** Why a replica must leave its proxy at once; undefined if it need not. */
+export function whyLeaveProxy(
+  member: ReachableMember,
+  primary: MemberObservation,
+): string | undefined {
+  const { status, syncProxy } = member;
+  if (!status.receiver.isProxied || syncProxy?.problem === undefined) return undefined;
+  // A proxy that only the operator cannot reach is left in place.
+  const isWorking = !syncProxy.responds && hears(member, primary) && primary.stalledMs < BLAME_MS;
+  return isWorking ? undefined : `its sync proxy ${syncProxy.problem}`;
+}
+
+/** Why a connected replica should change its route when convenient; undefined if it should not. */
+export function whyImproveRoute({ status, syncProxy }: ReachableMember): string | undefined {
+  const { receiver, skipsSyncs, syncPeriod } = status;
+  if (receiver.state !== 'on') return undefined;
+  if (wantsProxy(status, syncProxy))
+    return receiver.isProxied && syncPeriod === 0 ? undefined : 'its sync proxy is available';
+  if (!receiver.isProxied) return undefined;
+  if (skipsSyncs) return 'mysql.durability: received needs no sync proxy';
+  return syncProxy === undefined ? 'its sync proxy is disabled' : undefined;
+}
+
+/** Describes the problem of a replica that has fallen back to a direct connection. */
+export const describeFallback = ({ name, status, syncProxy }: ReachableMember): readonly string[] =>
+  syncProxy?.problem === undefined ||
+  status.skipsSyncs ||
+  status.receiver.isProxied ||
+  status.receiver.state === 'off'
+    ? []
+    : [`${name} replicates slowly, because its sync proxy ${syncProxy.problem}`];

@@ -1,0 +1,85 @@
+/*
+ * The sync proxy runs beside each MySQL member. A replica connects to its source through it, and
+ * the proxy syncs the relay log before it forwards an acknowledgment. Many transactions thus share
+ * one sync: see docs/internals/group-sync.md.
+ *
+ * - connection.ts: forwards one replication connection
+ * - relay-log.ts: syncs the relay log's files
+ * - monitor.ts: sync latency and failures, which the operator polls
+ *
+ * It imports no packages, because its memory adds to that of every member.
+ */
+
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer, type Server } from 'node:net';
+import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
+import { proxyRoutes, type SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
+import { LOOPBACK } from '../../common/names.ts';
+import { port, readConfig, textSetting, type Config } from '../../config/environment.ts';
+import { forward } from './connection.ts';
+import { SyncMonitor } from './monitor.ts';
+
+const SETTINGS = {
+  member: textSetting('MYSQL_MEMBER', 'name of the member beside which this proxy runs'),
+  members: MEMBERS_SETTING,
+  directory: textSetting('MYSQL_DATA_DIRECTORY', "the member's data directory"),
+  host: textSetting('HOST', 'listen address of the status endpoint', LOOPBACK),
+  port: {
+    variable: 'SYNC_PROXY_PORT',
+    parse: port,
+    meaning: 'port of the status endpoint; the following ports forward to the other members',
+  },
+} as const;
+
+/** pino's log levels, since the log has the same format as those of the other programs. */
+const LEVELS = { info: 30, error: 50 } as const;
+
+function log(level: keyof typeof LEVELS, msg: string): void {
+  const entry = { level: LEVELS[level], time: Date.now(), name: 'sync-proxy', msg };
+  process.stdout.write(`${JSON.stringify(entry)}\n`);
+}
+
+async function listen(server: Server, host: string, at: number): Promise<Server> {
+  await once(server.listen(at, host), 'listening');
+  return server;
+}
+
+async function main(config: Config<typeof SETTINGS>): Promise<void> {
+  const { member, members, directory } = config;
+  if (!members.some(({ name }) => name === member))
+    throw new Error(`MYSQL_MEMBER is ${member}, which MYSQL_MEMBERS does not list.`);
+  const monitor = new SyncMonitor();
+  const routes = proxyRoutes(member, members, { host: LOOPBACK, port: config.port });
+  const servers = await Promise.all(
+    routes.map(({ proxy, source }) => {
+      const server = createServer({ noDelay: true }, (replica) => {
+        forward(replica, { source, directory, monitor }).catch((error: unknown) =>
+          log('error', `Closed the replication connection: ${(error as Error).message}`),
+        );
+      });
+      return listen(server, proxy.host, proxy.port);
+    }),
+  );
+  let isStopping = false;
+  const status = createHttpServer((_, response) => {
+    const report: SyncProxyReport = { ...monitor.report(), isStopping };
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(report));
+  });
+  await listen(status, config.host, config.port);
+  log('info', `sync proxy of ${member} started`);
+  await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
+  // Keep forwarding until mysqld disconnects. Kubernetes signals all containers of a pod at once.
+  isStopping = true;
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+}
+
+// A full disk must not end the process when it logs.
+process.stdout.on('error', () => undefined);
+try {
+  await main(readConfig(SETTINGS, process.env));
+  process.exit(0);
+} catch (error) {
+  process.stderr.write(`${(error as Error).message}\n`);
+  process.exit(1);
+}
