@@ -9,16 +9,19 @@ import {
 } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { NEEDS_STRACE } from '../proof/harness/strace.ts';
 import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
 import {
   cluster,
   nothingLost,
+  observed,
   operator,
+  proxyOf,
   replaceOperator,
   replicas,
 } from './testing/shared-cluster.ts';
-import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
+import { traceSyncs } from './testing/syncs.ts';
 
 const TRACED = { timeout: 170_000, skip: NEEDS_STRACE };
 const INSERT = "INSERT INTO holdfast.probe (value) VALUES ('backlog')";
@@ -32,6 +35,15 @@ async function roles() {
   return { primary, first, second };
 }
 
+async function bypassProxy(replica: TestMember): Promise<void> {
+  proxyOf(replica).staysDown = true;
+  await proxyOf(replica).process.kill('SIGKILL');
+  await waitFor('a direct connection', () => {
+    const { status, work } = observed(replica);
+    return status?.receiver.isProxied === false && work === undefined;
+  });
+}
+
 /** Stops the operator and a replica's receiver, then commits transactions to create a backlog. */
 async function leaveBehind(primary: TestMember, replica: TestMember, count: number): Promise<void> {
   await operator.stop();
@@ -41,40 +53,21 @@ async function leaveBehind(primary: TestMember, replica: TestMember, count: numb
 }
 
 test(
-  'a replica syncs its relay log only twice for a transaction of several statements',
-  TRACED,
-  async () => {
-    const { primary, first } = await roles();
-    await sameEverywhere(cluster.members);
-    const detach = await traceSyncs(first, 'relay');
-    await primary.run('BEGIN', INSERT, INSERT, INSERT, 'COMMIT');
-    await sameEverywhere(cluster.members);
-    assert.equal(await detach(), 2);
-  },
-);
-
-test(
   'during a failover, the only remaining replica fetches its missing transactions without syncing each one to disk',
   TRACED,
   async () => {
     const { primary, first, second } = await roles();
     await leaveBehind(primary, second, 1000);
     await takeDown(cluster, primary);
-    // Delay each sync. Otherwise, on a fast disk, the replica could receive the whole backlog
-    // before the operator notices that there is one.
     const detach = await traceSyncs(second, 'relay', 10);
     replaceOperator();
     const load = startLoad(cluster);
     assert.equal(await anotherPrimary(operator, primary.name), first.name);
     const syncs = await detach();
-    assert.ok(syncs < 1000, `${syncs} syncs; normal replication needs 2,000`);
+    assert.ok(syncs < 100, `${syncs} syncs; a direct connection needs 5,000`);
     await load.more();
-    assert.match(
-      textsOf(operator),
-      new RegExp(`${second.name} received a backlog of \\d+ transactions`),
-    );
     assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
-    assert.equal(await value(await second.connect('operator'), MODE), '1 ON');
+    assert.equal(await value(await second.connect('operator'), MODE), '0 ON');
     cluster.down.clear();
     await nothingLost(load);
   },
@@ -85,6 +78,7 @@ test(
   TRACED,
   async () => {
     const { first } = await roles();
+    await bypassProxy(first);
     await operator.stop();
     await first.run('STOP REPLICA IO_THREAD');
     await first.run('SET GLOBAL rpl_semi_sync_replica_enabled = OFF, GLOBAL sync_relay_log = 0');
@@ -102,6 +96,7 @@ test(
       STRICT,
     );
     assert.notEqual(await detach(), 0);
+    proxyOf(first).staysDown = false;
   },
 );
 
@@ -110,11 +105,12 @@ test(
   TRACED,
   async () => {
     const { primary, first, second } = await roles();
+    await bypassProxy(second);
     await leaveBehind(primary, second, 20);
     await takeDown(cluster, primary);
-    // Slow the replica down, so that catching up takes 8 s: 20 transactions, with two 200 ms syncs
+    // Slow the replica down, so that catching up takes 8 s: 20 transactions, with five 80 ms syncs
     // each. That exceeds the 5 s that the new primary's first commit may wait without progress.
-    const detach = await traceSyncs(second, 'relay', 200);
+    const detach = await traceSyncs(second, 'relay', 80);
     replaceOperator();
     assert.equal(await anotherPrimary(operator, primary.name), first.name);
     await detach();

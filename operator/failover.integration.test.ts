@@ -140,7 +140,6 @@ test(
     const old = primary();
     const writer = await old.connect('operator', { port: 'normal' });
     await writer.query('CREATE TABLE holdfast.long (text LONGTEXT)');
-    await writer.query('SET SESSION binlog_transaction_compression = OFF');
     const over = AbortSignal.timeout(5000);
     const slowed = replicas(old).map((member) => slowDown(member, over));
     const committed = writer.query(`INSERT INTO holdfast.long WITH RECURSIVE numbers (n) AS
@@ -211,9 +210,6 @@ test('a failover releases the row locks of a partially received transaction', LI
       allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
     STRICT,
   );
-  // Disable compression, so that the transaction is sent as many binlog events. The primary can
-  // then be killed when only some of those events have arrived.
-  await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query('UPDATE holdfast.large SET n = 1').catch(() => undefined);
   while (
     !(await allSay(`SELECT QUEUEING_TRANSACTION <> '' AS yes

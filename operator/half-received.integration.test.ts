@@ -66,9 +66,6 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   const replica = await open(member);
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
   await replica.query('STOP REPLICA SQL_THREAD');
-  // Disable compression so that the proxy can find the text. This is realistic: MySQL also sends
-  // incompressible transactions uncompressed.
-  await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query("INSERT INTO letter (text) VALUES ('sent')").catch(() => undefined);
   await waitFor('the first part', async () => (await value(replica, IS_HALF)) === 1, STRICT);
 }

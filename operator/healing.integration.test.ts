@@ -120,7 +120,7 @@ test(
       [
         INSERT_HUNG,
         "SET gtid_next = 'AUTOMATIC:gw0_1'; DELETE FROM holdfast.probe ORDER BY id LIMIT 1",
-        `SET binlog_transaction_compression = OFF; ${INSERT_HUNG}`,
+        `SET binlog_transaction_compression = ON; ${INSERT_HUNG}`,
         'ALTER TABLE holdfast.altered ADD COLUMN dropped INT, ALGORITHM = COPY',
       ],
     );

@@ -3,11 +3,20 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { anotherPrimary, takeDown, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
+import { NEEDS_STRACE } from '../proof/harness/strace.ts';
 import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
-import { cluster, observed, operator, primary, watchEvents } from './testing/shared-cluster.ts';
-import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
+import {
+  cluster,
+  observed,
+  operator,
+  primary,
+  proxyOf,
+  watchEvents,
+} from './testing/shared-cluster.ts';
+import { traceSyncs } from './testing/syncs.ts';
 
 const LIMIT = { timeout: 170_000 };
 const TRACED = { ...LIMIT, skip: NEEDS_STRACE };
@@ -49,11 +58,15 @@ test(
   },
 );
 
+const delayRelayLogSyncs = (replica: TestMember) =>
+  traceSyncs({ pid: proxyOf(replica).process.pid, dataDir: replica.dataDir }, 'relay', 5000);
+
 test('replicas that are slow to sync a transaction cause no failover', TRACED, async (t) => {
   const { replicas, connection, events } = await begin();
-  const detach = await Promise.all(replicas.map((replica) => traceSyncs(replica, 'relay', 2500)));
+  const detach = await Promise.all(replicas.map((replica) => delayRelayLogSyncs(replica)));
   for (const one of detach) t.after(one);
   await connection.query("INSERT INTO slow (data) VALUES ('a')");
+  for (const one of detach) assert.notEqual(await one(), 0);
   assert.doesNotMatch(events(), /A new primary is needed/);
 });
 
@@ -62,7 +75,7 @@ test(
   TRACED,
   async (t) => {
     const { primary, replicas, connection } = await begin();
-    for (const replica of replicas) t.after(await traceSyncs(replica, 'relay', 2500));
+    for (const replica of replicas) t.after(await delayRelayLogSyncs(replica));
     await Promise.all([
       connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
       waitFor('the waiting commit', () => observed(primary).status?.waiting === 1, STRICT),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import { primaryOf, startCluster, stateOf, waitUntilHealthy } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
+import type { TestProxy } from '../../proof/harness/sync-proxy.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
 import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
 
@@ -24,6 +25,9 @@ export function replicas(of = primary()): readonly [TestMember, TestMember] {
   assert.ok(first && second);
   return [first, second];
 }
+
+export const proxyOf = (member: TestMember): TestProxy =>
+  cluster.proxies[cluster.members.indexOf(member)] ?? assert.fail(member.name);
 
 export const nothingLost = (load: Load): Promise<void> => checkNothingLost(cluster, operator, load);
 

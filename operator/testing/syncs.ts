@@ -1,17 +1,9 @@
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestMember } from '../../proof/harness/servers.ts';
-import { STRICT, waitFor } from '../../proof/harness/wait.ts';
+import { strace, SYNC_CALLS } from '../../proof/harness/strace.ts';
 
-/** The `skip` option of a test that traces mysqld. */
-export const NEEDS_STRACE: string | false =
-  spawnSync('strace', ['-V']).status === 0 && process.getuid?.() === 0
-    ? false
-    : 'needs strace and root';
-
-/** Detaches from mysqld, and returns how often it synced the file. */
+/** Detaches from the process, and returns how often it synced the file. */
 type Detach = () => Promise<number>;
 
 /** The paths of a member's current binary log or relay log, and of the next few. */
@@ -24,36 +16,16 @@ function logFiles(dataDir: string, log: string): readonly string[] {
   );
 }
 
-/** Counts the syncs of a member's binary log or relay log, and optionally delays each. */
+/** Counts a process's syncs of a member's binary log or relay log, and optionally delays each. */
 export async function traceSyncs(
-  { pid, dataDir }: TestMember,
+  { pid, dataDir }: Pick<TestMember, 'pid' | 'dataDir'>,
   log: 'binlog' | 'relay',
   delayMs = 0,
 ): Promise<Detach> {
-  const calls = 'fsync,fdatasync';
-  const strace = spawn(
-    'strace',
-    [
-      '-f',
-      '-p',
-      String(pid),
-      ...logFiles(dataDir, log).flatMap((path) => ['-P', path]),
-      '-e',
-      `trace=${calls}`,
-      ...(delayMs > 0 ? ['-e', `inject=${calls}:delay_enter=${delayMs * 1000}`] : []),
-    ],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
-  );
-  const closed = once(strace, 'close');
-  let output = '';
-  strace.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  await waitFor('strace to attach', () => output.includes('attached'), {
-    ...STRICT,
-    why: () => output,
-  });
-  return async () => {
-    strace.kill();
-    await closed;
-    return output.match(/f(?:data)?sync\(/g)?.length ?? 0;
-  };
+  const trace = await strace(pid, [
+    ...logFiles(dataDir, log).flatMap((path) => ['-P', path]),
+    `--trace=${SYNC_CALLS}`,
+    ...(delayMs > 0 ? [`--inject=${SYNC_CALLS}:delay_enter=${delayMs * 1000}`] : []),
+  ]);
+  return async () => (await trace.stop()).match(/f(?:data)?sync\(/g)?.length ?? 0;
 }
