@@ -40,7 +40,7 @@ slowTest(
       assert.doesNotMatch(readdirSync(join(cache, 'programs')).join(), /redis|nginx/);
       const { processes } = await stack.healthy();
       const kinds = new Set(processes.map(({ kind }) => kind));
-      assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator']);
+      assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator', 'sync']);
       assert.equal((await stack.run('status')).code, 0);
       for (const args of [['scale'], ['scale', 'web=3'], ['seed', '--rows=1']])
         assert.match((await stack.run(...args)).stderr, /needs the API/);

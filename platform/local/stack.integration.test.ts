@@ -89,10 +89,11 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
       );
     });
     const { processes, operator, readySeconds } = await statusOf();
-    assert.equal(processes.length, 16);
+    assert.equal(processes.length, 19);
     const roles = processes.map(({ kind, role }) => `${kind} ${role ?? ''}`).sort();
     assert.equal(roles.filter((role) => role === 'mysql primary').length, 1);
     assert.equal(roles.filter((role) => role === 'redis master').length, 1);
+    assert.equal(roles.filter((role) => role === 'sync proxy').length, 3);
     assert.equal(operator?.epoch, 1);
     assert.ok(readySeconds !== null && readySeconds > 0);
     const leads = (pid: number): boolean => groupMembers(pid).some((one) => one.pid === pid);
@@ -246,7 +247,7 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
     await once(first.child, 'exit');
     const two = await post('2 Orphan Lane');
     const next = await startStack();
-    assert.match(next.output(), /^cleaning up: stopped 16 orphaned processes$/m);
+    assert.match(next.output(), /^cleaning up: stopped 19 orphaned processes$/m);
     for (const { pid, born, name } of left)
       assert.notEqual(identify(pid)?.born, born, `${name} of the first start still runs`);
     assert.equal(await addressOf(one), '1 First Street');

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { LocalConfig } from './config.ts';
-import { allPorts } from './layout.ts';
+import { allPorts, configuredPorts } from './layout.ts';
 
 /**
  * Reserves a port by listening on it.
@@ -68,11 +68,12 @@ export async function claimPorts({
   httpPort,
   basePort,
   counts,
-}: Pick<LocalConfig, 'httpPort' | 'basePort'> & Partial<Pick<LocalConfig, 'counts'>>): Promise<
-  () => Promise<void>
-> {
+  settings,
+}: Pick<LocalConfig, 'httpPort' | 'basePort'> &
+  Partial<Pick<LocalConfig, 'counts' | 'settings'>>): Promise<() => Promise<void>> {
+  const ports = allPorts(basePort, counts, settings && configuredPorts(settings));
   if (counts?.edge === 0) {
-    await requireFree(allPorts(basePort, counts));
+    await requireFree(ports);
     return () => Promise.resolve();
   }
   const service = await hold(httpPort);
@@ -87,7 +88,7 @@ export async function claimPorts({
         `Port ${httpPort} (for the API) is forwarded to another server, such as a container or a kind cluster. Remove the forwarding, or change the port with PORT=NUMBER.`,
         { code: 'PORT_IN_USE' },
       );
-    await requireFree(allPorts(basePort, counts));
+    await requireFree(ports);
   } catch (error) {
     await release();
     throw error;

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
 import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
+import type { Settings } from '../../../config/schema.ts';
 import type { Counts } from '../../../config/sections/counts.ts';
 
 /** The environment that child processes inherit: this process's own, without npm's variables. */
@@ -42,7 +43,23 @@ const span = (first: number, last: number): readonly number[] =>
  * the same.
  */
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
-const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];
+
+/**
+ * The API processes' metrics ports, as offsets from the base port. With more than 11 processes, up
+ * to eight lie beyond `PORT_SPAN`, where they skip the ports that the user has configured.
+ */
+function webMetricsOffsets(base: number, configured: readonly number[]): readonly number[] {
+  const beyond = span(90, 97 + configured.length).filter((one) => !configured.includes(base + one));
+  return [...span(50, 59), 77, ...beyond.slice(0, 8), ...span(73, 75)];
+}
+
+/** The ports that have settings of their own. */
+export const configuredPorts = ({ local, gateway, edge }: Settings): readonly number[] => [
+  local.port,
+  gateway.port,
+  gateway.readPort,
+  edge.tls.port,
+];
 
 /**
  * The gateways' metrics ports, as offsets from the base port. Their MySQL ports (offsets 6 and 7)
@@ -61,17 +78,21 @@ const SUPERVISOR_OFFSET = 70;
 /** Derives a stack's base port from its supervisor's status port. */
 export const baseOf = (statusPort: number): number => statusPort - SUPERVISOR_OFFSET;
 
-/** The ports that are derived from the base port. The API's port is configured separately. */
-export const portsFrom = (base: number) =>
+/**
+ * The ports that are derived from the base port. The API's port is configured separately.
+ * @param configured the result of {@link configuredPorts}, which only `webMetrics` needs
+ */
+export const portsFrom = (base: number, configured: readonly number[] = []) =>
   ({
     mysql: (index: number) => base + index,
     mysqlAdmin: (index: number) => base + 10 + index,
     redis: (index: number) => base + 20 + index,
     sentinel: (index: number) => base + 30 + index,
     web: (index: number) => base + offsetAt(WEB_OFFSETS, index),
-    webMetrics: (index: number) => base + offsetAt(WEB_METRICS_OFFSETS, index),
+    webMetrics: (index: number) => base + offsetAt(webMetricsOffsets(base, configured), index),
     gatewayMetrics: (index: number) => base + offsetAt(GATEWAY_METRICS_OFFSETS, index),
     operator: base + 60,
+    syncProxy: (index: number) => base + 61 + SYNC_PROXY_PORTS * index,
     supervisor: base + SUPERVISOR_OFFSET,
     page: base + SUPERVISOR_OFFSET + 1,
     backup: base + SUPERVISOR_OFFSET + 2,
@@ -79,15 +100,15 @@ export const portsFrom = (base: number) =>
     relay: base + 79,
     nginxHealth: (index: number) => base + 80 + index,
     keepalived: (index: number) => base + 85 + index,
-    syncProxy: (index: number) => base + 90 + SYNC_PROXY_PORTS * index,
   }) as const;
 
 /** Lists the stack's ports, each with the name of the process that listens on it. */
 export function allPorts(
   base: number,
   counts?: Counts,
+  configured?: readonly number[],
 ): readonly { readonly port: number; readonly name: string }[] {
-  const ports = portsFrom(base);
+  const ports = portsFrom(base, configured);
   const of = (kind: keyof typeof COUNTS, port: (index: number) => number) =>
     numbered(kind, counts).map(({ name, index }) => ({ port: port(index), name }));
   return [

@@ -24,6 +24,7 @@ import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-directory.ts';
 import {
+  configuredPorts,
   inherited,
   membersFrom,
   pathsIn,
@@ -183,7 +184,7 @@ export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
 
 export function webSpec(parts: StackDependencies, index: number): ProcessSpec {
   const { config, secrets, dataDir } = parts;
-  const ports = portsFrom(config.basePort);
+  const ports = portsFrom(config.basePort, configuredPorts(config.settings));
   const name = `web-${index}`;
   const port = ports.web(index);
   const env = {
