@@ -3,12 +3,17 @@ import { test } from 'node:test';
 import { NO_MARK } from '../common/mysql/unlogged-mark.ts';
 import { closed, cluster, gone, LOST, member, primary } from './decide/fixtures.ts';
 import type { MemberObservation } from './decide/observation.ts';
+import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { createMetrics } from './metrics.ts';
 
-async function samples(name: string, members: readonly MemberObservation[]): Promise<string[]> {
+async function samples(
+  name: string,
+  members: readonly MemberObservation[],
+  diagnosis: Diagnosis = new Map(),
+): Promise<string[]> {
   const page = await createMetrics(() => ({
     observation: cluster(members),
-    diagnosis: new Map(),
+    diagnosis,
     leads: true,
     paused: false,
     lastContactMs: new Map(),
@@ -55,3 +60,24 @@ for (const [what, members, expected] of [
     ]);
   });
 }
+
+test('exports the sync latency and the group size only for a replica that has measurements', async () => {
+  const found = { lagSeconds: 0, applying: null, blockers: [] };
+  const idle = { latencyMs: null, groupSize: null, samples: 0, syncingMs: null };
+  const proxied = { ...idle, usesProxy: true, bypassReason: null, latencyMs: 2, groupSize: 8 };
+  const bypassed = { ...idle, usesProxy: false, bypassReason: 'is shutting down' };
+  const diagnosis = new Map(
+    Object.entries({
+      'mysql-1': { ...found, relayLogSync: proxied },
+      'mysql-2': { ...found, relayLogSync: bypassed },
+    }),
+  );
+  assert.deepEqual(await samples('sync_', [primary(0), member(1), member(2)], diagnosis), [
+    'proxy_used{member="mysql-1"} 1',
+    'proxy_used{member="mysql-2"} 0',
+    'proxy_bypassed{member="mysql-1"} 0',
+    'proxy_bypassed{member="mysql-2"} 1',
+    'latency_seconds{member="mysql-1"} 0.002',
+    'group_size{member="mysql-1"} 8',
+  ]);
+});

@@ -81,8 +81,8 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     buckets: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30],
     registers,
   });
-  const fills = [clusterGauges, diagnosisGauges, repairGauges, tableGauges].map((gauges) =>
-    gauges(registers),
+  const fills = [clusterGauges, diagnosisGauges, syncGauges, repairGauges, tableGauges].map(
+    (gauges) => gauges(registers),
   );
   return {
     registry,
@@ -195,6 +195,33 @@ function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
         const ofKind = found?.blockers.filter((one) => one.kind === kind) ?? [];
         blockers.set({ member, kind }, ofKind.length);
       }
+    }
+  };
+}
+
+function syncGauges(registers: Registry[]): (snapshot: Snapshot) => void {
+  const gauge = (name: string, help: string): Gauge => gaugesIn(registers)(name, help, ['member']);
+  const used = gauge('sync_proxy_used', '1 while the member replicates through its sync proxy');
+  const bypassed = gauge(
+    'sync_proxy_bypassed',
+    '1 while the member replicates directly because its sync proxy is unusable',
+  );
+  const latency = gauge(
+    'sync_latency_seconds',
+    "Median duration of recent relay log syncs in the replica's sync proxy; absent without any",
+  );
+  const groupSize = gauge(
+    'sync_group_size',
+    "Transactions received per recent sync in the replica's sync proxy; absent without any",
+  );
+  return ({ diagnosis }) => {
+    latency.reset();
+    groupSize.reset();
+    for (const [member, { relayLogSync: sync }] of diagnosis) {
+      used.set({ member }, Number(sync?.usesProxy === true));
+      bypassed.set({ member }, Number(typeof sync?.bypassReason === 'string'));
+      if (typeof sync?.latencyMs === 'number') latency.set({ member }, sync.latencyMs / 1000);
+      if (typeof sync?.groupSize === 'number') groupSize.set({ member }, sync.groupSize);
     }
   };
 }

@@ -23,6 +23,8 @@ export interface MemberView {
   readonly applying?: Applying | null;
   /** The conditions that block a primary's writes or a replica's applier. */
   readonly blockers?: MemberDiagnosis['blockers'];
+  /** Null unless the member replicates. Operators up to 0.4.0 omit it. */
+  readonly relayLogSync?: MemberDiagnosis['relayLogSync'];
   /** The member has errant transactions, and has not been repaired yet. */
   readonly markedErrant?: boolean;
   /** Milliseconds since the member last responded to the operator. */

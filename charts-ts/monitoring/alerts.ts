@@ -143,6 +143,19 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   ];
 }
 
+function syncProxyAlert({ namespace, minutes }: Scope): Alert {
+  const own = selector(namespace);
+  // Uses an average, because each attempt to return to the proxy would reset the alert's timer.
+  const bypassed = `avg_over_time(holdfast_operator_sync_proxy_bypassed${own}[${minutes(3)}s])`;
+  return {
+    name: 'HoldfastSyncProxyBypassed',
+    severity: 'warning',
+    expr: `max by (member) (${bypassed} and on (instance) holdfast_operator_acting${own} == 1) > 0.5`,
+    forSeconds: minutes(10),
+    summary: '{{ $labels.member }} cannot use its sync proxy, so it replicates slowly.',
+  };
+}
+
 function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
   const jobs = components.map(jobOf);
   const endpoints = jobs.filter((job) => job === jobOf('gateway') || job === jobOf('web'));
@@ -251,7 +264,9 @@ function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
 export function alertsFor(scope: Scope): readonly Alert[] {
   const { components } = scope;
   return [
-    ...(components.includes('operator') ? [...operatorAlerts(scope), ...memberAlerts(scope)] : []),
+    ...(components.includes('operator')
+      ? [...operatorAlerts(scope), ...memberAlerts(scope), syncProxyAlert(scope)]
+      : []),
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),

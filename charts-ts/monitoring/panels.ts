@@ -93,6 +93,13 @@ const CLUSTER: readonly Panel[] = [
       '{{member}}: {{kind}}': `max by (member, kind) (holdfast_operator_blockers${OWN}) > 0`,
     },
   },
+  {
+    title: 'Relay log sync latency',
+    unit: 's',
+    queries: { '{{member}}': active('sync_latency_seconds') },
+  },
+  { title: 'Transactions per sync', queries: { '{{member}}': active('sync_group_size') } },
+  { title: 'Bypassed sync proxies', queries: { '{{member}}': active('sync_proxy_bypassed') } },
   { title: 'Running instances', queries: { '{{job}}': `sum by (job) (up${JOBS})` } },
   {
     title: 'Firing alerts',

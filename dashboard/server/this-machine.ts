@@ -113,9 +113,9 @@ export class ThisMachine implements Platform {
   };
 
   /**
-   * Lists the processes that have their own dashboard card. Three kinds have none: keepalived
-   * appears on the nginx card, the migration follower appears as a banner, and the relay only
-   * stands in for the network.
+   * Lists the processes that have their own dashboard card. Four kinds have none: keepalived
+   * appears on the nginx card, the migration follower appears as a banner, a sync proxy belongs to
+   * its member, and the relay only stands in for the network.
    */
   readonly parts = (): readonly Seen[] =>
     this.#processes

@@ -1,5 +1,6 @@
 import type { Applying } from './applying.ts';
 import type { Blocker } from './blockers.ts';
+import type { RelayLogSync } from './relay-log-sync.ts';
 
 /** Details about a member for the status and metrics. The control loop does not use them. */
 export interface MemberDiagnosis {
@@ -10,6 +11,7 @@ export interface MemberDiagnosis {
   readonly applying: Applying | null;
   /** The conditions that block the primary's writes or a replica's applier, with their duration. */
   readonly blockers: readonly (Blocker & { readonly seconds: number })[];
+  readonly relayLogSync: RelayLogSync | null;
 }
 
 /** The diagnosis of each member, keyed by member name. */

@@ -10,6 +10,7 @@ import { suspectsIn, type Blocker } from './blockers.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
 import { PrimaryHistory } from './lag.ts';
 import { LastingSuspects } from './lasting.ts';
+import { SyncHistory } from './relay-log-sync.ts';
 import type { Sample } from './sample.ts';
 import { takeSample } from './take-sample.ts';
 
@@ -34,18 +35,20 @@ interface Sampled {
 }
 
 /**
- * Finds blocked writes, replication lag and slow appliers. The findings are only reported, and no
- * decision of the control loop depends on them. Sampling continues during a failover and while the
- * operator is paused.
+ * Finds blocked writes, replication lag, slow appliers and slow syncs. The findings are only
+ * reported, and no decision of the control loop depends on them. Sampling continues during a
+ * failover and while the operator is paused.
  */
 export class Diagnostics {
   readonly #context: Context;
   readonly #history = new PrimaryHistory();
   readonly #sampled = new Map<string, Sampled>();
+  readonly #syncs: ReadonlyMap<string, SyncHistory>;
   readonly #denied = new Set<string>();
 
   constructor(context: Context) {
     this.#context = context;
+    this.#syncs = new Map(context.platform.members.map(({ name }) => [name, new SyncHistory()]));
   }
 
   /** Samples all members until the signal is aborted. */
@@ -71,6 +74,7 @@ export class Diagnostics {
     const members = this.#context.watch.known();
     const isPrimary = member === lastPrimary(members)?.name;
     if (isPrimary) this.#recordPrimary(members);
+    this.#recordSyncs(member);
     const fresh = suspects.blockers.find(
       (blocker) =>
         !known.has(blocker.key) && isEvent(blocker) && (isPrimary || blocker.blocksApplier),
@@ -87,6 +91,7 @@ export class Diagnostics {
 
   #failed(member: string, error: Error): void {
     this.#sampled.delete(member);
+    this.#recordSyncs(member);
     if (errnoOf(error) !== ER_TABLEACCESS_DENIED || this.#denied.has(member)) return;
     this.#denied.add(member);
     this.#context.journal.note(
@@ -107,6 +112,12 @@ export class Diagnostics {
     this.#history.prune(members.flatMap(({ status }) => status?.executed ?? []));
   }
 
+  #recordSyncs(member: string): void {
+    const { clock, watch } = this.#context;
+    const observed = watch.known().find(({ name }) => name === member);
+    if (observed !== undefined) this.#syncs.get(member)?.record(observed, clock.now());
+  }
+
   #respondedAt(member: string): number {
     const { clock, watch } = this.#context;
     return clock.now() - (watch.lastContactMs().get(member) ?? 0);
@@ -115,6 +126,7 @@ export class Diagnostics {
   /** Builds the diagnosis from the latest samples, without sending a query. */
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);
+    const now = this.#context.clock.now();
     return new Map(
       members.map((member): [string, MemberDiagnosis] => {
         const { sample, suspects } = this.#sampled.get(member.name) ?? {};
@@ -135,6 +147,7 @@ export class Diagnostics {
             lagSeconds: isPrimary ? 0 : Math.round(this.#lagMs(member, primary)) / 1000,
             applying: sample === undefined ? null : applyingIn(sample),
             blockers,
+            relayLogSync: this.#syncs.get(member.name)?.describe(member, now) ?? null,
           },
         ];
       }),

@@ -6,7 +6,7 @@ import { expectedFailoverSeconds } from './failover-time.ts';
 const LAGS = new Map(
   [0, 1, 60].map((lagSeconds, index) => [
     `mysql-${index}`,
-    { lagSeconds, applying: null, blockers: [] },
+    { lagSeconds, applying: null, blockers: [], relayLogSync: null },
   ]),
 );
 

@@ -242,6 +242,17 @@ test('while the operator is paused, the status reports a commit that no replica 
   await written;
 });
 
+test('the status shows the sync latency and the group size of each replica', async () => {
+  await app("UPDATE note SET text = 'synced'");
+  const status = await client.statusWhen('measured syncs', (now) =>
+    replicas.every((name) => {
+      const sync = memberIn(now, name).relayLogSync;
+      return sync?.usesProxy === true && (sync.latencyMs ?? 0) > 0 && (sync.groupSize ?? 0) > 0;
+    }),
+  );
+  assert.equal(memberIn(status, primary).relayLogSync, null);
+});
+
 test('a replica with a stopped receiver thread shows no lag until the primary commits a transaction', async () => {
   const [replica = ''] = replicas;
   await client.order('/pause');

@@ -10,6 +10,8 @@ import { command, counted } from './text.ts';
  * for the replica to catch up.
  */
 const DEGRADED_LAG_SECONDS = 5;
+/** A relay log sync that lasts this long also makes the cluster `degraded`. */
+const DEGRADED_SYNC_SECONDS = 5;
 
 /** The state of the cluster as the status shows it. */
 export interface Summary {
@@ -118,7 +120,16 @@ function replicaNotes(
   return [
     ...(facts.length === 0 ? [] : [{ reason, seconds: lagSeconds }]),
     ...blockerNotes(`the applier of ${name} is blocked`, diagnosis),
+    ...syncNotes(name, diagnosis),
   ];
+}
+
+/** Reports a hung sync. It need not cause lag, because mysqld keeps receiving during it. */
+function syncNotes(name: string, { relayLogSync }: MemberDiagnosis): readonly Note[] {
+  const seconds = Math.floor((relayLogSync?.syncingMs ?? 0) / 1000);
+  if (seconds < DEGRADED_SYNC_SECONDS) return [];
+  const reason = `${name} has been syncing its relay log for ${seconds} s, and acknowledges nothing meanwhile`;
+  return [{ reason, remedy: `Check the disk of ${name}.`, seconds }];
 }
 
 /** Explains that the operator has decided on an action, but does not take it while paused. */

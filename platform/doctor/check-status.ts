@@ -3,6 +3,7 @@ import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { StatusView } from '../status/view.ts';
+import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
 /* Doctor checks that are derived from the data of `holdfast status`, on either platform. */
@@ -35,6 +36,7 @@ export function checkOperator(operator: OperatorView | null): readonly Finding[]
       ? ok('mysql', `The cluster is healthy, and the primary is ${primary ?? 'changing'}.`)
       : level('mysql', cause, sentence(remedy)),
     ...judgeSeries(members),
+    ...members.flatMap(checkSyncs),
     ...members.flatMap(({ name, blockers = [], problem }) => [
       ...blockers
         // Skip a write blocker, such as a held lock, if the message about the cluster's health

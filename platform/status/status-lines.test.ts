@@ -331,3 +331,21 @@ test('the status shows that a member is marked as having errant transactions, an
   assert.ok(factsOf(operator, 'mysql-0')?.includes('marked errant'));
   assert.ok(lines.includes('mysql-0  blocked for 12 s: session 7 holds a table lock. End it.'));
 });
+
+for (const [fields, expected] of [
+  [{ latencyMs: 2.134, groupSize: 7.96 }, 'in use, 2.13 ms and 8.0 transactions per sync'],
+  [{}, 'in use, no recent syncs'],
+  [{ usesProxy: false }, 'not in use'],
+  [{ usesProxy: false, bypassReason: 'is shutting down' }, 'bypassed'],
+] as const) {
+  test(`shows a replica's sync proxy as "${expected}"`, () => {
+    const idle = { latencyMs: null, groupSize: null, samples: 0, syncingMs: null };
+    const relayLogSync = { usesProxy: true, bypassReason: null, ...idle, ...fields };
+    const operator = operatorView([member('mysql-0', {}), member('mysql-1', { relayLogSync })]);
+    const view = { startedAt: '2026-01-01T00:00:00Z', operator, processes: [], events: [] };
+    const lines = statusLines(view, { events: 0, members: 'hidden' });
+    assert.deepEqual(lines.join('\n').match(/sync proxy[\w :,.-]+/g), [
+      `sync proxy of mysql-1: ${expected}`,
+    ]);
+  });
+}

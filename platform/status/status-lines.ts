@@ -36,6 +36,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       headLine(status),
       ...decisionLines(operator),
       ...durabilityLines(operator),
+      ...(operator?.members ?? []).flatMap(syncLines),
       ...backupLines(status),
       ...flowLines(status),
       ...migrationLines(status.migration),
@@ -112,6 +113,19 @@ function durabilityLines(operator: OperatorView | null): readonly string[] {
   if (modes.size <= 1) return [...modes].map((mode) => `durability: ${mode}`);
   return [
     `durability: ${known.map(({ name, durability }) => `${durability} on ${name}`).join(', ')}`,
+  ];
+}
+
+/** Whether a replica uses its sync proxy and, if so, the recent sync latency and group size. */
+function syncLines({ name, relayLogSync }: MemberView): readonly string[] {
+  if (!relayLogSync) return [];
+  const { usesProxy, bypassReason, latencyMs, groupSize } = relayLogSync;
+  const label = `sync proxy of ${name}:`;
+  if (bypassReason !== null) return [styleText('yellow', `${label} bypassed`)];
+  if (!usesProxy) return [`${label} not in use`];
+  if (latencyMs === null || groupSize === null) return [`${label} in use, no recent syncs`];
+  return [
+    `${label} in use, ${latencyMs.toFixed(2)} ms and ${groupSize.toFixed(1)} transactions per sync`,
   ];
 }
 

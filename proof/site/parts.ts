@@ -96,6 +96,7 @@ function lagOnly(context: Context, members: readonly MemberObservation[]): Diagn
           status === undefined ? 0 : history.lagMs({ executed: status.executed, at }) / 1000,
         applying: null,
         blockers: [],
+        relayLogSync: null,
       },
     ]),
   );

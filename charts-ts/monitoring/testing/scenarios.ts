@@ -90,6 +90,7 @@ export const SCENARIOS: readonly Scenario[] = [
       [on('b', 'needs_administrator')]: RISES,
       [on('b', 'last_contact_seconds', MEMBER)]: COUNTS_SECONDS,
       [on('b', 'replication_stopped', MEMBER)]: RISES,
+      [on('b', 'sync_proxy_bypassed', MEMBER)]: RISES,
       [on('b', 'replication_lag_seconds', MEMBER)]: COUNTS_SECONDS,
     },
     firing: SILENT,
@@ -102,6 +103,11 @@ export const SCENARIOS: readonly Scenario[] = [
       [on('b', 'replication_lag_seconds', MEMBER)]: '0x9 90x50',
     },
     firing: { '14m': [], '15m': ['ReplicationLag member="mysql-1"'] },
+  },
+  {
+    name: 'a bypassed sync proxy alerts despite a failed attempt to return to it, and resolves',
+    series: both('sync_proxy_bypassed', '0x9 1x5 0 1x12 0x30', MEMBER),
+    firing: { '19m': [], '23m': ['SyncProxyBypassed member="mysql-1"'], '33m': [] },
   },
   {
     name: 'a large table without a key alerts once, until it has one',

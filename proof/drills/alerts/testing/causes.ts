@@ -208,6 +208,13 @@ export const CAUSES: readonly Cause[] = [
     fault: keptDown(named('operator')),
   },
   {
+    name: 'the sync proxies stay down',
+    fires: ['HoldfastSyncProxyBypassed'],
+    // The supervisor is frozen, and a replica with a direct connection may not keep up.
+    mayFire: ['HoldfastInstanceDown', 'HoldfastReplicationLag'],
+    fault: keptDown(named('sync-0'), named('sync-1'), named('sync-2')),
+  },
+  {
     name: 'both gateways stay down',
     fires: ['HoldfastEndpointDown', 'HoldfastInstanceDown'],
     fault: keptDown(named('gateway-0'), named('gateway-1')),
