@@ -24,3 +24,17 @@ export async function moveToOwnDisks(
   cluster.down.clear();
   return disks;
 }
+
+/** Makes the disks of stopped members lose their unsynced writes, and mounts them again. */
+export async function powerCycle(
+  cluster: TestCluster,
+  disks: Disks,
+  members: readonly TestMember[],
+): Promise<void> {
+  const names = members.map(({ name }) => name);
+  // A sync proxy shares its member's machine, and holds a relay log open.
+  const proxies = members.flatMap((one) => cluster.proxies[cluster.members.indexOf(one)] ?? []);
+  await Promise.all(proxies.map((proxy) => proxy.process.kill('SIGKILL')));
+  await disks.powerOff(names);
+  for (const name of names) await disks.powerOn(name);
+}

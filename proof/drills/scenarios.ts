@@ -21,9 +21,11 @@ import {
   powerCutAfterCatchUp,
   powerCutDuringCatchUp,
   powerCutOf,
+  powerCutRotating,
 } from './faults/power.ts';
 import { end, freeze, killAll, switchover } from './faults/processes.ts';
 import { inSteps } from './faults/steps.ts';
+import { syncProxiesFail } from './faults/sync-proxies.ts';
 import {
   named,
   primary,
@@ -100,6 +102,18 @@ const PROCESSES: readonly Written[] = [
     bounds: { failures: 'on the broken nginx' },
   },
   { name: 'operator-kill', says: 'kill -9 of the operator', fault: killed('operator') },
+  {
+    name: 'sync-proxy-kill',
+    says: "kill -9 of one replica's sync proxy, and then of both; no failover is allowed",
+    fault: syncProxiesFail('killed'),
+    bounds: { longestWriteGapMs: 2500 },
+  },
+  {
+    name: 'sync-proxy-freeze',
+    says: "one replica's sync proxy is frozen (SIGSTOP), and then both; no failover is allowed",
+    fault: syncProxiesFail('frozen'),
+    bounds: { longestWriteGapMs: 2500 },
+  },
 ];
 
 const MEMBERS: readonly Written[] = [
@@ -306,6 +320,13 @@ const MACHINES: readonly Written[] = [
     name: 'power-cut',
     says: 'all members lose power at once, and the disk of the primary is lost',
     fault: powerCut,
+    bounds: { failures: 'any', healMs: 120_000 },
+    needs: 'disks',
+  },
+  {
+    name: 'power-cut-rotating',
+    says: 'like power-cut, while the replicas constantly rotate their relay logs',
+    fault: powerCutRotating,
     bounds: { failures: 'any', healMs: 120_000 },
     needs: 'disks',
   },

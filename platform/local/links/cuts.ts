@@ -1,5 +1,5 @@
 import { MAX_COUNTS } from '../../../config/sections/counts.ts';
-import { numbered } from '../stack/layout.ts';
+import { numbered, syncProxyName } from '../stack/layout.ts';
 import { ownPortsOf } from './connections.ts';
 import type { LinkHandle, Links, Traveller } from './links.ts';
 
@@ -46,7 +46,8 @@ export class Cuts {
   /** Cuts partitioned members off from their clients and from their replication source. */
   #cutMembers(): void {
     const cutMembers = numbered('mysql').filter(({ name }) => this.#cutOff.has(name));
-    const ports = cutMembers.flatMap(({ name }) => {
+    const processes = cutMembers.flatMap(({ name }) => [name, syncProxyName(name)]);
+    const ports = processes.flatMap((name) => {
       const pid = this.#pidOf(name);
       return pid === null ? [] : ownPortsOf(pid);
     });

@@ -6,6 +6,7 @@ import type { LinkConditions } from '../../../platform/local/links/pipe.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { backlogOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
+import { proxiesOf } from './sync-proxies.ts';
 import { primary, primaryStayed, replica, type Proof } from './victims.ts';
 
 /** Returns the network links from a process to the servers whose names start with `to`. */
@@ -81,8 +82,9 @@ export const replicaCutOff = (forMs: number): Fault =>
     const source = await primary(stage);
     const victim = await replica(stage);
     const links = linksBetween(stage, 'replicas', source.name);
+    const clients = [victim, ...(await proxiesOf(stage, [victim.name]))];
     const cut = (): void => {
-      const ports = ownPortsOf(victim.pid);
+      const ports = clients.flatMap(({ pid }) => ownPortsOf(pid));
       for (const link of links) link.cut('both', ports);
     };
     const again = setInterval(cut, CUT_AGAIN_MS);

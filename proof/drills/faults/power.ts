@@ -4,7 +4,7 @@ import { until } from '../../../common/async/wait.ts';
 import { count, parseGtidSet, subtract, union, type GtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE } from '../../../common/names.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { withSql } from '../stack/table.ts';
+import { valueOn, withSql } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
 import { backlogsOf, stopApplying } from './failovers.ts';
 import { buildBacklog } from './lag.ts';
@@ -12,6 +12,7 @@ import { disksOf } from './machines.ts';
 import { heldBack } from './outage.ts';
 import { frozen, gone, kill, suspend, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
+import { proxiesOf, untilProxied } from './sync-proxies.ts';
 import {
   named,
   primary,
@@ -28,6 +29,7 @@ import {
 interface Processes {
   readonly old: Victim;
   readonly replicas: readonly [Victim, Victim];
+  readonly proxies: readonly Victim[];
   readonly supervisor: number;
 }
 
@@ -36,6 +38,7 @@ async function processesOf(stage: Stage): Promise<Processes> {
   return {
     old: await primary(stage),
     replicas: [await named(first)(stage), await named(second)(stage)],
+    proxies: await proxiesOf(stage, stage.stack.memberNames),
     supervisor: (await stage.stack.status()).pid,
   };
 }
@@ -43,15 +46,15 @@ async function processesOf(stage: Stage): Promise<Processes> {
 /** Cuts the power of all members at once, and replaces the primary's disk with an empty one. */
 async function cutPower(
   stage: Stage,
-  { old, replicas, supervisor }: Processes,
+  { old, replicas, proxies, supervisor }: Processes,
   steps: Steps,
 ): Promise<void> {
   const disks = disksOf(stage);
-  const members = [old, ...replicas];
+  const victims = [old, ...replicas, ...proxies];
   {
     using _supervisor = suspendSupervisor(supervisor);
-    for (const member of members) kill(member, steps);
-    for (const member of members) await gone(member, stage.signal);
+    for (const victim of victims) kill(victim, steps);
+    for (const victim of victims) await gone(victim, stage.signal);
     await disks.powerOff();
     steps.did('The disks lost all writes that had not been synced.');
     for (const { name } of replicas) await disks.powerOn(name);
@@ -67,22 +70,48 @@ async function cutPower(
  */
 const ONLY_RECEIVE_MS = 3000;
 
-export const powerCut: Fault = inSteps(async (stage, steps) => {
+async function cutPowerWithBacklogs(stage: Stage, steps: Steps): Promise<void> {
   const processes = await processesOf(stage);
   const names = processes.replicas.map(({ name }) => name);
+  if (processes.proxies.length > 0) steps.saw(await untilProxied(stage, names));
   using _locks = await stopApplying(stage, names, steps);
   await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
   steps.saw(await backlogsOf(stage, names, processes.old.name));
   await cutPower(stage, processes, steps);
+}
+
+export const powerCut: Fault = inSteps(cutPowerWithBacklogs);
+
+/** The number of rotations that show that the smaller relay log size is in effect. */
+const ROTATIONS = 5;
+const RELAY_LOG_NUMBER = `(SELECT SUBSTRING_INDEX(Relay_log_name, '.', -1)
+  FROM mysql.slave_relay_log_info WHERE Channel_name = '')`;
+
+/** Like {@link powerCut}, with the smallest relay log size. The restart resets that setting. */
+export const powerCutRotating: Fault = inSteps(async (stage, steps) => {
+  const { stack, signal } = stage;
+  for (const name of await replicaNames(stage)) {
+    const logNumber = async (): Promise<number> =>
+      Number(await valueOn(stack, name, RELAY_LOG_NUMBER));
+    const enough = (await logNumber()) + ROTATIONS;
+    steps.did(`${name} rotates its relay log after every 4 KiB.`);
+    await withSql(stack, name, (sql) => sql.query('SET GLOBAL max_relay_log_size = 4096'));
+    await until(
+      { what: `Relay log rotation on ${name}`, timeoutMs: EFFECT_MS, signal },
+      async () => (await logNumber()) >= enough,
+    );
+  }
+  await cutPowerWithBacklogs(stage, steps);
 });
 
-/** The members lose power, and keep their disks. */
+/** The members and their sync proxies lose power, and keep their disks. */
 async function powerCycle(stage: Stage, members: readonly Victim[], steps: Steps): Promise<void> {
   const disks = disksOf(stage);
   const names = members.map(({ name }) => name);
+  const victims = [...members, ...(await proxiesOf(stage, names))];
   using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
-  for (const member of members) kill(member, steps);
-  for (const member of members) await gone(member, stage.signal);
+  for (const victim of victims) kill(victim, steps);
+  for (const victim of victims) await gone(victim, stage.signal);
   await disks.powerOff(names);
   for (const name of names) await disks.powerOn(name);
   steps.did(`${names.join(' and ')} lost all writes that had not been synced.`);

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { Problem } from '../../../common/errors/problem.ts';
+import { proxiesOf } from '../faults/sync-proxies.ts';
 import { gatewayOf } from '../fleet/local.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
@@ -34,9 +35,10 @@ export async function applyConditions(
 ): Promise<void> {
   const { stack, signal, note } = stage;
   await gatewayOf(stack);
-  for (const name of stack.memberNames) {
-    const member = await stack.process(name);
-    if (member === null || !latency.appliesTo(member.pid))
+  const proxies = await proxiesOf(stage, stack.memberNames);
+  for (const name of [...stack.memberNames, ...proxies.map((proxy) => proxy.name)]) {
+    const running = await stack.process(name);
+    if (running === null || !latency.appliesTo(running.pid))
       throw new Problem(
         `${name} has not loaded ${latency.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
       );

@@ -55,7 +55,10 @@ int fdatasync(int file)
   return syscall(SYS_fdatasync, file);
 }
 
-/* mysqld connects only to other members. The kernel records when data arrives on those sockets. */
+/*
+ * mysqld connects only to other members, directly or through its sync proxy. The kernel records
+ * when data arrives on those sockets.
+ */
 int connect(int socket, const struct sockaddr *address, socklen_t length)
 {
   const int on = 1;

@@ -59,6 +59,22 @@ test(
   },
 );
 
+test(
+  "the latency library delays Node's asynchronous syncs, which the sync proxy uses",
+  { skip },
+  async () => {
+    const latency = await Latency.build(temporaryDirectory('holdfast-latency-'));
+    latency.set({ syncMs: 200, roundTripMs: 0 });
+    const probe = `const file = fs.openSync(process.env.LATENCY_FILE);
+    const began = performance.now();
+    fs.fdatasync(file, () => console.log(String(performance.now() - began)));`;
+    const { stdout } = await run([process.execPath, '-e', probe], {
+      env: { LD_PRELOAD: latency.library, LATENCY_FILE: latency.file },
+    });
+    assert.ok(Number(stdout) >= 199, stdout);
+  },
+);
+
 test('--production is rejected together with --here, --keep or a benchmark that does not support it', async () => {
   for (const [line, message] of [
     ['drill no-fault --here', /requires a temporary local stack/],
