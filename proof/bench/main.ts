@@ -33,6 +33,7 @@ import { shardDown } from './cases/shard-down.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
 import type { BenchContext, Case } from './rounds.ts';
+import { SlowDisk, supportsSlowDisk } from './servers/slow-disk.ts';
 import { TestBed } from './servers/test-bed.ts';
 
 /** All cases, in the order in which they run. */
@@ -99,17 +100,21 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
     all,
     'case',
   );
-  const cases = production ? forProduction(named, names) : named;
+  const cases = production ? forProduction(named, names) : forThisMachine(named, names);
   const circumstances = options.keep ? circumstancesNow() : undefined;
   const signal = untilInterrupted('The measurement was interrupted.');
   let testBed = await TestBed.create(signal, say, production);
   const results: CaseResult[] = [];
   try {
-    for (const [index, { name, says, suite, run }] of cases.entries()) {
+    for (const [index, { name, says, suite, hasSlowDisk = false, run }] of cases.entries()) {
       const isOtherSuite = index > 0 && suite !== cases[index - 1]?.suite;
       if (isOtherSuite || testBed.invalidBecause !== undefined) {
         await testBed.end();
         testBed = await TestBed.create(signal, say, production);
+      }
+      if (cases.some((other) => other.suite === suite && other.hasSlowDisk === true)) {
+        testBed.slowDisk ??= await SlowDisk.create(testBed.directory('slow-disk'));
+        testBed.slowDisk.set(hasSlowDisk);
       }
       const progress = (text: string): void =>
         say(`${index + 1} of ${cases.length}, ${name}: ${text}`);
@@ -153,6 +158,21 @@ function forProduction(cases: readonly Case[], names: readonly string[]): readon
   return supported;
 }
 
+/**
+ * Filters out the cases with a slow disk, if this machine cannot delay syncs.
+ * @throws UsageError if the user requested such a case by name
+ */
+function forThisMachine(cases: readonly Case[], names: readonly string[]): readonly Case[] {
+  const slow = cases.filter(({ hasSlowDisk }) => hasSlowDisk === true);
+  if (slow.length === 0 || supportsSlowDisk()) return cases;
+  for (const { name } of slow) {
+    const refusal = `${name} requires Linux and a C compiler (cc) on PATH.`;
+    if (names.includes(name)) throw new UsageError(refusal);
+    say(`Skipped: ${refusal}`);
+  }
+  return cases.filter((one) => !slow.includes(one));
+}
+
 /** The names of the cases in each suite. */
 function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   const suites = new Map<string, readonly string[]>();
@@ -163,6 +183,7 @@ function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]
 
 const LEGEND = `
 The paired ratio is the median of each round's ratio. CPU is the time of all servers per operation.
+Comparisons of sysbench rates with peers or a baseline checkout include the replicas' catch-up.
 Data is in the temporary directory, so on a memory file system, syncs cost nothing. TMPDIR moves it.
 `;
 

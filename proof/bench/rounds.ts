@@ -33,6 +33,8 @@ export interface Case {
    * that leaves this field unset must start its stacks with `startStack`.
    */
   readonly notInProduction?: string;
+  /** Whether every server's syncs are delayed during this case. */
+  readonly hasSlowDisk?: boolean;
   /** A one-line description of the measurement and its baseline. */
   readonly says: string;
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;

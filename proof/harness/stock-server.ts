@@ -70,6 +70,8 @@ export interface PlainOptions {
   readonly config?: string;
   /** Default: a free port. */
   readonly port?: number;
+  /** Additional environment variables of mysqld. They do not apply to the initialization. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** A stock MySQL server on loopback that can be killed. Its root has no password. */
@@ -79,6 +81,7 @@ export async function startPlainServer({
   options = [],
   config = '',
   port: chosenPort,
+  env,
 }: PlainOptions = {}) {
   const mysqld = await mysqldOf(series);
   const guardian = startGuardian('plain');
@@ -106,7 +109,7 @@ export async function startPlainServer({
     return (await root.query(statements))[0] as Row[];
   }
   async function start(): Promise<void> {
-    process.spawn(argvOf(mysqld, [...common, ...listen]), { ...mysqld.env, TZ: 'UTC' });
+    process.spawn(argvOf(mysqld, [...common, ...listen]), { ...mysqld.env, ...env, TZ: 'UTC' });
     const isSettled = async (): Promise<boolean> =>
       !process.running || (await sql('DO 1').then(() => true));
     await waitFor(`MySQL ${mysqld.version}`, isSettled, 90_000);

@@ -1,5 +1,8 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import type { SyncProxyReport } from '../../../common/mysql/sync-proxy.ts';
+import { fetchJson } from '../../../common/system/http.ts';
 import { cpuMsOf } from '../../../common/system/processes.ts';
+import { syncProxyName } from '../../../platform/local/stack/layout.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { replicated } from '../large/fill.ts';
@@ -27,7 +30,12 @@ export async function valueOf(sql: Connection, query: string): Promise<string> {
 
 interface Member extends ProcessView {
   readonly sql: Connection;
+  /** Its CPU time and syncs count as the member's. */
+  readonly syncProxy: ProcessView | undefined;
 }
+
+const syncsOf = async ({ port }: ProcessView): Promise<number> =>
+  ((await fetchJson(port, '/status', 5000)) as SyncProxyReport).syncs;
 
 /** Reads the CPU time and fsync counts of each tier of an installation. Linux only. */
 export class Meter {
@@ -57,8 +65,10 @@ export class Meter {
     for (const role of ['primary', 'replica']) {
       const members = this.#shards.flat().filter((member) => member.role === role);
       const fsyncs = await Promise.all(members.map(({ sql }) => valueOf(sql, FSYNCS)));
-      totals.set(`${role} CPU`, cpu(members) / members.length);
-      totals.set(`${role} fsyncs`, sum(fsyncs.map(Number)) / members.length);
+      const proxies = members.flatMap(({ syncProxy }) => syncProxy ?? []);
+      const proxySyncs = await Promise.all(proxies.map(syncsOf));
+      totals.set(`${role} CPU`, cpu([...members, ...proxies]) / members.length);
+      totals.set(`${role} fsyncs`, sum([...fsyncs.map(Number), ...proxySyncs]) / members.length);
     }
     return totals;
   }
@@ -84,7 +94,8 @@ export class Meter {
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
 async function membersOf(shard: Stack): Promise<readonly Member[]> {
-  const members = (await shard.status()).processes.filter(({ kind }) => kind === 'mysql');
+  const { processes } = await shard.status();
+  const members = processes.filter(({ kind }) => kind === 'mysql');
   return await Promise.all(
     members.map(async (member) => {
       const sql = await shard.root(member.name);
@@ -95,7 +106,8 @@ async function membersOf(shard: Stack): Promise<readonly Member[]> {
       // Rotate the relay log, because a performance_schema instrument counts only the files that
       // are opened after it is enabled.
       await sql.query('FLUSH LOCAL RELAY LOGS');
-      return { ...member, sql };
+      const syncProxy = processes.find(({ name }) => name === syncProxyName(member.name));
+      return { ...member, sql, syncProxy };
     }),
   );
 }

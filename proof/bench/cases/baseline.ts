@@ -1,16 +1,33 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../../common/terminal/command.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
+import { replicated } from '../large/fill.ts';
 import { type TrafficRequest, get } from '../load/traffic.ts';
-import { holdfast } from '../peers/holdfast.ts';
-import { appliedRow, measure, throughputRow } from '../peers/throughput.ts';
 import { rowOf } from '../results.ts';
-import { alternate, type BenchContext, type Case, http, loadRow } from '../rounds.ts';
+import { alternate, type BenchContext, type Case, http, loadRow, type Subject } from '../rounds.ts';
 import { PAGE, stack } from '../servers/stack.ts';
+import { sqlBesideBaseline } from './baseline-sql.ts';
 import { killPrimary } from './failover.ts';
+import { onSlowDisk } from './variants.ts';
 import { POST } from './writes.ts';
+
+/** Counts the time until the replicas have applied a run's writes as part of that run. */
+const includingCatchUp = ({ what, run }: Subject, running: Stack): Subject => ({
+  what,
+  run: async (seconds, signal) => {
+    using sessions = new DisposableStack();
+    const members = [];
+    for (const name of running.memberNames) members.push(sessions.use(await running.root(name)));
+    const result = await run(seconds, signal);
+    const endedAt = performance.now();
+    for (const source of members) await replicated(source, members);
+    const totalSeconds = seconds + (performance.now() - endedAt) / 1000;
+    return { ...result, perSecond: (result.perSecond * seconds) / totalSeconds };
+  },
+});
 
 /**
  * Sends the same requests to this checkout's stack and the baseline checkout's stack, bypassing the
@@ -21,13 +38,13 @@ async function compare(
   baseline: string,
   request: TrafficRequest,
 ) {
-  const own = await stack(context.testBed);
-  const other = await stack(context.testBed, baseline);
+  const subject = async (what: string, checkout?: string): Promise<Subject> => {
+    const { stack: running, uncachedUrl } = await stack(context.testBed, checkout);
+    const load = http(context, what, uncachedUrl, [request]);
+    return request.method === 'GET' ? load : includingCatchUp(load, running);
+  };
   const [measured, results] = await alternate(
-    [
-      http(context, request.method, own.uncachedUrl, [request]),
-      http(context, 'baseline', other.uncachedUrl, [request]),
-    ],
+    [await subject(request.method), await subject('baseline', baseline)],
     context,
   );
   const beside = { what: 'baseline', results, target: ['≥', 1] } as const;
@@ -44,29 +61,6 @@ const page = (baseline: string): Case => ({
   name: 'page-redis',
   says: 'GET from the service cache through nginx, compared with the baseline checkout',
   run: (context) => compare(context, baseline, get(PAGE)),
-});
-
-const inserts = (baseline: string): Case => ({
-  name: 'insert-32',
-  notInProduction: 'it freezes the gateways of the idle cluster',
-  suite: 'peers',
-  says: 'sysbench oltp_insert, 32 clients through the gateway, compared with the baseline checkout',
-  run: async (context) => {
-    const { testBed } = context;
-    const peers = [
-      { what: 'inserts', cluster: await holdfast(testBed), hasJit: true },
-      { what: 'baseline', cluster: await holdfast(testBed, 'synced', baseline), hasJit: true },
-    ];
-    const runs = await measure(context, peers, { script: ['oltp_insert'], clients: 32 });
-    // The goal of 1.5 times the baseline's throughput assumes that the baseline checkout is release
-    // 0.3.0.
-    const target = ['≥', 1.5] as const;
-    return [
-      throughputRow(runs, 'inserts', 'baseline', target),
-      appliedRow(runs, 'inserts', 'baseline', target),
-      throughputRow(runs, 'baseline'),
-    ];
-  },
 });
 
 const primaryKill = (baseline: string): Case => ({
@@ -112,10 +106,12 @@ export function besideBaseline(baseline: string): readonly Case[] {
         'and run npm ci there.',
     );
   }
+  const posts = [1, 16, 256].map((clients) => post(baseline, clients));
   return [
-    ...[1, 16, 256].map((clients) => post(baseline, clients)),
+    ...posts,
+    ...posts.map(onSlowDisk),
     page(baseline),
     primaryKill(baseline),
-    inserts(baseline),
+    ...sqlBesideBaseline(baseline),
   ];
 }

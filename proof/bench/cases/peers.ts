@@ -1,15 +1,16 @@
+import type { Durability } from '../../../common/mysql/durability.ts';
 import type { Workload } from '../load/sysbench.ts';
-import { directTo } from '../peers/cluster.ts';
 import { groupReplication } from '../peers/group-replication.ts';
 import { holdfast } from '../peers/holdfast.ts';
 import { writeGap } from '../peers/kill.ts';
 import { LABELS } from '../peers/labels.ts';
 import { oneServer } from '../peers/stock.ts';
-import { appliedRow, measure, type Peer, throughputRow } from '../peers/throughput.ts';
+import { measure, type Peer, throughputRow, withoutProxy } from '../peers/throughput.ts';
 import { type RatioGoal, rowOf } from '../results.ts';
 import { type Case, inRounds } from '../rounds.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import { PROXY_CASES } from './gateway.ts';
+import { onSlowDisk, shortened } from './variants.ts';
 
 /**
  * Starts the replicated clusters, each behind its proxy, and returns them in measurement order.
@@ -22,20 +23,17 @@ const replicatedPeers = async (testBed: TestBed): Promise<readonly [Peer, Peer, 
   { what: LABELS.received, cluster: await holdfast(testBed, 'received'), hasJit: true },
 ];
 
-const withoutProxy = ({ what, cluster }: Peer): Peer => ({
-  what: `${what}, direct`,
-  cluster,
-  via: directTo,
-});
-
 /**
  * Builds a benchmark that compares the sysbench throughput of holdfast, Group Replication and one
  * stock server.
- * @param target the required ratio of holdfast's throughput to Group Replication's. The ratio
- * applies to `mysql.durability: received`, because that mode, like Group Replication, does not wait
- * for an fsync on a second member.
+ * @param targets the required ratio of each durability mode's throughput to Group Replication's.
+ * Like `received`, Group Replication does not wait for an fsync on a second member.
  */
-const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
+const throughput = (
+  name: string,
+  workload: Workload,
+  targets: Partial<Record<Durability, RatioGoal>> = {},
+): Case => ({
   name,
   suite: 'peers',
   notInProduction: 'its other clusters would not have the same conditions',
@@ -49,9 +47,8 @@ const throughput = (name: string, workload: Workload, target?: RatioGoal): Case 
     const peers = [stock, direct[0], synced, group, received, direct[1]];
     const runs = await measure(context, peers, workload);
     return [
-      throughputRow(runs, synced.what, group.what),
-      throughputRow(runs, received.what, group.what, target),
-      ...(target === undefined ? [] : [appliedRow(runs, received.what, group.what, target)]),
+      throughputRow(runs, synced.what, group.what, targets.synced),
+      throughputRow(runs, received.what, group.what, targets.received),
       ...[...direct, group].map(({ what }) => throughputRow(runs, what, stock.what)),
       throughputRow(runs, stock.what),
     ];
@@ -78,13 +75,6 @@ const kill: Case = {
   },
 };
 
-/** Shortens the runs of a case that has few clients and so reaches its steady state immediately. */
-const shortened = (full: Case): Case => ({
-  ...full,
-  says: `${full.says}; runs last 2/3 of --seconds`,
-  run: (context) => full.run({ ...context, seconds: Math.ceil((context.seconds * 2) / 3) }),
-});
-
 /**
  * The benchmarks of `holdfast bench peers`, in order. The proxy benchmarks run first, before the
  * clusters for the remaining benchmarks are started. The benchmark that kills the primary runs
@@ -93,7 +83,15 @@ const shortened = (full: Case): Case => ({
 export const PEER_CASES: readonly Case[] = [
   ...PROXY_CASES.map(shortened),
   shortened(throughput('peers-insert-1', { script: ['oltp_insert'], clients: 1 })),
-  throughput('peers-insert-32', { script: ['oltp_insert'], clients: 32 }, ['≥', 1]),
-  throughput('peers-read-write', { script: ['oltp_read_write'], clients: 8 }, ['≥', 1]),
+  throughput('peers-insert-32', { script: ['oltp_insert'], clients: 32 }, { received: ['≥', 1] }),
+  throughput(
+    'peers-read-write',
+    { script: ['oltp_read_write'], clients: 8 },
+    { received: ['≥', 1] },
+  ),
+  onSlowDisk(shortened(throughput('peers-insert-1', { script: ['oltp_insert'], clients: 1 }))),
+  onSlowDisk(
+    throughput('peers-insert-64', { script: ['oltp_insert'], clients: 64 }, { synced: ['≥', 0.8] }),
+  ),
   kill,
 ];

@@ -14,12 +14,18 @@ const results = ['kill', 'insert-1', 'insert-32', 'read-write'].map((name) => ({
   rows,
 }));
 
-test('the benchmark chart draws bars to scale, and omits results that bypass the gateway', () => {
+test('the benchmark chart draws bars to scale, and shows only the default mode through the gateway', () => {
   const bars = peersChart(results).matchAll(/<rect x="200".* width="(\d+)".*\n<text.*>(.+)</g);
   assert.deepEqual(
     [...bars].map(([, width, label]) => `${label}: ${width} px`),
-    ['100: 5 px', '700: 35 px', '2,100: 105 px'],
+    ['100: 5 px', '2,100: 105 px'],
   );
+});
+
+test('the benchmark chart has a second section once the slow disk has been measured', () => {
+  const slow = [1, 64].map((clients) => ({ name: `peers-insert-${clients}-slow-disk`, rows }));
+  assert.doesNotMatch(peersChart(results), /2 ms added/);
+  assert.match(peersChart([...results, ...slow]), /2 ms added to each sync.*Inserts, 64 clients/s);
 });
 
 test('drawing the benchmark chart throws if the results of a benchmark are missing', () => {

@@ -1,20 +1,39 @@
 import type { CaseResult } from '../results.ts';
+import { SLOW_SYNC_MS } from '../servers/slow-disk.ts';
 import { LABELS } from './labels.ts';
 
-const PANELS = [
-  { name: 'peers-kill', title: 'Write gap at kill -9', unit: 'ms, lower is better' },
-  { name: 'peers-insert-1', title: 'Inserts, 1 client', unit: 'per second, higher is better' },
-  { name: 'peers-insert-32', title: 'Inserts, 32 clients', unit: 'per second, higher is better' },
-  {
-    name: 'peers-read-write',
-    title: 'Read-write, 8 clients',
-    unit: 'per second, higher is better',
-  },
-] as const;
+/** One row of panels, with the results for one kind of disk. */
+interface Section {
+  readonly heading: string;
+  readonly panels: readonly {
+    readonly name: string;
+    readonly title: string;
+    readonly unit: string;
+  }[];
+}
+
+const RATE = 'per second, higher is better';
+
+const LOCAL_DISK: Section = {
+  heading: 'Local disk',
+  panels: [
+    { name: 'peers-kill', title: 'Write gap at kill -9', unit: 'ms, lower is better' },
+    { name: 'peers-insert-1', title: 'Inserts, 1 client', unit: RATE },
+    { name: 'peers-insert-32', title: 'Inserts, 32 clients', unit: RATE },
+    { name: 'peers-read-write', title: 'Read-write, 8 clients', unit: RATE },
+  ],
+};
+
+const SLOW_DISK: Section = {
+  heading: `${SLOW_SYNC_MS} ms added to each sync`,
+  panels: [
+    { name: 'peers-insert-1-slow-disk', title: 'Inserts, 1 client', unit: RATE },
+    { name: 'peers-insert-64-slow-disk', title: 'Inserts, 64 clients', unit: RATE },
+  ],
+};
 
 const SERIES = [
-  { what: LABELS.synced, label: `${LABELS.synced} (default)`, color: '#1f6feb' },
-  { what: LABELS.received, label: LABELS.received, color: '#6cb0f5' },
+  { what: LABELS.synced, label: 'holdfast, default settings', color: '#1f6feb' },
   { what: LABELS.group, label: LABELS.group, color: '#d9822b' },
   { what: LABELS.stock, label: LABELS.stock, color: '#8c959f' },
 ] as const;
@@ -25,8 +44,8 @@ const TOP = 54;
 const PANEL = 165;
 const BAR = 105;
 const LINE = 24;
-const WIDTH = LEFT + PANELS.length * PANEL;
-const HEIGHT = TOP + SERIES.length * LINE + 8;
+const WIDTH = LEFT + LOCAL_DISK.panels.length * PANEL;
+const SECTION = TOP + SERIES.length * LINE + 8;
 
 /**
  * The chart draws its own background, because the page that embeds the chart may use a different
@@ -59,13 +78,11 @@ function barsOf({ rows }: CaseResult, x: number): readonly string[] {
   });
 }
 
-/**
- * Draws the results of `holdfast bench peers` as an SVG document. For holdfast, the chart shows the
- * results measured through the gateway.
- * @throws Error if a required benchmark has no results
- */
-export function peersChart(results: readonly CaseResult[]): string {
-  const panels = PANELS.flatMap(({ name, title, unit }, index) => {
+function sectionOf(
+  { heading, panels }: Section,
+  results: readonly CaseResult[],
+): readonly string[] {
+  const drawn = panels.flatMap(({ name, title, unit }, index) => {
     const result = results.find((one) => one.name === name && one.rows.length > 0);
     if (result === undefined)
       throw new Error(
@@ -74,13 +91,31 @@ export function peersChart(results: readonly CaseResult[]): string {
     const x = LEFT + index * PANEL;
     return [text(x, 24, title, 'title'), text(x, 41, unit, 'note'), ...barsOf(result, x)];
   });
+  const labels = SERIES.map(({ label }, index) => text(12, TOP + index * LINE + 13, label));
+  return [text(12, 24, heading, 'title'), ...labels, ...drawn];
+}
+
+/**
+ * Draws the results of `holdfast bench peers` as an SVG document. For holdfast, the chart shows the
+ * default durability mode, through the gateway. The slow disk appears once its cases have results.
+ * @throws Error if a benchmark on the local disk has no results
+ */
+export function peersChart(results: readonly CaseResult[]): string {
+  const hasSlowDisk = SLOW_DISK.panels.every(({ name }) =>
+    results.some((one) => one.name === name),
+  );
+  const sections = hasSlowDisk ? [LOCAL_DISK, SLOW_DISK] : [LOCAL_DISK];
+  const height = sections.length * SECTION;
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
     '<title>Failover and throughput of holdfast, Group Replication and one stock MySQL server</title>',
     STYLE,
     '<rect class="background" width="100%" height="100%" rx="6"/>',
-    ...SERIES.map(({ label }, index) => text(12, TOP + index * LINE + 13, label)),
-    ...panels,
+    ...sections.flatMap((section, index) => [
+      `<g transform="translate(0 ${index * SECTION})">`,
+      ...sectionOf(section, results),
+      '</g>',
+    ]),
     '</svg>\n',
   ].join('\n');
 }

@@ -10,6 +10,7 @@ export interface Endpoint {
 export interface PeerMember {
   readonly port: number;
   readonly pid: number;
+  readonly syncProxyPid?: number | undefined;
   /** Opens an administrator session, which the caller must close. */
   readonly root: () => Promise<SqlSession>;
 }

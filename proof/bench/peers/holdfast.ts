@@ -1,15 +1,16 @@
 import { join } from 'node:path';
+import type { RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
-import { portsFrom } from '../../../platform/local/stack/layout.ts';
+import { portsFrom, syncProxyName } from '../../../platform/local/stack/layout.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { createApplication } from '../servers/application.ts';
 import { startStack } from '../servers/own-stack.ts';
 import type { TestBed } from '../servers/test-bed.ts';
-import type { Cluster, Topology } from './cluster.ts';
+import type { Cluster, PeerMember, Topology } from './cluster.ts';
 import { Suspension } from './suspension.ts';
 
 const HEALTHY_MS = 120_000;
@@ -41,13 +42,15 @@ export const holdfast = (
     const suspend = async (): Promise<void> => {
       if (suspension.isActive) return;
       const { pid: supervisor, processes } = await stack.status();
-      const others = processes.filter(({ kind }) => kind !== 'mysql');
+      const others = processes.filter(({ kind }) => kind !== 'mysql' && kind !== 'sync');
       suspension.begin([supervisor, ...others.flatMap(({ pid }) => pid ?? [])]);
     };
     const healthy = async (): Promise<Topology> => {
       await suspension.end();
       await stack.waitForHealth(HEALTHY_MS, testBed.signal);
-      return await topologyOf(stack);
+      const topology = await topologyOf(stack);
+      for (const replica of topology.replicas) await untilOnUsualRoute(replica, testBed.signal);
+      return topology;
     };
     const wait = {
       what: `Applying durability ${durability}`,
@@ -65,6 +68,23 @@ export const holdfast = (
     return { password: await createApplication(root), healthy, suspend, optionFile };
   });
 
+/** Waits until a replica is connected, and not by the slow fallback that syncs after every event. */
+async function untilOnUsualRoute(
+  { root, syncProxyPid }: PeerMember,
+  signal: AbortSignal,
+): Promise<void> {
+  if (syncProxyPid === undefined) return;
+  using session = await root();
+  const what = 'Waiting for a replica to leave its fallback connection';
+  await until({ what, timeoutMs: HEALTHY_MS, signal }, async () => {
+    const [rows] = await session.query<RowDataPacket[]>(
+      `SELECT 1 FROM performance_schema.replication_connection_status
+      WHERE service_state = 'ON' AND @@sync_relay_log <> 1`,
+    );
+    return rows[0] ?? null;
+  });
+}
+
 async function topologyOf(stack: Stack): Promise<Topology> {
   const { pid: supervisor, processes, operator, gateway } = await stack.status();
   if (gateway === undefined)
@@ -77,6 +97,7 @@ async function topologyOf(stack: Stack): Promise<Topology> {
     .map(({ name, pid }) => ({
       name,
       pid,
+      syncProxyPid: running.find((other) => other.name === syncProxyName(name))?.pid,
       port: portsFrom(stack.basePort).mysql(stack.memberNames.indexOf(name)),
       root: () => stack.root(name),
     }));

@@ -21,7 +21,7 @@ CREATE USER IF NOT EXISTS ${ADMIN.user} IDENTIFIED BY '${ADMIN.password}';
 GRANT ALL ON *.* TO ${ADMIN.user} WITH GRANT OPTION`;
 
 const TUNING =
-  /^(loose_)?(innodb_|performance_schema|table_|temptable_|key_buffer|thread_cache|max_connections|replica_parallel)/;
+  /^(loose_)?(innodb_|performance_schema|table_|temptable_|key_buffer|thread_cache|max_connections|replica_parallel|replica_checkpoint)/;
 
 /** Extracts holdfast's buffer sizes and InnoDB options, so that all servers are tuned alike. */
 const tuningIn = (optionFile: string): string =>
@@ -46,13 +46,17 @@ ${tuningIn((await holdfast(testBed)).optionFile)}
 sync_binlog = 1
 innodb_flush_log_at_trx_commit = 1
 ${options}`;
-    return testBed.use(await startPlainServer({ series: 'any', gtids: 'default', port, config }));
+    const env = testBed.slowDisk?.env ?? {};
+    return testBed.use(
+      await startPlainServer({ series: 'any', gtids: 'default', port, config, env }),
+    );
   });
   if (isNew) await server.sql(ACCOUNTS);
   else {
     await server.process.ended;
     await server.start();
   }
+  testBed.slowDisk?.check('mysqld', server.process.pid);
   const root = () => connectSql({ host: LOOPBACK, port, ...ADMIN, allowPublicKeyRetrieval: true });
   // Log in once, so that later logins find the account in the server's authentication cache.
   await (await root()).end();

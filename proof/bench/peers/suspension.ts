@@ -6,8 +6,9 @@ const RESUME_MS = 500;
 
 /**
  * Suspends holdfast's supervisor, operator and gateways while another system is benchmarked. MySQL
- * keeps running. The polling of those processes would bias the comparison, because it uses more CPU
- * time than an idle Group Replication cluster does.
+ * and the sync proxies keep running, so replication stays connected. The polling of the suspended
+ * processes would bias the comparison, because it uses more CPU time than an idle Group Replication
+ * cluster does.
  */
 export class Suspension {
   #groups: readonly number[] = [];

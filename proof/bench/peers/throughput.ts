@@ -6,7 +6,7 @@ import { type RatioGoal, type Row, rowOf } from '../results.ts';
 import { type BenchContext, inRounds } from '../rounds.ts';
 import { logIn } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
-import type { Cluster, Endpoint, Topology } from './cluster.ts';
+import { type Cluster, directTo, type Endpoint, type Topology } from './cluster.ts';
 
 /** A system to benchmark: a MySQL cluster, and the proxy or server that clients connect to. */
 export interface Peer {
@@ -17,6 +17,13 @@ export interface Peer {
   /** The proxy runs on Node.js, and needs a longer warm-up until V8 has compiled it. */
   readonly hasJit?: boolean;
 }
+
+/** The same cluster, with clients that connect directly to its primary. */
+export const withoutProxy = ({ what, cluster }: Peer): Peer => ({
+  what: `${what}, direct`,
+  cluster,
+  via: directTo,
+});
 
 interface Run extends SysbenchResult {
   /** The time from the end of the load until all replicas had applied its writes. */
@@ -94,7 +101,9 @@ async function runOnce(
 const valuesOf = (runs: Runs, what: string, of: (run: Run) => number): readonly number[] =>
   (runs.get(what) ?? []).map(of);
 
-const rate = ({ perSecond }: Run): number => perSecond;
+/** Counts the replicas' catch-up as part of a run, so that a peer gains nothing from replication lag. */
+const rate = ({ operations, perSecond, catchUpMs }: Run): number =>
+  operations / (operations / perSecond + catchUpMs / 1000);
 
 /**
  * A replica catch-up time below this is not reported, because the query that checks for catch-up
@@ -118,17 +127,3 @@ export function throughputRow(runs: Runs, what: string, beside?: string, target?
     ...(medianOf('catchUpMs') > BACKLOG_MS && { catchUpMs: medianOf('catchUpMs') }),
   };
 }
-
-const appliedRate = ({ operations, perSecond, catchUpMs }: Run): number =>
-  operations / (operations / perSecond + catchUpMs / 1000);
-
-/**
- * Like {@link throughputRow}, but counts the replicas' catch-up as part of each run, so that a peer
- * gains nothing from replication lag.
- */
-export const appliedRow = (runs: Runs, what: string, beside: string, target: RatioGoal): Row =>
-  rowOf(`${what}, including catch-up`, 'transactions/s', valuesOf(runs, what, appliedRate), {
-    what: beside,
-    values: valuesOf(runs, beside, appliedRate),
-    target,
-  });

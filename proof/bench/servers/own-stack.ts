@@ -20,10 +20,13 @@ export async function startStack(
   options: OwnStackOptions = {},
   checkout?: string,
 ): Promise<StartedStack> {
-  const { signal, say: note, production } = testBed;
+  const { signal, say: note, production, slowDisk } = testBed;
+  const settings = { ...slowDisk?.env, ...options.settings };
   await using starting = new AsyncDisposableStack();
-  const own = starting.use(await OwnStack.create({ ...options, production }));
+  const own = starting.use(await OwnStack.create({ ...options, settings, production }));
   const stack = await own.start(signal, checkout);
+  for (const { name, kind, pid } of (await stack.status()).processes)
+    if (pid !== null && (kind === 'mysql' || kind === 'sync')) slowDisk?.check(name, pid);
   if (own.latency !== null) {
     const stage = { stack, own, signal, note, now: () => performance.now() };
     await applyConditions(stage, own.latency);

@@ -7,6 +7,7 @@ import type { Program } from '../../../common/system/run.ts';
 import type { FetchOptions } from '../../../platform/local/programs/fetch.ts';
 import { findPrograms, findWrk } from '../../../platform/local/programs/programs.ts';
 import { type Guardian, ServerProcess, startGuardian } from '../../harness/process.ts';
+import type { SlowDisk } from './slow-disk.ts';
 
 const START_MS = 30_000;
 
@@ -41,6 +42,8 @@ export class TestBed implements Found {
    * fails.
    */
   invalidBecause: string | undefined;
+  /** Set before any server starts, if a case needs delayed syncs. */
+  slowDisk: SlowDisk | undefined;
   readonly #guardian: Guardian = startGuardian('bench');
   readonly #servers = new AsyncDisposableStack();
   /** Keeps the event loop alive, so that this process does not exit while it waits for a server. */
