@@ -32,7 +32,7 @@ async function routeOf(replica: TestMember): Promise<string> {
   using connection = await replica.connect('operator');
   return await value<string>(
     connection,
-    `SELECT CONCAT_WS(' ', SERVICE_STATE, IF(PORT = ${primary().port}, 'direct', 'proxy'),
+    `SELECT CONCAT_WS(' ', SERVICE_STATE, IF(PORT IN (${cluster.members.map(({ port }) => port).join()}), 'direct', 'proxy'),
       @@sync_relay_log) FROM performance_schema.replication_connection_status
     JOIN performance_schema.replication_connection_configuration USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = ''`,
@@ -60,13 +60,14 @@ test(
   'mysqld writes a transaction to the relay log, without a sync, before it acknowledges it',
   TRACED,
   async () => {
-    const [replica, other] = replicas();
+    const source = cluster.member(await waitUntilHealthy(operator));
+    const [replica, other] = replicas(source);
     await untilRoute([replica], 'ON proxy 0');
     await sameEverywhere(cluster.members);
     // The primary requests no acknowledgment that the other replica has already sent.
     await other.freeze();
     await using trace = await strace(replica.pid, ['-yy', `--trace=write,sendto,${SYNC_CALLS}`]);
-    await insertOn(primary(), 'traced');
+    await insertOn(source, 'traced');
     await other.thaw();
     const { port } = proxyOf(replica);
     const wanted = new RegExp(
@@ -87,8 +88,8 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
         t.after(restoreProxies);
         await waitUntilHealthy(operator);
         const epoch = epochOf(operator);
-        const load = await runningLoad();
         const victims = replicas().slice(0, count);
+        const load = await runningLoad();
         await Promise.all(victims.map((replica) => breakProxy(replica, signal)));
         await untilRoute(victims, 'ON direct 1');
         await load.more();
@@ -111,6 +112,7 @@ test(
   'after a failed sync, a replica reconnects only when it has applied its relay log',
   TRACED,
   async () => {
+    await waitUntilHealthy(operator);
     const [replica] = replicas();
     const events = watchEvents();
     const load = await runningLoad();
