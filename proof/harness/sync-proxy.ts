@@ -32,6 +32,7 @@ export async function startProxy(
     NODE_COMPILE_CACHE: join(CACHE_DIR, 'compiled'),
     HOST: LOOPBACK,
     SYNC_PROXY_PORT: String(port),
+    SYNC_PROXY_STATE_FILE: join(guardian.directory, `${name}.json`),
     MYSQL_MEMBER: name,
     MYSQL_MEMBERS: membersText(members),
     MYSQL_DATA_DIRECTORY: dataDir,

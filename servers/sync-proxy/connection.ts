@@ -33,7 +33,7 @@ export async function forward(
     for await (const bytes of replica as AsyncIterable<Buffer>) {
       isSyncing = true;
       await relayLog.sync();
-      const { syncError } = monitor;
+      const syncError = monitor.failures.current();
       if (syncError !== null) throw new Error(syncError);
       isSyncing = false;
       if (upstream.write(bytes) || upstream.destroyed) continue;

@@ -5,7 +5,7 @@
  *
  * - connection.ts: forwards one replication connection
  * - relay-log.ts: syncs the relay log's files
- * - monitor.ts: sync latency and failures, which the operator polls
+ * - monitor.ts, failures.ts: sync latency and failures, which the operator polls
  *
  * It imports no packages, because its memory adds to that of every member.
  */
@@ -18,12 +18,14 @@ import { proxyRoutes, type SyncProxyReport } from '../../common/mysql/sync-proxy
 import { LOOPBACK } from '../../common/names.ts';
 import { port, readConfig, textSetting, type Config } from '../../config/environment.ts';
 import { forward } from './connection.ts';
+import { SyncFailures } from './failures.ts';
 import { SyncMonitor } from './monitor.ts';
 
 const SETTINGS = {
   member: textSetting('MYSQL_MEMBER', 'name of the member beside which this proxy runs'),
   members: MEMBERS_SETTING,
   directory: textSetting('MYSQL_DATA_DIRECTORY', "the member's data directory"),
+  stateFile: textSetting('SYNC_PROXY_STATE_FILE', 'file that records failed syncs across restarts'),
   host: textSetting('HOST', 'listen address of the status endpoint', LOOPBACK),
   port: {
     variable: 'SYNC_PROXY_PORT',
@@ -49,7 +51,7 @@ async function main(config: Config<typeof SETTINGS>): Promise<void> {
   const { member, members, directory } = config;
   if (!members.some(({ name }) => name === member))
     throw new Error(`MYSQL_MEMBER is ${member}, which MYSQL_MEMBERS does not list.`);
-  const monitor = new SyncMonitor();
+  const monitor = new SyncMonitor(new SyncFailures(config.stateFile));
   const routes = proxyRoutes(member, members, { host: LOOPBACK, port: config.port });
   const servers = await Promise.all(
     routes.map(({ proxy, source }) => {

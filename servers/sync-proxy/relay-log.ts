@@ -117,7 +117,7 @@ export class RelayLog {
     try {
       await syncData(log.descriptor);
     } catch (error) {
-      this.#monitor.recordFailure(join(this.#directory, log.name), error as Error);
+      this.#monitor.failures.record(join(this.#directory, log.name), error as Error);
       throw error;
     }
     log.syncedBytes = size;

@@ -118,22 +118,29 @@ test('holds bytes while mysqld replaces the index', async (t) => {
   await forwarded;
 });
 
-test('after a failed sync, forwards nothing until that file is purged', TRACED, async (t) => {
-  const forwarded = async () => {
-    const { replica, source } = await open(t);
-    replica.write('ACK');
-    return text(source);
-  };
-  createLogs('relay.1');
-  await using failing = await failSyncs(proxy.process.pid);
-  assert.equal(await forwarded(), '');
-  await failing.stop();
-  assert.equal(await forwarded(), '');
-  assert.match((await report()).syncError ?? '', /^syncing relay\.1 failed: EIO/);
-  createLogs('relay.2');
-  await (await open(t)).acknowledge();
-  assert.equal((await report()).syncError, null);
-});
+test(
+  'after a failed sync, forwards nothing until that file is purged, even after a restart',
+  TRACED,
+  async (t) => {
+    const forwarded = async () => {
+      const { replica, source } = await open(t);
+      replica.write('ACK');
+      return text(source);
+    };
+    createLogs('relay.1');
+    await using failing = await failSyncs(proxy.process.pid);
+    assert.equal(await forwarded(), '');
+    await failing.stop();
+    assert.equal(await forwarded(), '');
+    await proxy.process.kill('SIGKILL');
+    await waitFor('the restart', async () => (await report()).syncs === 0);
+    assert.equal(await forwarded(), '');
+    assert.match((await report()).syncError ?? '', /^syncing relay\.1 failed: EIO/);
+    createLogs('relay.2');
+    await (await open(t)).acknowledge();
+    assert.equal((await report()).syncError, null);
+  },
+);
 
 test('passes backpressure to the source, and delivers all its bytes before closing', async (t) => {
   const { replica, source } = await open(t);

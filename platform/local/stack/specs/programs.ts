@@ -128,6 +128,7 @@ export function syncProxySpec(
   const port = portsFrom(config.basePort).syncProxy(member.index);
   const env = {
     SYNC_PROXY_PORT: String(port),
+    SYNC_PROXY_STATE_FILE: join(dataDir, `${member.name}-failed-syncs.json`),
     MYSQL_MEMBER: member.name,
     MYSQL_MEMBERS: membersText(membersForOperator(config)),
     MYSQL_DATA_DIRECTORY: memberDirectory(pathsIn(dataDir).process(member.name)).data,
