@@ -56,11 +56,7 @@ export function assemble({
   const controls = new Map(
     locks.all.map((lock) => {
       const { name } = lock.member;
-      const routes = platform.syncProxies?.get(name)?.routes;
-      return [
-        name,
-        new MemberControl({ ...options, lock, routes, syncProxy: () => watch.syncProxy(name) }),
-      ];
+      return [name, new MemberControl({ ...options, lock, syncProxy: watch.proxies.get(name) })];
     }),
   );
   const context: Context = {

@@ -18,13 +18,11 @@ export async function pollDurableCopies(
   await context.watch.refresh();
   return Promise.all(
     context.watch.known().map(async (member) => {
-      const { name, status, contact, syncProxy } = member;
+      const { name, status, contact } = member;
       if (name === victim || status === undefined || contact.kind !== 'answers') return member;
       const isDecisive = !contains(status.executed, needed) && contains(everything(member), needed);
       if (!isDecisive) return member;
-      const received = hasFailedSync(syncProxy)
-        ? EMPTY_GTID_SET
-        : await syncRelayLog(context, name).catch(() => EMPTY_GTID_SET);
+      const received = await syncRelayLog(context, name).catch(() => EMPTY_GTID_SET);
       return { ...member, status: { ...status, received } };
     }),
   );
@@ -36,5 +34,7 @@ async function syncRelayLog(context: Context, member: string): Promise<GtidSet> 
   await context.locks.of(member).take();
   const status = await control.status();
   await control.flushRelayLog();
-  return everything({ status });
+  return hasFailedSync(await control.syncProxy?.refresh())
+    ? status.executed
+    : everything({ status });
 }

@@ -1,6 +1,7 @@
 import { contains } from '../../common/gtid/set.ts';
 import { everything, hasAppliedAll } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { follow } from '../mysql/source.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
 
@@ -56,7 +57,8 @@ export async function dropHalfReceived(
     );
   }
   journal.note('PARTIAL_TRANSACTION', `${name} is rolling back a partially received transaction`);
-  await control.follow(controlOf(context, other.name).address, status);
+  // There is only one attempt, so it must not depend on the sync proxy.
+  await follow(control.withoutProxy(), controlOf(context, other.name).address, status);
   const until = clock.now() + WAIT_MS;
   while (Number((await control.run(LEFT_OVER))[0]?.['left_over']) > 0 && clock.now() < until) {
     await clock.sleep(POLL_MS);

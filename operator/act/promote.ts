@@ -4,6 +4,7 @@ import { keepsRelayLog } from '../decide/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { resumeSyncs } from '../mysql/durability.ts';
+import { follow } from '../mysql/source.ts';
 import { controlOf, settleEnough, type Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
 import { dropHalfReceived } from './half-received.ts';
@@ -93,7 +94,7 @@ function startFollowing(
   const { promise: ready, resolve, reject } = Promise.withResolvers<void>();
   // A former primary may be shutting down, so it is ready only once it has started replicating.
   if (!needsDemotion(follower.status)) resolve();
-  const following = follow(context, follower, { ...primary, ready: resolve });
+  const following = attachFollower(context, follower, { ...primary, ready: resolve });
   context.followings.set(follower.name, following);
   void following.then(reject);
   // Avoid an unhandled rejection: this promise is never awaited if the promotion fails first.
@@ -105,7 +106,7 @@ function startFollowing(
  * Makes a fenced member replicate from the new primary. Never rejects: a member that fails is
  * repaired later.
  */
-async function follow(
+async function attachFollower(
   context: Context,
   { name, status }: PromotionMember,
   primary: NewPrimary & { readonly ready: () => void },
@@ -128,7 +129,7 @@ async function follow(
     // transactions that it has acknowledged. So exclude the member from the failover quorum until
     // it has received those transactions again.
     if (!isHalfPromoted && !keepsRelayLog(status, address)) await control.giveUp();
-    await control.follow(address, now);
+    await follow(control, address, now);
     journal.note('REPLICATION_STARTED', `${name} replicates from ${primary.name}`, {
       durationMs: clock.now() - began,
     });

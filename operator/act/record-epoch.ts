@@ -2,6 +2,7 @@ import { count } from '../../common/gtid/set.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import { hasHungCommits } from '../decide/compare.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
+import { isBlockedByProxy } from '../decide/sync-proxy.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
@@ -67,9 +68,13 @@ async function watchFollowers(
   let progressAt = clock.now();
   while (clock.now() - progressAt < NO_PROGRESS_MS + watch.commitGraceMs(name)) {
     await clock.sleep(POLL_MS, signal);
-    const statuses = responding(watch.known())
-      .filter((member) => followers.some((follower) => follower.name === member.name))
-      .map(({ status }) => status);
+    const replicas = responding(watch.known()).filter((member) =>
+      followers.some((follower) => follower.name === member.name),
+    );
+    // The next attempt connects these replicas directly.
+    if (replicas.length > 0 && replicas.every(isBlockedByProxy))
+      throw new Error(`no replica can reach the new primary ${name} through its sync proxy`);
+    const statuses = replicas.map(({ status }) => status);
     const total = statuses.reduce((sum, status) => sum + count(status.received), 0);
     if (total > received || statuses.some(isReceiving)) progressAt = clock.now();
     received = Math.max(received, total);

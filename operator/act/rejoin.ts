@@ -15,6 +15,7 @@ import { isCloneFaster } from '../decide/seed.ts';
 import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { counted } from '../diagnose/text.ts';
+import { follow, resumeAcknowledging } from '../mysql/source.ts';
 import { postponeForOutsideCause } from './applier-error.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { demote } from './demote.ts';
@@ -65,7 +66,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  if (!before.acknowledges) await control.resumeAcknowledging(before);
+  if (!before.acknowledges) await resumeAcknowledging(control, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
   if (isCloneFaster(context.watch.known(), task, before)) {
@@ -227,7 +228,7 @@ async function followPrimary(
   }
   if (mustBeCopied(own, theirs)) return reseedOrFollow(context, task, own);
   if (own.applier.error !== '') return replaceBroken(context, task, own);
-  await controlOf(context, member).follow(controlOf(context, primary).address, own);
+  await follow(controlOf(context, member), controlOf(context, primary).address, own);
   await catchUp(context, task, theirs);
   journal.note('REPLICATION_STARTED', `${member} replicates from ${primary}`, {
     durationMs: clock.now() - began,
@@ -241,7 +242,7 @@ async function followPrimary(
  */
 const reseedOrFollow = (context: Context, task: Reseeding, own: MemberStatus): Promise<void> =>
   reseedOr(context, task, () =>
-    controlOf(context, task.member).follow(controlOf(context, task.primary).address, own),
+    follow(controlOf(context, task.member), controlOf(context, task.primary).address, own),
   );
 
 /**
@@ -301,7 +302,7 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
     const own = everything({ status: await control.status() });
     const members = await pollDurableCopies(context, member, own);
     const input = { members, victim: member, primary, primarySet };
-    if (mayDiscardRelayLog(input)) await control.follow(source.address, await control.status());
+    if (mayDiscardRelayLog(input)) await follow(control, source.address, await control.status());
   });
 
 /**

@@ -2,6 +2,7 @@ import { contains } from '../../common/gtid/set.ts';
 import { everything, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { follows } from '../decide/roles.ts';
 import { hasFailedSync, whyImproveRoute, whyLeaveProxy } from '../decide/sync-proxy.ts';
+import { changeSource } from '../mysql/source.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 
 /** How long the proxy gets to report that a relay log is purged, ms. */
@@ -29,7 +30,7 @@ export async function reroute(
   // Changing the source deletes the relay log unless the applier runs.
   if (!hasAppliedAll(stopped) && !(await control.keepsApplying(stopped)))
     throw new Error('its replication applier thread has stopped');
-  await control.changeSource(address, await control.status());
+  await changeSource(control, address, await control.status());
   const status = await control.status();
   if (!contains(everything({ status }), stopped.received)) await control.giveUp();
   if (status.receiver.isProxied)

@@ -1,4 +1,10 @@
-import type { MemberObservation, MemberStatus, ReachableMember, SyncProxy } from './observation.ts';
+import {
+  hasAppliedAll,
+  type MemberObservation,
+  type MemberStatus,
+  type ReachableMember,
+  type SyncProxy,
+} from './observation.ts';
 import { hears } from './roles.ts';
 
 /* Chooses between a replica's sync proxy and a direct connection: docs/internals/group-sync.md. */
@@ -14,6 +20,10 @@ export const wantsProxy = ({ skipsSyncs }: MemberStatus, proxy: SyncProxy | unde
 export const hasFailedSync = (proxy: SyncProxy | undefined): boolean =>
   typeof proxy?.report?.syncError === 'string';
 
+/** Whether a replica is trying to connect through a proxy that has failed. */
+export const isBlockedByProxy = ({ status: { receiver }, syncProxy }: ReachableMember): boolean =>
+  receiver.isProxied && receiver.state === 'connecting' && syncProxy?.problem !== undefined;
+
 /** Why a replica must leave its proxy at once; undefined if it need not. */
 export function whyLeaveProxy(
   member: ReachableMember,
@@ -21,6 +31,8 @@ export function whyLeaveProxy(
 ): string | undefined {
   const { status, syncProxy } = member;
   if (!status.receiver.isProxied || syncProxy?.problem === undefined) return undefined;
+  // The proxy forwards nothing after a failed sync, so the applier will reach the end of the log.
+  if (hasFailedSync(syncProxy) && !hasAppliedAll(status)) return undefined;
   // A proxy that only the operator cannot reach is left in place.
   const isWorking = !syncProxy.responds && hears(member, primary) && primary.stalledMs < BLAME_MS;
   return isWorking ? undefined : `its sync proxy ${syncProxy.problem}`;

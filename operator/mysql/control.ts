@@ -1,6 +1,6 @@
 import { contains } from '../../common/gtid/set.ts';
 import { promiserOf } from '../../common/mysql/lineage.ts';
-import { isSameEndpoint, type Endpoint, type MemberAddress } from '../../common/mysql/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
 import {
   EPOCH_CHANNEL,
@@ -10,19 +10,9 @@ import {
   USERS,
 } from '../../common/names.ts';
 import { hasAppliedAll, type MemberStatus, type SyncProxy } from '../decide/observation.ts';
-import { follows } from '../decide/roles.ts';
-import { hasFailedSync, wantsProxy } from '../decide/sync-proxy.ts';
-import { recordGuarantor } from './durability.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
-import {
-  errnoOf,
-  replicationTls,
-  type Login,
-  type OpenSession,
-  type Row,
-  type AdminSession,
-} from './session.ts';
+import { errnoOf, type Login, type OpenSession, type Row, type AdminSession } from './session.ts';
 import { askStatus, errantPromiserOf, GIVEN_UP, WROTE } from './status.ts';
 
 /**
@@ -41,9 +31,6 @@ const ENDS_MS = 10_000;
  * assumed to be working.
  */
 const APPLIER_POLLS = 20;
-/** The receiver's reconnect interval and heartbeat period, in seconds. */
-const RETRY_S = 1;
-const HEARTBEAT_S = 0.5;
 
 /**
  * Sets the flag that `MemberStatus.wroteSinceStart` reports. A member's binary logs are saved
@@ -61,8 +48,13 @@ const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
  */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
-/** Safe only once the replication channel points at the member's sync proxy. */
-const LEAVE_SYNCS_TO_PROXY = 'SET GLOBAL sync_relay_log = 0';
+/** What the operator knows of a member's sync proxy. */
+interface ObservedProxy {
+  readonly routes: readonly ProxyRoute[];
+  readonly state: SyncProxy | undefined;
+  /** Polls the proxy now, and returns its state. */
+  refresh(): Promise<SyncProxy | undefined>;
+}
 
 /** Options for {@link MemberControl}. */
 export interface ControlOptions {
@@ -72,10 +64,7 @@ export interface ControlOptions {
   readonly replicationPassword: string;
   /** The number of members in the cluster. */
   readonly members: number;
-  /** The routes of the member's sync proxy. */
-  readonly routes?: readonly ProxyRoute[] | undefined;
-  /** Returns the current state of the member's sync proxy. */
-  readonly syncProxy?: () => SyncProxy | undefined;
+  readonly syncProxy?: ObservedProxy | undefined;
   /** Called before each statement. It throws to prevent the statement from being sent. */
   readonly guard?: () => void;
 }
@@ -92,6 +81,10 @@ export class MemberControl {
   constructor(options: ControlOptions) {
     this.#options = options;
     this.name = options.lock.member.name;
+  }
+
+  get syncProxy(): ObservedProxy | undefined {
+    return this.#options.syncProxy;
   }
 
   get address(): MemberAddress {
@@ -120,6 +113,11 @@ export class MemberControl {
     });
   }
 
+  /** Returns a copy of this object that connects the member directly to any source. */
+  withoutProxy(): MemberControl {
+    return new MemberControl({ ...this.#options, syncProxy: undefined });
+  }
+
   /**
    * Runs one statement in the session that holds this operator's leader election lock on the
    * member.
@@ -134,54 +132,41 @@ export class MemberControl {
   }
 
   /** Runs a statement FOR CHANNEL `channel`, where '' is the default channel. */
-  async #replicate(sql: string, channel = '', values: readonly unknown[] = []): Promise<void> {
+  async replicate(sql: string, channel = '', values: readonly unknown[] = []): Promise<void> {
     await this.run(`${sql} FOR CHANNEL '${channel}'`, SLOW_MS, values);
   }
 
   /** Queries the member's current status. */
   async status(deadlineMs = QUICK_MS): Promise<MemberStatus> {
-    const { members, routes } = this.#options;
-    return askStatus((sql) => this.run(sql, deadlineMs), members, routes);
+    const { members, syncProxy } = this.#options;
+    return askStatus((sql) => this.run(sql, deadlineMs), members, syncProxy?.routes);
   }
 
   /** Stops the receiver thread. The relay log is kept, and the applier is not affected. */
   async stopReceiver(): Promise<void> {
-    await this.#replicate('STOP REPLICA IO_THREAD');
+    await this.replicate('STOP REPLICA IO_THREAD');
   }
 
   /** Starts the receiver thread with its existing source. */
   async startReceiver(): Promise<void> {
-    await this.#replicate('START REPLICA IO_THREAD');
+    await this.replicate('START REPLICA IO_THREAD');
   }
 
   /** Rotates the relay log, which syncs it. */
   async flushRelayLog(): Promise<void> {
-    await this.#replicate('FLUSH LOCAL RELAY LOGS');
+    await this.replicate('FLUSH LOCAL RELAY LOGS');
   }
 
-  /**
-   * Makes mysqld sync each event of the relay log, and syncs what it already has. A new connection
-   * needs both, because its request acknowledges all transactions that the replica has received.
-   */
-  async #syncEachEvent(status: MemberStatus): Promise<void> {
-    await this.run('SET GLOBAL sync_relay_log = 1');
-    if (status.receiver.state !== 'off' || !hasAppliedAll(status)) await this.flushRelayLog();
-  }
-
-  /** Turns acknowledgments on. A running receiver reconnects, because only that applies them. */
-  async resumeAcknowledging(status: MemberStatus): Promise<void> {
-    const isRunning = status.receiver.state !== 'off';
-    if (isRunning) await this.stopReceiver();
-    await this.#syncEachEvent(status);
-    await this.run('SET GLOBAL rpl_semi_sync_replica_enabled = ON');
-    if (isRunning) await this.startReceiver();
+  /** Sets `MemberStatus.wroteSinceStart`. Call it before the applier starts. */
+  async recordWrites(): Promise<void> {
+    await this.run(RECORD_WRITES);
   }
 
   /** Starts the applier thread, unless the member has never been a replica. */
   async startApplier({ receiver, applier }: MemberStatus): Promise<void> {
     if (receiver.host === '' || applier.running) return;
-    await this.run(RECORD_WRITES);
-    await this.#replicate('START REPLICA SQL_THREAD');
+    await this.recordWrites();
+    await this.replicate('START REPLICA SQL_THREAD');
   }
 
   /**
@@ -197,7 +182,7 @@ export class MemberControl {
     const { host } = status.receiver;
     if (host === FENCED_HOST) return;
     if (host !== '' && !(await this.keepsApplying(status))) return;
-    await this.#replicate(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${FENCED_HOST}'`);
+    await this.replicate(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${FENCED_HOST}'`);
   }
 
   /**
@@ -242,10 +227,10 @@ export class MemberControl {
   async writePromise(settings: string): Promise<void> {
     const change = `CHANGE REPLICATION SOURCE TO ${settings}`;
     try {
-      await this.#replicate(`${change}${KEEP_RELAY_LOG}`, EPOCH_CHANNEL);
+      await this.replicate(`${change}${KEEP_RELAY_LOG}`, EPOCH_CHANNEL);
     } catch (error) {
       if (errnoOf(error) === undefined) throw error;
-      await this.#replicate(change, EPOCH_CHANNEL);
+      await this.replicate(change, EPOCH_CHANNEL);
     }
   }
 
@@ -344,66 +329,9 @@ export class MemberControl {
     await this.run('SET GLOBAL offline_mode = OFF');
   }
 
-  /**
-   * Starts replication from a primary. If the member already has this source and an unapplied relay
-   * log, it keeps its route, and only the receiver thread is started.
-   */
-  async follow(source: MemberAddress, status: MemberStatus): Promise<void> {
-    const { name } = source;
-    if ((status.guarantor ?? name) !== name) await recordGuarantor(this, name);
-    if (!status.acknowledges) await this.resumeAcknowledging(status);
-    const { autoPosition, isProxied } = status.receiver;
-    const isSame = follows(status, source);
-    if (!isSame || !autoPosition || hasAppliedAll(status)) return this.changeSource(source, status);
-    if (!status.skipsSyncs)
-      await (isProxied ? this.run(LEAVE_SYNCS_TO_PROXY) : this.#syncEachEvent(status));
-    await this.startReceiver();
-  }
-
-  /** The port of the member's sync proxy that leads to `source`, if the member should use it now. */
-  #proxyTo(source: Endpoint, status: MemberStatus): Endpoint | undefined {
-    const { routes, syncProxy } = this.#options;
-    const proxy = syncProxy?.();
-    // A power loss would truncate the relay log at the failed write, with all that follows it.
-    if (hasFailedSync(proxy) && !hasAppliedAll(status))
-      throw new Error('a sync of its relay log has failed, so it must apply that log first');
-    if (!wantsProxy(status, proxy)) return undefined;
-    return routes?.find((route) => isSameEndpoint(route.source, source))?.proxy;
-  }
-
-  /**
-   * Connects the member to a source, through its sync proxy if that works. MySQL deletes the relay
-   * log unless the applier is running. If GTID auto-positioning is still off, both replication
-   * threads are stopped first, because MySQL cannot enable it while they run.
-   */
-  async changeSource(source: MemberAddress, status: MemberStatus): Promise<void> {
-    const { receiver, applier, wroteSinceStart } = status;
-    const { autoPosition } = receiver;
-    const proxy = this.#proxyTo(source, status);
-    const { host, port } = proxy ?? source;
-    if (!autoPosition) await this.stopReplica();
-    else if (receiver.state !== 'off') await this.stopReceiver();
-    if (proxy === undefined && !status.skipsSyncs) await this.#syncEachEvent(status);
-    const login = [USERS.replication, this.#options.replicationPassword];
-    await this.#replicate(
-      `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?,
-      SOURCE_USER = ?, SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1,
-      ${replicationTls(this.address, source)},
-      ${autoPosition ? '' : 'SOURCE_AUTO_POSITION = 1,'} SOURCE_CONNECT_RETRY = ${RETRY_S},
-      SOURCE_RETRY_COUNT = 4294967295, SOURCE_HEARTBEAT_PERIOD = ${HEARTBEAT_S}`,
-      '',
-      [host, port, ...login],
-    );
-    if (proxy !== undefined) await this.run(LEAVE_SYNCS_TO_PROXY);
-    if (!wroteSinceStart) await this.run(RECORD_WRITES);
-    await this.#replicate(
-      autoPosition && applier.running ? 'START REPLICA IO_THREAD' : 'START REPLICA',
-    );
-  }
-
   /** Stops receiver and applier. */
   async stopReplica(): Promise<void> {
-    await this.#replicate('STOP REPLICA');
+    await this.replicate('STOP REPLICA');
   }
 
   /**

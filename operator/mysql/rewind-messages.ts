@@ -28,9 +28,10 @@ export const ORDER_STATEMENT = 'SET @holdfast_rewind_order = ?';
  * acknowledgment.
  * The statement creates the file by dumping the buffer pool under the marker's name. Unlike other
  * ways to create a file through SQL, a dump takes no lock and leaves no setting behind after the
- * restart.
+ * restart. One thread both loads and dumps the buffer pool, so a running load is aborted first.
  */
-export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_filename = '${KILL_REQUEST_FILE}',
+export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_load_abort = ON,
+  GLOBAL innodb_buffer_pool_filename = '${KILL_REQUEST_FILE}',
   GLOBAL innodb_buffer_pool_dump_now = ON`;
 export const AFTER_KILL_STATEMENT = 'SET GLOBAL innodb_buffer_pool_filename = DEFAULT';
 

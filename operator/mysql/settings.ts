@@ -22,6 +22,7 @@ const NEEDED = {
   log_replica_updates: [1, 'ON'],
   skip_replica_start: [1, 'ON (replication must not start before the GTID sets are compared)'],
 } as const;
+const NEEDED_NAMES = Object.keys(NEEDED) as readonly (keyof typeof NEEDED)[];
 
 /** A member's current values of the variables that acknowledgments rely on. */
 export interface DurableSettings extends Readonly<Record<keyof typeof NEEDED, number | string>> {
@@ -33,7 +34,7 @@ export interface DurableSettings extends Readonly<Record<keyof typeof NEEDED, nu
 
 /** The names of all variables in {@link DurableSettings}. */
 export const DURABLE: readonly string[] = [
-  ...Object.keys(NEEDED),
+  ...NEEDED_NAMES,
   'rpl_semi_sync_source_wait_for_replica_count',
   'rpl_semi_sync_source_timeout',
   'rpl_semi_sync_replica_enabled',
@@ -52,13 +53,11 @@ export function unsafeSettings(
   isSyncOptional = false,
 ): readonly string[] {
   const count = Math.max(1, acknowledgments(members));
-  const needed = {
-    ...NEEDED,
-    rpl_semi_sync_source_wait_for_replica_count: [count, count],
-  } as const;
-  const wrong = Object.entries(needed)
-    .filter(([name, [value]]) => settings[name as keyof typeof needed] !== value)
-    .map(([name, [, text]]) => `${name} must be ${text}`);
+  const wrong: string[] = [];
+  for (const name of NEEDED_NAMES)
+    if (settings[name] !== NEEDED[name][0]) wrong.push(`${name} must be ${NEEDED[name][1]}`);
+  if (settings.rpl_semi_sync_source_wait_for_replica_count !== count)
+    wrong.push(`rpl_semi_sync_source_wait_for_replica_count must be ${count}`);
   if (
     settings.rpl_semi_sync_replica_enabled === 1 &&
     settings.sync_relay_log !== 1 &&

@@ -6,6 +6,7 @@ import {
   responding,
   type ClusterObservation,
   type MemberObservation,
+  type ReachableMember,
   type SyncProxy,
 } from '../decide/observation.ts';
 import { isBusy } from '../decide/overload.ts';
@@ -61,9 +62,9 @@ interface Stall {
 /** Polls all members. {@link ClusterWatch.observe} returns the combined result. */
 export class ClusterWatch {
   readonly watchers: readonly MemberWatcher[];
+  readonly proxies: ReadonlyMap<string, SyncProxyWatcher>;
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
-  readonly #proxies: ReadonlyMap<string, SyncProxyWatcher>;
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
   readonly #hungCommits = new HungCommits();
@@ -89,7 +90,7 @@ export class ClusterWatch {
           isBusy: () => this.#isBusy(member.name),
         }),
     );
-    this.#proxies = new Map(
+    this.proxies = new Map(
       [...(platform.syncProxies ?? [])].map(([name, access]) => [
         name,
         new SyncProxyWatcher(access, rest.clock, rest.nudge),
@@ -113,10 +114,11 @@ export class ClusterWatch {
       void watcher.poll();
       this.#inspectors.get(watcher.member.name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
     }
-    for (const { name, status } of responding(this.known())) {
+    const reachable = responding(this.known());
+    for (const { name, status } of reachable) {
       this.#inspectors.get(name)?.poll(status.serverUuid);
     }
-    this.#pollProxies();
+    this.#pollProxies(reachable);
     this.#sampleLoad(now);
     nudge();
     const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
@@ -125,9 +127,8 @@ export class ClusterWatch {
     this.#cancel = clock.after(next - now, () => this.#round(next));
   }
 
-  #pollProxies(): void {
-    const reachable = responding(this.known());
-    for (const [name, proxy] of this.#proxies) {
+  #pollProxies(reachable: readonly ReachableMember[]): void {
+    for (const [name, proxy] of this.proxies) {
       void proxy.poll(this.graceMs(name));
       const status = reachable.find((member) => member.name === name)?.status;
       const hasSource = status && reachable.some(({ address }) => follows(status, address));
@@ -137,7 +138,7 @@ export class ClusterWatch {
 
   /** The state of a member's sync proxy; undefined if it has none. */
   syncProxy(name: string): SyncProxy | undefined {
-    return this.#proxies.get(name)?.state;
+    return this.proxies.get(name)?.state;
   }
 
   #sampleLoad(now: number): void {

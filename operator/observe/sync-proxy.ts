@@ -1,9 +1,11 @@
-import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
+import type { ProxyRoute, SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { MemberStatus, Receiver, SyncProxy } from '../decide/observation.ts';
 import type { Clock, SyncProxyAccess } from '../ports.ts';
 
 /** The timeout of a poll, ms. It expires before hung commits would cause a failover. */
 const RESPONSE_MS = 700;
+/** The timeout of an extra poll, ms. It is short because commits may be waiting. */
+const REFRESH_MS = 100;
 /** How long a replica may fail to connect through its proxy to a member that responds, ms. */
 const CONNECT_MS = 3000;
 /** How long the proxy is avoided after that, ms. It doubles each time, up to the maximum. */
@@ -42,6 +44,10 @@ export class SyncProxyWatcher {
     this.#nudge = nudge;
   }
 
+  get routes(): readonly ProxyRoute[] {
+    return this.#access.routes;
+  }
+
   /** The proxy's state; undefined if the platform offers the member no proxy now. */
   get state(): SyncProxy | undefined {
     const report = this.#report;
@@ -62,16 +68,28 @@ export class SyncProxyWatcher {
     this.#isPolling = true;
     const before = this.state?.problem;
     try {
-      const report = await this.#access.poll(RESPONSE_MS + graceMs);
-      if (report?.syncError === null && typeof this.#report?.syncError === 'string')
-        this.#avoid(`recently reported that ${this.#report.syncError}`);
-      this.#report = report;
-      this.#pollError = undefined;
+      this.#record(await this.#access.poll(RESPONSE_MS + graceMs));
     } catch (error) {
       this.#pollError = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
     }
     this.#isPolling = false;
     if (this.state?.problem !== before) this.#nudge();
+  }
+
+  /** Polls at once, since a sync may just have failed. Without a response, the state is unchanged. */
+  async refresh(): Promise<SyncProxy | undefined> {
+    await this.#access.poll(REFRESH_MS).then(
+      (report) => this.#record(report),
+      () => undefined,
+    );
+    return this.state;
+  }
+
+  #record(report: SyncProxyReport | undefined): void {
+    if (report?.syncError === null && typeof this.#report?.syncError === 'string')
+      this.#avoid(`recently reported that ${this.#report.syncError}`);
+    this.#report = report;
+    this.#pollError = undefined;
   }
 
   /**

@@ -4,6 +4,7 @@ import { demote } from '../../operator/act/demote.ts';
 import { firstStart } from '../../operator/act/first-start.ts';
 import { clone } from '../../operator/mysql/clone.ts';
 import { DeadlineError, SessionError } from '../../operator/mysql/session.ts';
+import { follow } from '../../operator/mysql/source.ts';
 import { N } from '../simulation/environment/network.ts';
 import type { Stage } from './stage.ts';
 
@@ -109,7 +110,7 @@ async function act(stage: Stage, command: Command): Promise<string | undefined> 
     case 'change-source': {
       await control.stopReceiver();
       const { address } = controlOf(context, `mysql-${command.of}`);
-      await control.follow(address, await control.status());
+      await follow(control, address, await control.status());
       return undefined;
     }
     case 'fence':

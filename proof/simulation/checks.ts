@@ -176,6 +176,17 @@ export class SafetyChecks implements Checks {
     );
   }
 
+  acknowledgmentSent({ name, disk, bit }: ModelMember, covered: readonly Transaction[]): void {
+    const unsynced = covered.find(
+      (one) => ((one.holders | one.receivers) & bit) === 0 && disk.relay.includes(one),
+    );
+    if (unsynced !== undefined)
+      this.broken(
+        'acknowledged writes are synced',
+        `${name} acknowledges ${describe(unsynced)}, which a power loss would remove from its disk`,
+      );
+  }
+
   shown({ disk }: ModelMember): void {
     for (const one of disk.content) if (one.kind !== 'epoch') this.#keep(one);
   }

@@ -1,5 +1,6 @@
 import type { Durability } from '../../common/mysql/durability.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import type { ProxyRoute, SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { OperatorEvent } from '../../operator/journal.ts';
 import type { Random } from '../random.ts';
 import type { Lease } from './environment/lease.ts';
@@ -52,6 +53,9 @@ export interface ModelMember {
   readonly name: string;
   disk: Disk;
   mysqld: Mysqld | undefined;
+  readonly proxy: ModelProxy;
+  /** The number of transactions after which the relay log rotates. */
+  relayLogSize: number;
   /** The transactions in binary logs that were saved by hard links outside the data directory. */
   readonly saved: Set<Transaction>;
   /** Whether the machine is powered off, so that connections time out instead of being refused. */
@@ -137,14 +141,41 @@ export interface ModelMember {
   purgeAll(): void;
   /** Discards the relay log, with all transactions that were received but not applied. */
   dropRelay(): void;
-  /** Syncs the relay log, which makes all received transactions durable. */
-  syncRelayLog(): void;
   /** Runs `call` as soon as the disk accepts writes. */
   whenDisk(call: () => void): void;
   /** Ends a disk hang, and runs the blocked writes. */
   diskResumes(): void;
   /** Summarizes the member's executed GTIDs and relay log for messages. */
   contents(): string;
+}
+
+/** A member's sync proxy. The fields that end in `Until` are the end times of faults. */
+export interface ModelProxy {
+  readonly routes: readonly ProxyRoute[];
+  /** Pausing this process stops the forwarding, but not the responses to polls. */
+  readonly process: Process;
+  /** False for a member of holdfast 0.4.0, which has no proxy. */
+  isDeployed: boolean;
+  readonly isListening: boolean;
+  downUntil: number;
+  silentUntil: number;
+  failsUntil: number;
+  /** The mean duration of a sync. */
+  syncMs: number;
+  /** @param onReset called if the proxy closes the connection */
+  accept(onReset: () => void): ProxyConnection;
+  report(): SyncProxyReport;
+  /** Terminates the proxy, with the packets that it holds. It listens again at `downUntil`. */
+  end(how: 'process' | 'machine'): void;
+}
+
+/** A replica's connection through its sync proxy. */
+export interface ProxyConnection {
+  readonly process: Process;
+  /** Calls `forward` after a sync of the relay log, or never if that fails. */
+  hold(forward: () => void): void;
+  /** Closes the replica's end. Packets that are held are still forwarded. */
+  close(): void;
 }
 
 /** A commit that is in the binlog and waits for its acknowledgment. */
@@ -273,7 +304,7 @@ export interface Replication {
   /** Closes the source's end of a stream. */
   forget(stream: Stream): void;
   /** Accepts a replica's connection, and sends the transactions that the replica lacks. */
-  serve(replica: Mysqld, { up, down, current }: Connection): void;
+  serve(replica: Mysqld, connection: Connection): void;
   connected(stream: Stream): void;
   /**
    * The time since the last heartbeat or transaction from the source, by the member's own clock.
@@ -301,6 +332,8 @@ export interface Stream {
   readonly source: Mysqld;
   readonly down: Way;
   readonly up: Way;
+  /** Undefined for a direct connection. */
+  readonly proxy: ProxyConnection | undefined;
   /** The index of the next binary log transaction to send. */
   sent: number;
   /** Whether the source's end of the connection is open. */
@@ -319,6 +352,7 @@ export interface Stream {
 export interface Connection {
   readonly up: Way;
   readonly down: Way;
+  readonly proxy: ProxyConnection | undefined;
   /** Whether the replica is still waiting for this attempt. */
   readonly current: () => boolean;
 }
@@ -397,6 +431,11 @@ export interface Checks {
    * because clients see only the epoch number, and the next promotion writes a higher one.
    */
   shown({ disk }: ModelMember): void;
+  /**
+   * Called when an acknowledgment or a connection request leaves a replica's machine.
+   * @param covered the transactions that were not durable yet when mysqld sent it
+   */
+  acknowledgmentSent(member: ModelMember, covered: readonly Transaction[]): void;
   /** Called when a member writes a new epoch row. */
   newEpoch(member: ModelMember, { epoch }: Row): void;
   /**

@@ -94,6 +94,18 @@ function configureDurability(member: ModelMember, { durability }: Schedule): voi
   });
 }
 
+/** Whether a replica leaves its syncs to its proxy, or connects directly if it needs no syncs. */
+function hasIntendedRoute({ mysqld, disk, isForgetful }: ModelMember): boolean {
+  if (mysqld === undefined) return false;
+  // The operator does not optimize a member whose settings an administrator must correct.
+  if (mysqld.isOpen || isForgetful) return true;
+  const { durability, syncPeriod, receiver } = mysqld.replication;
+  const isProxied = disk.source?.proxy !== undefined;
+  return (
+    receiver === 'on' && (durability === 'received' ? !isProxied : isProxied && syncPeriod === 0)
+  );
+}
+
 /** One simulation run: the world, with its operators, clients and faults. */
 export class Simulation {
   readonly world: World;
@@ -127,6 +139,8 @@ export class Simulation {
       if (schedule.older?.includes(member.index) === true) member.version = '8.4.2';
       member.rewinds = schedule.rewind !== 'unsupported';
       member.getsIncomplete = schedule.incomplete ?? false;
+      member.proxy.isDeployed = schedule.withoutProxy?.includes(member.index) !== true;
+      member.relayLogSize = schedule.relayLogSize ?? Infinity;
       configureDurability(member, schedule);
       member.startSoon();
     }
@@ -182,6 +196,14 @@ export class Simulation {
         what: `the members are not equal ${EQUAL_MS / 1000} s after the last fault`,
       },
       () => this.#isWhole(),
+    );
+    this.#until(
+      {
+        ms: EQUAL_MS,
+        rule: 'replicas return to their proxies',
+        what: 'a replica has the wrong route',
+      },
+      () => this.world.members.every(hasIntendedRoute),
     );
     this.#runUntil(LEAST_MS);
     const cloned = this.world.members.find(({ disk }) => disk.base.length > 0);

@@ -55,6 +55,15 @@ export type FaultKind =
   /** Old binlogs are removed on every member. */
   | 'purge'
   | 'slow-network'
+  /** kill -9 of the member's sync proxy, which restarts after the fault's duration. */
+  | 'proxy-kill'
+  | 'proxy-freeze'
+  /** The sync proxy responds to polls, but forwards nothing. */
+  | 'proxy-stall'
+  /** Each sync of the proxy takes hundreds of milliseconds. */
+  | 'proxy-slow'
+  /** The proxy's syncs fail, which leaves a gap in the relay log on disk. */
+  | 'sync-fails'
   | 'operator-kill'
   | 'operator-pause'
   /** The operator is partitioned from all members. */
@@ -123,6 +132,10 @@ export interface Schedule {
   readonly forgetful?: 0 | 1 | 2;
   /** Members that run MySQL 8.4 until the faults are over, as during an upgrade. */
   readonly older?: readonly number[];
+  /** Members that have no sync proxy until the faults are over, as during an upgrade from 0.4.0. */
+  readonly withoutProxy?: readonly number[];
+  /** The number of transactions after which a relay log rotates. By default, there is no limit. */
+  readonly relayLogSize?: number;
   /** If set, a replica's connection to the primary always breaks in the middle of a transaction. */
   readonly incomplete?: boolean;
   /**

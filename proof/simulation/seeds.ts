@@ -43,6 +43,11 @@ const KINDS: readonly FaultKind[] = weighted([
   ['lag', 5],
   ['purge', 1],
   ['slow-network', 1],
+  ['proxy-kill', 4],
+  ['proxy-freeze', 3],
+  ['proxy-stall', 2],
+  ['proxy-slow', 3],
+  ['sync-fails', 3],
   ['operator-kill', 4],
   ['operator-pause', 5],
   ['operator-isolate', 2],
@@ -66,6 +71,8 @@ const STATEMENTS = [
   'offline_mode = OFF',
   'rpl_semi_sync_source_enabled = OFF',
   'super_read_only = ON',
+  'sync_relay_log',
+  'FLUSH LOCAL RELAY LOGS',
   'CLONE',
   'RESTART',
   'holdfast_rewind_order',
@@ -75,6 +82,9 @@ const STATEMENTS = [
 
 /** The share of schedules in which replicas are left with incomplete transactions. */
 const INCOMPLETE = 0.25;
+/** The shares of schedules with members that have no sync proxy, and with tiny relay logs. */
+const UPGRADING = 0.1;
+const ROTATING = 0.15;
 /** The share of schedules in which clients do not retry failed writes. */
 const NO_RETRIES = 0.3;
 /**
@@ -137,6 +147,8 @@ function syncedSchedule(seed: number): Schedule {
     ...(random.chance(INCOMPLETE) && { incomplete: true }),
     load: { ...schedule.load, retries: !random.chance(NO_RETRIES) },
     ...(random.chance(NO_REWINDS) && { rewind: 'unsupported' }),
+    ...(random.chance(UPGRADING) && { withoutProxy: random.pick([[0], [1], [0, 1], [0, 1, 2]]) }),
+    ...(random.chance(ROTATING) && { relayLogSize: random.whole(2, 6) }),
   };
 }
 

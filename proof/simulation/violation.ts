@@ -2,6 +2,7 @@
 export type Rule =
   | 'at most one primary acknowledges'
   | 'acknowledged writes are replicated'
+  | 'acknowledged writes are synced'
   | 'no acknowledged write is lost'
   | 'epochs only increase'
   | 'a deposed primary has no effect'
@@ -20,6 +21,7 @@ export type Rule =
   | 'no clone without room'
   | 'overload is not failure'
   | 'writes resume'
+  | 'replicas return to their proxies'
   | 'all members converge';
 
 /** Thrown when an invariant is violated. The message has the details. */

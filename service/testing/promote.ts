@@ -6,6 +6,7 @@ import { promote as makePrimary } from '../../operator/act/promote.ts';
 import { assemble } from '../../operator/assemble.ts';
 import { hasAppliedAll } from '../../operator/decide/observation.ts';
 import { openSession } from '../../operator/mysql/session.ts';
+import { follow } from '../../operator/mysql/source.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { platformOf } from '../../proof/conformance/stage.ts';
 import { TEST_PASSWORDS } from '../../proof/harness/servers.ts';
@@ -56,7 +57,7 @@ export async function promote(
       const control = controlOf(context, to.name);
       const hasAll = async () => contains((await control.status()).executed, status.received);
       if (await hasAll()) continue;
-      await control.follow(controlOf(context, name).address, first.status);
+      await follow(control, controlOf(context, name).address, first.status);
       await waitFor(`the commits of ${name}`, hasAll);
       first = await fence(to);
     }

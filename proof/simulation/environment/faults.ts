@@ -4,6 +4,7 @@ import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mys
 import { emptyDisk } from '../mysql/disk.ts';
 import { fullDisks } from '../mysql/full-disk.ts';
 import { beginLoad, diskHungAt } from '../mysql/overload.ts';
+import { SYNC_MS } from '../mysql/sync-proxy.ts';
 import {
   describeFault,
   type Fault,
@@ -13,11 +14,14 @@ import {
 } from '../schedule.ts';
 import { HOST } from './network.ts';
 import type { OperatorHost } from './operators.ts';
+import type { Process } from './timeline.ts';
 
 /** The size of a clock jump: one hour. */
 const JUMP_MS = 3_600_000;
 /** The range of the time that a lagging member needs to apply one transaction. */
 const LAG_MS = [50, 1500] as const;
+/** The range of the duration of a slow proxy's syncs. */
+const SLOW_SYNC_MS = [100, 1500] as const;
 const STOP_TIMEOUT_MS = 20_000;
 const SLOW_MS = 50;
 const LEASE_LOST_MS = 3000;
@@ -77,6 +81,11 @@ export class Faults {
     for (const member of members) {
       member.diskResumes();
       member.applyMs = 1;
+      const { proxy } = member;
+      proxy.isDeployed = true;
+      proxy.syncMs = SYNC_MS;
+      proxy.downUntil = proxy.silentUntil = proxy.failsUntil = 0;
+      timeline.resume(proxy.process);
       if (member.mysqld !== undefined) timeline.resume(member.mysqld.process);
     }
     for (const operator of this.#operators) {
@@ -99,7 +108,7 @@ export class Faults {
     kill: ({ member, forMs }) => this.#down(member, forMs, 'process'),
     power: ({ member, forMs }) => this.#down(member, forMs, 'machine'),
     stop: ({ member, forMs }) => this.#stop(member, forMs),
-    freeze: ({ member, forMs }) => this.#freeze(member, forMs),
+    freeze: ({ member, forMs }) => this.#freeze(member.mysqld?.process, forMs),
     outage: ({ forMs }) => this.#all(forMs, 'process'),
     blackout: ({ forMs }) => this.#all(forMs, 'machine'),
     isolate: ({ member, forMs }) => this.#cut(forMs, this.#around(member, OUTSIDE)),
@@ -156,6 +165,21 @@ export class Faults {
       this.#world.network.slowness = SLOW_MS;
       this.#later(forMs, () => (this.#world.network.slowness = 0));
     },
+    'proxy-kill': ({ member: { proxy }, forMs }) => {
+      proxy.downUntil = this.#world.timeline.now + forMs;
+      proxy.end('process');
+    },
+    'proxy-freeze': ({ member: { proxy }, forMs }) => {
+      proxy.silentUntil = this.#world.timeline.now + forMs;
+      this.#freeze(proxy.process, forMs);
+    },
+    'proxy-stall': ({ member, forMs }) => this.#freeze(member.proxy.process, forMs),
+    'proxy-slow': ({ member: { proxy }, forMs }) => {
+      proxy.syncMs = this.#world.random.spread(...SLOW_SYNC_MS);
+      this.#later(forMs, () => (proxy.syncMs = SYNC_MS));
+    },
+    'sync-fails': ({ member, forMs }) =>
+      (member.proxy.failsUntil = this.#world.timeline.now + forMs),
     'operator-kill': ({ operator, forMs }) => {
       operator?.kill();
       this.#later(forMs, () => operator?.start());
@@ -224,6 +248,7 @@ export class Faults {
 
   #loseDisk(member: ModelMember, forMs: number): void {
     this.#down(member, forMs, 'process');
+    member.proxy.end('process');
     for (const transaction of [...member.disk.log, ...member.disk.relay])
       transaction.lostAt = this.#world.timeline.now;
     member.replaceData(emptyDisk());
@@ -255,8 +280,7 @@ export class Faults {
     this.#world.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
   }
 
-  #freeze(member: ModelMember, forMs: number): void {
-    const process = member.mysqld?.process;
+  #freeze(process: Process | undefined, forMs: number): void {
     if (process === undefined) return;
     this.#world.timeline.pause(process);
     this.#world.timeline.after(forMs, () => this.#world.timeline.resume(process));

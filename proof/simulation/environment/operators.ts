@@ -8,6 +8,7 @@ import type { World } from '../model.ts';
 import { simulatedSessions } from '../mysql/session.ts';
 import { RENEW_MS } from './lease.ts';
 import { HOST } from './network.ts';
+import { proxyAccess } from './proxy-access.ts';
 import { newProcess, type Process } from './timeline.ts';
 
 const nothing = (): void => undefined;
@@ -71,7 +72,7 @@ export class OperatorHost {
     world.history?.note(this.name, 'starts');
     const open = simulatedSessions(world, { process, host: this.host });
     const { context, loop } = assemble({
-      platform: this.#platform(),
+      platform: this.#platform(process),
       login: { user: USERS.operator, password: '' },
       replicationPassword: '',
       clock: clockOf(world, process),
@@ -163,7 +164,7 @@ export class OperatorHost {
     this.#world.timeline.after(RENEW_MS, () => this.#renew(process), process);
   }
 
-  #platform(): Platform {
+  #platform(process: Process): Platform {
     const world = this.#world;
     return {
       members: world.addresses,
@@ -176,6 +177,9 @@ export class OperatorHost {
       recordPause: () => Promise.resolve(),
       mayTakeLocks: () => this.#later(() => world.lease.take(this.name, world.timeline.now)),
       yields: () => world.lease.isThere && world.lease.heldByOther(this.name, world.timeline.now),
+      syncProxies: new Map(
+        world.members.map((member) => [member.name, proxyAccess(member, this.host, process)]),
+      ),
       notice: () => NO_NOTICE,
     };
   }

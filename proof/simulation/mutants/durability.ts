@@ -41,7 +41,7 @@ export const DURABILITY_MUTANTS = [
     name: 'stale-guarantor',
     scenario: 'guarantor-suffices',
     rule: 'A replica records a new guarantor before it follows another primary.',
-    edits: [edit('mysql/control', '(status.guarantor ?? name) !== name', 'false')],
+    edits: [edit('mysql/source', '(status.guarantor ?? name) !== name', 'false')],
   },
   {
     name: 'primary-keeps-guarantor',

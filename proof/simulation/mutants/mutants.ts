@@ -1,4 +1,5 @@
 import { DURABILITY_MUTANTS } from './durability.ts';
+import { GROUP_SYNC_MUTANTS } from './group-sync.ts';
 import type { Edit } from './mutate.ts';
 import { OVERLOAD_MUTANTS } from './overload.ts';
 import { REWIND_MUTANTS } from './rewind.ts';
@@ -55,7 +56,7 @@ const FENCES: readonly Mutant[] = [
         '    await this.startApplier(status);\n    const { host }',
         '    const { host }',
       ),
-      mysql('control', '!(await this.#keepsApplying(status))', 'this.name.length === 0'),
+      mysql('control', '!(await this.keepsApplying(status))', 'this.name.length === 0'),
     ],
   },
   {
@@ -73,7 +74,7 @@ const FENCES: readonly Mutant[] = [
     edits: [
       mysql(
         'control',
-        '!(await this.#keepsApplying(status))',
+        '!(await this.keepsApplying(status))',
         '!(await this.status()).applier.running',
       ),
     ],
@@ -356,10 +357,10 @@ const WIPES: readonly Mutant[] = [
     edits: [
       act(
         'rejoin',
-        '  await controlOf(context, member).follow(',
+        '  await follow(controlOf(context, member),',
         '  await controlOf(context, member).promise(Math.max(own.row?.epoch ?? 1, ' +
-          'own.promise?.epoch ?? 1), own.serverUuid);\n  await controlOf(context, ' +
-          'member).follow(',
+          'own.promise?.epoch ?? 1), own.serverUuid);\n' +
+          '  await follow(controlOf(context, member),',
       ),
     ],
   },
@@ -487,27 +488,6 @@ const OLD_COMMITS: readonly Mutant[] = [
   },
 ];
 
-const BACKLOGS: readonly Mutant[] = [
-  {
-    name: 'acknowledges-unsynced',
-    scenario: 'operator-dies-after-fencing',
-    rule: 'A replica that does not sync acknowledges nothing.',
-    edits: [
-      mysql(
-        'acknowledging',
-        'SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_replica_enabled = ON',
-        'SET GLOBAL rpl_semi_sync_replica_enabled = ON',
-      ),
-    ],
-  },
-  {
-    name: 'switches-without-reconnect',
-    scenario: 'lagging-follower',
-    rule: 'A replica must reconnect to stop acknowledging.',
-    edits: [mysql('acknowledging', 'await control.stopReceiver();', 'await Promise.resolve();')],
-  },
-];
-
 const BYPASSES: readonly Mutant[] = [
   {
     name: 'unlogged-wiped',
@@ -581,6 +561,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...LAST_COPY,
   ...TRUST,
   ...OLD_COMMITS,
-  ...BACKLOGS,
+  ...GROUP_SYNC_MUTANTS,
   ...BYPASSES,
 ];

@@ -1,3 +1,4 @@
+import type { Endpoint } from '../../../common/mysql/members.ts';
 import { Gtids } from './gtids.ts';
 import type { Row, Transaction } from './transaction.ts';
 
@@ -6,6 +7,8 @@ export interface Source {
   readonly host: string;
   readonly port: number;
   readonly autoPosition: boolean;
+  /** Set if the channel names this port of the member's sync proxy, which leads to `host`. */
+  readonly proxy?: Endpoint | undefined;
 }
 
 /** A member's on-disk state, which survives kill -9. */
@@ -40,6 +43,10 @@ export interface Disk {
   received: Gtids;
   /** The end of the relay log that is in the page cache only. A power cut loses it. */
   unsynced: Transaction[];
+  /** The writes that a failed sync has dropped, and those that were synced after them. */
+  gap: { readonly dropped: Transaction[]; readonly later: Transaction[] } | undefined;
+  /** The number of the current relay log file. */
+  relayFile: number;
   /**
    * Whether the relay log ends with a partially received transaction that has no row events yet.
    */
@@ -78,6 +85,8 @@ export function emptyDisk(uuid = ''): Disk {
     hasLeftovers: false,
     endsIncomplete: false,
     unsynced: [],
+    gap: undefined,
+    relayFile: 0,
     relay: [],
     received: new Gtids(),
     source: undefined,
@@ -102,7 +111,8 @@ export function clonedDisk(donor: Disk): Disk {
     keys: new Set(donor.keys),
     row: donor.row,
     hasTable: donor.hasTable,
-    source: donor.source,
+    // The donor's proxy is an unknown host to the recipient.
+    source: donor.source && { ...donor.source, ...donor.source.proxy, proxy: undefined },
     promise: donor.promise,
     hasUnlogged: donor.hasUnlogged,
   };

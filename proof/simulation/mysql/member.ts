@@ -1,10 +1,12 @@
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { newModel } from '../environment/timeline.ts';
-import type { Mysqld, World, ModelMember } from '../model.ts';
+import type { Mysqld, World, ModelMember, ModelProxy } from '../model.ts';
 import { emptyDisk, recover, type Disk } from './disk.ts';
 import { Gtids } from './gtids.ts';
 import { SimulatedMysqld } from './mysqld.ts';
+import { loseVolatileTail, rotateRelayLog } from './relay-log.ts';
 import { Rewind } from './rewind.ts';
+import { SimulatedProxy } from './sync-proxy.ts';
 import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
 
 /**
@@ -32,6 +34,8 @@ export class SimulatedMember implements ModelMember {
   readonly name: string;
   disk: Disk;
   mysqld: Mysqld | undefined;
+  readonly proxy: ModelProxy;
+  relayLogSize = Infinity;
   readonly saved = new Set<Transaction>();
   isOff = false;
   downSince = 0;
@@ -67,6 +71,7 @@ export class SimulatedMember implements ModelMember {
     this.index = index;
     this.name = `mysql-${index}`;
     this.disk = emptyDisk(uuidOf(index, 0));
+    this.proxy = new SimulatedProxy(this);
   }
 
   get bit(): number {
@@ -107,7 +112,7 @@ export class SimulatedMember implements ModelMember {
     this.#isFresh = false;
     for (const transaction of this.disk.log.slice(this.disk.purgedUntil))
       this.saved.add(transaction);
-    this.syncRelayLog();
+    rotateRelayLog(this);
     recover(this.disk);
     if (this.isForgetful) this.dropRelay();
     this.isOff = false;
@@ -141,7 +146,10 @@ export class SimulatedMember implements ModelMember {
   end(how: 'process' | 'machine'): void {
     const mysqld = this.mysqld;
     this.#rewind?.end();
-    if (how === 'machine') this.#loseUnsynced();
+    if (how === 'machine') {
+      loseVolatileTail(this);
+      this.proxy.end(how);
+    }
     if (mysqld === undefined) return this.#startBreaksOff();
     this.world.history?.note(
       this.name,
@@ -236,18 +244,8 @@ export class SimulatedMember implements ModelMember {
     }
     this.disk.received = new Gtids();
     this.disk.unsynced = [];
+    this.disk.gap = undefined;
     this.disk.endsIncomplete = false;
-  }
-
-  syncRelayLog(): void {
-    for (const transaction of this.disk.unsynced.splice(0)) transaction.holders |= this.bit;
-  }
-
-  #loseUnsynced(): void {
-    const { disk } = this;
-    const lost = disk.unsynced.splice(0);
-    disk.relay = disk.relay.filter((transaction) => !lost.includes(transaction));
-    for (const transaction of lost) disk.received = disk.received.without(transaction);
   }
 
   whenDisk(call: () => void): void {

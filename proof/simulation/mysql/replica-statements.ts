@@ -1,3 +1,4 @@
+import { isSameEndpoint, type Endpoint } from '../../../common/mysql/members.ts';
 import { EPOCH_CHANNEL, FENCED_HOST } from '../../../common/names.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import { OK, type Done, type Outcome } from './protocol.ts';
@@ -103,16 +104,26 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
             world.timeline.now - (one.respondedAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
         ),
       );
-    const before = member.disk.source;
-    member.disk.source = {
-      host,
-      port: sql.includes('SOURCE_PORT') ? Number(values[1]) : (before?.port ?? 3306),
-      autoPosition: auto || before?.autoPosition === true,
-    };
-    world.history?.note(member.name, `changes its replication source to ${host}`);
+    const port = sql.includes('SOURCE_PORT')
+      ? Number(values[1])
+      : (member.disk.source?.port ?? 3306);
+    storeSource(mysqld, { host, port }, auto);
     done(OK);
   }
 };
+
+function storeSource(
+  { member, world }: Mysqld,
+  endpoint: Endpoint,
+  enablesAutoPosition: boolean,
+): void {
+  const route = member.proxy.routes.find(({ proxy }) => isSameEndpoint(proxy, endpoint));
+  const { host, port } = route?.source ?? endpoint;
+  const autoPosition = enablesAutoPosition || member.disk.source?.autoPosition === true;
+  member.disk.source = { host, port, autoPosition, proxy: route?.proxy };
+  const via = route === undefined ? '' : ', through its sync proxy';
+  world.history?.note(member.name, `changes its replication source to ${host}${via}`);
+}
 
 /**
  * Whether the member's replication source is a fenced replica instead of a primary. The operator

@@ -1,10 +1,20 @@
 import { RECEIVED_SYNC_PERIOD, type Durability } from '../../../common/mysql/durability.ts';
 import type { Way } from '../environment/network.ts';
 import { KERNEL, type Entry } from '../environment/timeline.ts';
-import type { Applier, Mysqld, Replication, Connection, ReceiverError, Stream } from '../model.ts';
+import type {
+  Applier,
+  ModelMember,
+  Mysqld,
+  ProxyConnection,
+  Replication,
+  Connection,
+  ReceiverError,
+  Stream,
+} from '../model.ts';
 import { SimulatedApplier } from './applier.ts';
 import type { Gtids } from './gtids.ts';
-import { lastHeartbeat, MORE_GTIDS, PURGED } from './stream.ts';
+import { rotateRelayLog, syncRelayLog, volatileTail } from './relay-log.ts';
+import { lastHeartbeat, MORE_GTIDS, PURGED, sendToReplica } from './stream.ts';
 import type { Transaction } from './transaction.ts';
 
 /** SOURCE_CONNECT_RETRY and replica_net_timeout of the members' settings, ms. */
@@ -60,12 +70,14 @@ export class SimulatedReplication implements Replication {
   #leave(): void {
     const stream = this.#stream;
     this.#endStream();
-    if (stream !== undefined)
-      this.#world.network.send(
-        stream.up,
-        () => stream.source.replication.forget(stream),
-        stream.source.process,
-      );
+    if (stream?.proxy !== undefined) stream.proxy.hold(() => this.#hangUp(stream));
+    else if (stream !== undefined) this.#hangUp(stream);
+    stream?.proxy?.close();
+  }
+
+  #hangUp(stream: Stream): void {
+    const { up, source } = stream;
+    this.#world.network.send(up, () => source.replication.forget(stream), source.process);
   }
 
   #endStream(): void {
@@ -91,36 +103,52 @@ export class SimulatedReplication implements Replication {
     // connects.
     if (target === undefined) return;
     this.#retry = this.#world.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
-    const [up, down]: [Way, Way] = [
-      { from: member.index, to: source, last: 0 },
-      { from: source, to: member.index, last: 0 },
-    ];
+    const up: Way = { from: member.index, to: source, last: 0 };
+    const down: Way = { from: source, to: member.index, last: 0 };
     const attempt = this.#retry;
     const current = (): boolean =>
       this.receiver === 'connecting' && this.#retry === attempt && attempt.call !== undefined;
-    this.#world.network.send(
-      up,
-      () => {
-        const { mysqld } = target;
-        if (target.isOff) return;
-        if (mysqld === undefined || mysqld.stopping)
-          this.#world.network.send(
-            down,
-            () => {
-              if (current()) this.#refused(attempt);
-            },
-            process,
-          );
-        else
-          this.#world.timeline.after(
-            0.05,
-            () => mysqld.replication.serve(this.#mysqld, { up, down, current }),
-            mysqld.process,
-            'packet',
-          );
-      },
-      KERNEL,
-    );
+    const refuse = (): void => {
+      if (current()) this.#refused(attempt);
+    };
+    const isProxied = member.disk.source?.proxy !== undefined;
+    if (isProxied && !member.proxy.isListening) return refuse();
+    const reset = (): void => {
+      const served = target.mysqld?.replication.streams.get(member.index);
+      if (served?.up === up) this.#hangUp(served);
+      const notice = (): void => (this.#stream?.up === up ? this.lost(this.#stream) : refuse());
+      this.#world.timeline.after(0, notice, process, 'packet');
+    };
+    const proxy = isProxied ? member.proxy.accept(reset) : undefined;
+    const request = (): void => this.#request(target, { up, down, proxy, current }, refuse);
+    this.#sendAcknowledgment(proxy, () => this.#world.network.send(up, request, KERNEL));
+  }
+
+  /** Handles the arrival of this replica's connection request at the source's machine. */
+  #request({ mysqld, isOff }: ModelMember, connection: Connection, refuse: () => void): void {
+    if (isOff) return;
+    const replica = this.#mysqld;
+    if (mysqld === undefined || mysqld.stopping)
+      return sendToReplica({ ...connection, replica }, refuse);
+    const serve = (): void => mysqld.replication.serve(replica, connection);
+    this.#world.timeline.after(0.05, serve, mysqld.process, 'packet');
+  }
+
+  /** Sends a packet that the source may treat as an acknowledgment of the whole relay log. */
+  #sendAcknowledgment(proxy: ProxyConnection | undefined, send: () => void): void {
+    const { member } = this.#mysqld;
+    const covered = volatileTail(member);
+    if (this.#skipsSyncs) for (const transaction of covered) transaction.receivers |= member.bit;
+    const forward = (): void => {
+      this.#world.checks.acknowledgmentSent(member, covered);
+      send();
+    };
+    if (proxy === undefined) forward();
+    else proxy.hold(forward);
+  }
+
+  get #skipsSyncs(): boolean {
+    return this.durability === 'received' && this.syncPeriod === RECEIVED_SYNC_PERIOD;
   }
 
   #refused(attempt: Entry): void {
@@ -128,7 +156,7 @@ export class SimulatedReplication implements Replication {
     this.#retry = this.#world.timeline.after(RETRY_MS, () => this.#connect(), this.#mysqld.process);
   }
 
-  serve(replica: Mysqld, { up, down, current }: Connection): void {
+  serve(replica: Mysqld, { up, down, proxy, current }: Connection): void {
     const { member, stopping } = this.#mysqld;
     const { executed, received } = replica.member.disk;
     const had = executed.union(received);
@@ -137,6 +165,7 @@ export class SimulatedReplication implements Replication {
       source: this.#mysqld,
       up,
       down,
+      proxy,
       sent: member.disk.purgedUntil,
       sending: true,
       connectedAt: this.#world.timeline.now,
@@ -147,16 +176,11 @@ export class SimulatedReplication implements Replication {
     // Ignore a connection attempt that the replica has already abandoned. On real MySQL, such an
     // attempt also fails, because the handshake needs further responses from the replica.
     if (stopping || !current()) return;
-    this.#world.network.send(
-      down,
-      () => {
-        if (!current())
-          this.#world.network.send(up, () => this.forget(stream), this.#mysqld.process);
-        else if (refusal !== undefined) replica.replication.stopReceiver(refusal);
-        else replica.replication.connected(stream);
-      },
-      replica.process,
-    );
+    sendToReplica(stream, () => {
+      if (!current()) this.#hangUp(stream);
+      else if (refusal !== undefined) replica.replication.stopReceiver(refusal);
+      else replica.replication.connected(stream);
+    });
     if (refusal !== undefined) return;
     const before = this.streams.get(replica.member.index);
     if (before !== undefined) this.#close(before);
@@ -179,7 +203,7 @@ export class SimulatedReplication implements Replication {
     this.#stream = stream;
     this.#dataAt = this.#world.timeline.now;
     // Each connection rotates the relay log, which syncs the closed file (verified on MySQL 9.7.4).
-    this.#mysqld.member.syncRelayLog();
+    rotateRelayLog(this.#mysqld.member);
     // Discard any incomplete transaction at the end of the relay log. Real MySQL rolls that
     // transaction back when a new connection, to any source, delivers its first binlog event.
     this.#mysqld.member.disk.endsIncomplete = false;
@@ -240,11 +264,7 @@ export class SimulatedReplication implements Replication {
       // never acknowledges them directly, and their commits wait until it acknowledges a later
       // transaction. The conformance test verifies that real MySQL behaves the same way.
       if (!stream.had.has(transaction))
-        this.#world.network.send(
-          stream.down,
-          () => stream.replica.replication.receive(stream, transaction, index),
-          stream.replica.process,
-        );
+        sendToReplica(stream, () => stream.replica.replication.receive(stream, transaction, index));
     }
   }
 
@@ -267,16 +287,20 @@ export class SimulatedReplication implements Replication {
         disk.relay.push(transaction);
         disk.received = disk.received.with(transaction);
         disk.unsynced.push(transaction);
-        if (this.durability === 'received' && this.syncPeriod === RECEIVED_SYNC_PERIOD)
-          transaction.receivers |= member.bit;
+        if (this.#skipsSyncs) transaction.receivers |= member.bit;
         this.applier.apply();
       }
-      if (this.syncPeriod === 1) member.syncRelayLog();
-      if (!stream.isSemiSync) return;
-      this.#world.network.send(
-        stream.up,
-        () => stream.sending && stream.source.replication.acknowledge(stream, index),
-        stream.source.process,
+      if (this.syncPeriod === 1) syncRelayLog(member);
+      if (transaction.number % member.relayLogSize === 0) rotateRelayLog(member);
+      const { source, up } = stream;
+      // The source requests an acknowledgment only for a commit that still waits for one. So
+      // nothing makes the proxy of the slower replica sync.
+      if (!stream.isSemiSync || !source.hung.some((hung) => hung.index <= index)) return;
+      const arrive = (): void => {
+        if (stream.sending) source.replication.acknowledge(stream, index);
+      };
+      this.#sendAcknowledgment(stream.proxy, () =>
+        this.#world.network.send(up, arrive, source.process),
       );
     });
   }
@@ -289,11 +313,7 @@ export class SimulatedReplication implements Replication {
 
   #close(stream: Stream): void {
     stream.sending = false;
-    this.#world.network.send(
-      stream.down,
-      () => stream.replica.replication.lost(stream),
-      stream.replica.process,
-    );
+    sendToReplica(stream, () => stream.replica.replication.lost(stream));
   }
 
   lost(stream: Stream): void {

@@ -36,6 +36,7 @@ import { clone, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
 import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
+import { rotateRelayLog } from './relay-log.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
 import { listRequests, requestKill, setOrder } from './rewind.ts';
 import { statusOf } from './status-row.ts';
@@ -137,7 +138,7 @@ const createDatabase: Handler = (mysqld, session, statement) => {
 };
 
 const flushRelayLog: Handler = ({ member }, _, { done }) => {
-  member.syncRelayLog();
+  rotateRelayLog(member);
   done(OK);
 };
 

@@ -52,8 +52,8 @@ export function statusOf(member: ModelMember): RawStatus {
         ? null
         : {
             state: STATES[replication.receiver],
-            host: disk.source.host,
-            port: disk.source.port,
+            host: (disk.source.proxy ?? disk.source).host,
+            port: (disk.source.proxy ?? disk.source).port,
             auto: disk.source.autoPosition ? '1' : '0',
             received: disk.received.text,
             errorNumber: replication.receiverError.number,

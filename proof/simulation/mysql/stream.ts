@@ -4,16 +4,30 @@ import type { Stream, ReceiverError } from '../model.ts';
 const HEARTBEAT_MS = 500;
 
 /**
- * Computes the time of the last heartbeat. Heartbeats stop when the source freezes or is
- * partitioned.
+ * Computes the time of the last heartbeat. Heartbeats stop when the source or the sync proxy
+ * freezes, and in a partition.
  */
-export function lastHeartbeat({ source, replica, connectedAt }: Stream, now: number): number {
+export function lastHeartbeat(
+  { source, replica, proxy, connectedAt }: Stream,
+  now: number,
+): number {
   const stops = [
     source.process.pausedAt,
+    proxy?.process.pausedAt,
     replica.world.network.cutSince(source.member.index, replica.member.index),
   ];
   const until = Math.min(now, ...stops.filter((at) => at !== undefined));
   return connectedAt + Math.floor(Math.max(0, until - connectedAt) / HEARTBEAT_MS) * HEARTBEAT_MS;
+}
+
+/** Sends a packet from the source. `call` runs when it reaches the replica's mysqld. */
+export function sendToReplica(
+  { replica, down, proxy }: Pick<Stream, 'replica' | 'down' | 'proxy'>,
+  call: () => void,
+): void {
+  const { network, timeline } = replica.world;
+  if (proxy === undefined) network.send(down, call, replica.process);
+  else network.send(down, () => timeline.after(0, call, replica.process, 'packet'), proxy.process);
 }
 
 const noBinlog = (why: string): ReceiverError => ({

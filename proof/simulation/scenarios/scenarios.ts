@@ -1,5 +1,6 @@
 import type { Fault, Schedule } from '../schedule.ts';
 import { DURABILITY } from './durability.ts';
+import { GROUP_SYNC } from './group-sync.ts';
 import { OVERLOADS } from './overload.ts';
 import { RESEEDS } from './reseed.ts';
 import { REWINDS } from './rewind.ts';
@@ -607,7 +608,7 @@ const OLD_COMMITS: readonly Scenario[] = [
   ),
 ];
 
-/** A write load so heavy that a lagging replica disables relay log syncs to catch up. */
+/** A write load under which a disconnected replica soon lacks hundreds of transactions. */
 const BUSY = { writers: 2, pauseMs: 40 };
 
 const BACKLOGS: readonly Scenario[] = [
@@ -615,32 +616,6 @@ const BACKLOGS: readonly Scenario[] = [
     'lagging-follower',
     'R2 is far behind when P dies. It alone can acknowledge the epoch row of R1.',
     [fault(3000, 'isolate-from-members', 2, 5000), fault(7900, 'kill', 0, 8000)],
-    { load: BUSY, gapMs: 3000 },
-  ),
-  scenario(
-    'only-acknowledger-catches-up',
-    'R1 dies while R2 receives its backlog without syncs.',
-    [fault(3000, 'kill', 2, 4000), at(3000, ['before', 'sync_relay_log = 0'], ['kill', 1, 8000])],
-    { load: BUSY },
-  ),
-  scenario(
-    'blackout-during-catch-up',
-    'All machines lose power while R2 has an unsynced relay log.',
-    [
-      fault(3000, 'kill', 2, 4000),
-      fault(3000, 'lag', 2, 9000),
-      at(3000, ['before', 'FLUSH LOCAL RELAY LOGS'], ['blackout', 2, 2000]),
-    ],
-    { load: BUSY },
-  ),
-  scenario(
-    'operator-dies-during-catch-up',
-    'The operator dies while R2 acknowledges nothing. Later R1 dies, and R2 is needed.',
-    [
-      fault(3000, 'kill', 2, 4000),
-      fault(14_000, 'kill', 1, 12_000),
-      at(3000, ['before', 'FLUSH LOCAL RELAY LOGS'], ['operator-kill', 2, 500]),
-    ],
     { load: BUSY, gapMs: 3000 },
   ),
   scenario(
@@ -766,6 +741,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...OVERLOADS,
   ...REWINDS,
   ...DURABILITY,
+  ...GROUP_SYNC,
   ...GONE,
   ...RELAY_LOGS,
   ...HALF_DONE,

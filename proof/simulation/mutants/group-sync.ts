@@ -1,0 +1,83 @@
+import type { Edit } from './mutate.ts';
+
+/*
+ * Each mutant removes a rule of docs/internals/group-sync.md. The rules of the sync proxy are
+ * removed from its model.
+ */
+
+const editOf =
+  (file: string) =>
+  (find: string, replace: string): Edit => ({ file: `${file}.ts`, find, replace });
+const proxy = editOf('proof/simulation/mysql/sync-proxy');
+const source = editOf('operator/mysql/source');
+
+export const GROUP_SYNC_MUTANTS = [
+  {
+    name: 'joins-a-running-sync',
+    scenario: 'acknowledged-during-a-sync',
+    rule: 'An acknowledgment waits for a sync that began after it arrived.',
+    edits: [proxy('forward of group', 'forward of [...group, ...this.#held.splice(0)]')],
+  },
+  {
+    name: 'request-without-sync',
+    scenario: 'reconnect-with-unsynced-tail',
+    rule: "A new connection's request waits for a sync.",
+    edits: [
+      proxy(
+        'this.#held.push(forward);',
+        'if (this.#file === undefined) { this.#file = -1; return forward(); } this.#held.push(forward);',
+      ),
+    ],
+  },
+  {
+    name: 'rotation-unseen',
+    scenario: 'constant-rotation',
+    rule: 'A sync covers the files that a rotation has added.',
+    edits: [proxy('this.#file = disk.relayFile', 'this.#file ??= disk.relayFile')],
+  },
+  {
+    name: 'sync-retried',
+    scenario: 'second-sync-succeeds',
+    rule: 'After a failed sync, the proxy forwards nothing until the file is purged.',
+    edits: [proxy('this.#member.disk.gap !== undefined', 'false')],
+  },
+  {
+    name: 'connects-after-a-gap',
+    scenario: 'gap-in-the-relay-log',
+    rule: 'After a failed sync, a replica applies its relay log before it connects directly.',
+    edits: [
+      source('!hasAppliedAll(status) && hasFailedSync(', 'false && hasFailedSync('),
+      editOf('operator/decide/sync-proxy')('&& !hasAppliedAll(status)', '&& false'),
+    ],
+  },
+  {
+    name: 'no-syncs-without-proxy',
+    scenario: 'upgrade-without-proxy',
+    rule: 'sync_relay_log is lowered only for a channel that points at the proxy.',
+    edits: [source('if (proxy !== undefined) await', 'await')],
+  },
+  {
+    name: 'direct-without-syncs',
+    scenario: 'fallback-with-unsynced-tail',
+    rule: 'sync_relay_log is 1 again before a direct connection.',
+    edits: [source("await control.run('SET GLOBAL sync_relay_log = 1');", '')],
+  },
+  {
+    name: 'direct-without-flush',
+    scenario: 'fallback-with-unsynced-tail',
+    rule: 'The relay log is synced before a direct connection.',
+    edits: [source('await control.flushRelayLog()', '')],
+  },
+  {
+    name: 'reroute-drops-relay-log',
+    scenario: 'applier-stops-in-a-reroute',
+    rule: 'A route changes only while the applier runs, or has applied everything.',
+    edits: [editOf('operator/act/reroute')('!hasAppliedAll(stopped) &&', 'false &&')],
+  },
+  {
+    name: 'unsynced-counts-as-copy',
+    scenario: 'unsynced-copy',
+    rule: 'A relay log is synced before a wipe relies on it.',
+    edits: [editOf('operator/act/durable-copies')('await control.flushRelayLog();', '')],
+  },
+];
