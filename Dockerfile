@@ -1,4 +1,4 @@
-# One image for the service, the operator, the maintenance reconciler, the gateway and backups.
+# One image for the service, the operator, the maintenance reconciler, the gateway, the sync proxy and backups.
 #   docker build -t holdfast:dev .                        in a checkout
 #   docker build -t holdfast:dev node_modules/holdfast    where the package is installed
 # A second image, only for edge.virtualIp:
@@ -54,11 +54,14 @@ COPY migrate migrate
 COPY maintenance maintenance
 COPY platform/kubernetes platform/kubernetes
 RUN mkdir -m 777 compiled
-USER 1000
 # Node keeps compiled code, which halves the processor time of a start, for each set of options.
 # These are those of the manifests. Without settings the programs end at once; the operator has not
 # loaded its code for Kubernetes then.
 ENV NODE_COMPILE_CACHE=/holdfast/compiled
+# Each UID has its own cache, and the sync proxy runs with that of mysqld.
+USER 999
+RUN node --max-semi-space-size=1 --optimize-for-size servers/sync-proxy/main.ts 2>&1 | grep 'MYSQL_MEMBER is not set'
+USER 1000
 RUN node service/main.ts 2>/dev/null; node service/migrate.ts 2>/dev/null; \
   node --max-semi-space-size=4 gateway/main.ts 2>/dev/null; node gateway/install-process.ts 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts 2>/dev/null; \

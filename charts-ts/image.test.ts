@@ -5,6 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import type { V1Deployment } from '@kubernetes/client-node';
 import { DEFAULTS } from '../config/settings.ts';
+import { SYNC_PROXY_PROGRAM } from '../servers/sync-proxy/launch.ts';
 import { toolContainers } from './components/backup.ts';
 import { manifestsOf } from './synth.ts';
 
@@ -58,6 +59,7 @@ const ENTRIES = [
   'backup/first-data.ts',
   'gateway/main.ts',
   'gateway/install-process.ts',
+  SYNC_PROXY_PROGRAM,
 ];
 
 test("the backup pod's init container copies every source directory that the backup programs import", () => {
@@ -76,7 +78,7 @@ for (const entry of ENTRIES) {
   test(`the image contains every module that ${entry} loads`, () => {
     const { files, packages } = loadedBy(entry);
     assert.ok(
-      files.size > 20,
+      files.size > (entry === SYNC_PROXY_PROGRAM ? 5 : 20),
       `only ${files.size} files were found: does this test still read imports right?`,
     );
     const elsewhere = [...files].filter(
@@ -108,15 +110,23 @@ test('the keepalived image contains every module that its pods load', () => {
   );
 });
 
-test('the Dockerfile precompiles each program with the same Node options that its container uses', () => {
+test('the Dockerfile precompiles each program with the same UID and Node options that its container uses', () => {
   const pods = (Object.values(manifestsOf(DEFAULTS)).flat() as readonly V1Deployment[]).flatMap(
-    ({ spec }) => spec?.template?.spec?.containers ?? [],
+    ({ spec }) => spec?.template?.spec ?? [],
   );
-  const commands = pods
-    .filter(({ image }) => image === DEFAULTS.images.holdfast)
-    .map(({ command = [] }) => /node .*?\.ts/.exec(command.join(' '))?.[0] ?? assert.fail());
-  assert.equal(commands.length, 5);
-  for (const command of commands) assert.ok(read('Dockerfile').includes(`${command} `), command);
+  const commands = pods.flatMap(({ containers, securityContext }) =>
+    containers
+      .filter(({ image }) => image === DEFAULTS.images.holdfast)
+      .map(({ command = [] }) => ({
+        user: securityContext?.runAsUser,
+        command: /node .*?\.ts/.exec(command.join(' '))?.[0] ?? assert.fail(),
+      })),
+  );
+  assert.equal(commands.length, 6);
+  for (const { user, command } of commands) {
+    const steps = LAST_STAGE.split(/^USER /m).find((text) => text.startsWith(`${user}\n`)) ?? '';
+    assert.ok(steps.includes(`${command} `), command);
+  }
 });
 
 test('the image copies only paths that .dockerignore allows, and runs as a non-root user', () => {

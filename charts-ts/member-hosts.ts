@@ -1,5 +1,5 @@
 import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubernetes/client-node';
-import { PORTS, podNames } from '../common/deployment/kubernetes.ts';
+import { PORTS, SYNC_PROXY, podNames } from '../common/deployment/kubernetes.ts';
 import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
 import type { Settings } from '../config/settings.ts';
 import type { Plain } from './components/access.ts';
@@ -47,7 +47,11 @@ export const memberHostsConfig = (settings: Settings): Manifest =>
  * One ClusterIP Service for each MySQL pod, which gives it an address that survives pod restarts.
  */
 export function memberServices(): readonly Manifest[] {
-  const ports = [servicePort('mysql', PORTS.mysql), servicePort('mysql-admin', PORTS.mysqlAdmin)];
+  const ports = [
+    servicePort('mysql', PORTS.mysql),
+    servicePort('mysql-admin', PORTS.mysqlAdmin),
+    servicePort(SYNC_PROXY, PORTS.syncProxy),
+  ];
   return podNames('mysql').map((pod) => podService('mysql', pod, ports));
 }
 

@@ -54,7 +54,7 @@ test(
     sql('RESTART');
     await until('a third mysqld', () => mysqldPid() !== second && sql('SELECT 1') === '1');
     assert.equal(sql('SELECT @@server_uuid'), uuid);
-    assert.equal(state('.status.containerStatuses[0].restartCount'), '0');
+    assert.equal(state('.status.containerStatuses[?(@.name=="mysql")].restartCount'), '0');
     assert.notEqual(sh('ls /var/lib/mysql/binlogs-kept/*/'), '');
   },
 );
@@ -117,7 +117,7 @@ test('a replacement pod waits until its predecessor no longer uses the volume', 
     'a new pod that answers',
     () => sh('echo $POD_UID') !== uid && sql('SELECT 1') === '1',
   );
-  assert.equal(state('.status.containerStatuses[0].restartCount'), '0');
+  assert.equal(state('.status.containerStatuses[?(@.name=="mysql")].restartCount'), '0');
   assert.doesNotMatch(kubectl('logs', POD), /Unable to lock|\[ERROR\]/);
   assert.equal(sh('ls /var/lib/mysql/alive | wc -l'), '1');
 });

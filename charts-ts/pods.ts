@@ -106,8 +106,8 @@ export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings,
   image: keyof Settings['images'],
   { cpu, memory }: { readonly cpu: string; readonly memory: string },
-  // Memory allowed above the container's memory request. mysqld and mysqlbinlog need this headroom,
-  // because they hold a whole compressed transaction in memory.
+  // Memory allowed above the container's memory request. mysqld and mysqlbinlog need this headroom
+  // for many connections, large rows and compressed transactions.
   burstMiB = image === 'mysql' ? mysql.burstMemoryMiB : 0,
 ) =>
   ({

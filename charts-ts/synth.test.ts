@@ -84,18 +84,27 @@ test('every container has a memory limit, no CPU limit, and the pull policy IfNo
   for (const { name, image, resources, imagePullPolicy } of containers) {
     assert.deepEqual(Object.keys(resources?.limits ?? {}), ['memory'], name);
     const isAtLimit = resources?.requests?.['memory'] === resources?.limits?.['memory'];
-    const canBurst = image === 'mysql:9.7' || resources?.limits?.['memory'] === '2304Mi';
+    const canBurst =
+      image === 'mysql:9.7' || name === 'sync-proxy' || resources?.limits?.['memory'] === '2304Mi';
     assert.equal(isAtLimit, !canBurst, name);
     assert.equal(imagePullPolicy, 'IfNotPresent');
   }
 });
 
-test("lowering MySQL's memory limit sets max_binlog_cache_size, so that oversized transactions are refused", () => {
-  const lowered = setting('mysql.burstMemoryMiB', 650);
+test("with binary log compression, lowering MySQL's memory limit sets max_binlog_cache_size, so that oversized transactions are refused", () => {
+  const withOptions = (burstMemoryMiB: number, config: object): Settings =>
+    settingsFrom([{ mysql: { burstMemoryMiB, config } }]);
+  const lowered = withOptions(650, { 'loose-binlog-transaction-compression': true });
   const [mysql] = podOf(workloads(lowered).get('mysql')).containers;
   assert.equal(mysql?.resources?.limits?.['memory'], '1418Mi');
   assert.match(JSON.stringify(all(lowered)), /max_binlog_cache_size = 200M/);
-  assert.doesNotMatch(JSON.stringify(all()), /max_binlog_cache_size/);
+  for (const unlimited of [
+    DEFAULTS,
+    withOptions(650, {}),
+    withOptions(650, { binlog_transaction_compression: false }),
+    withOptions(3328, { binlog_transaction_compression: true }),
+  ])
+    assert.doesNotMatch(JSON.stringify(all(unlimited)), /max_binlog_cache_size/);
 });
 
 test('only the operator and the reconciler mount a ServiceAccount token', () => {
@@ -139,9 +148,9 @@ test('every pod that connects to MySQL has the members in its hosts file', () =>
         volumeMounts.some(({ mountPath }) => mountPath === '/etc/hosts'),
       )
       .map(({ name }) => name),
-    ['operator', 'migrations', 'mysql', 'backup', 'gateway', 'web'],
+    ['operator', 'migrations', 'mysql', 'sync-proxy', 'backup', 'gateway', 'web'],
   );
-  assert.equal(connecting.length, 6);
+  assert.equal(connecting.length, 7);
 });
 
 test('the manifests contain commands that read the passwords, never the passwords themselves', () => {
@@ -171,6 +180,7 @@ test('a changed setting rolls out only the pods that use it', () => {
   assert.deepEqual(rolled('images.holdfast', 'holdfast:2'), [
     'operator',
     'maintenance',
+    'mysql',
     'gateway',
     'web',
   ]);

@@ -55,8 +55,9 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
+import { syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
-/** The UID of the mysql user in the MySQL image. */
+/** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */
 const USER = 999;
 
 const keyOf = (account: Account): string => (account === 'root' ? SECRET.root : USERS[account]);
@@ -89,11 +90,16 @@ no_accounts="${NO_ACCOUNTS}"
 const MEMORY_PER_BYTE = 3.25;
 const LARGEST_COMPRESSED_MIB = 1024;
 
+/** Whether an option of `mysql.config` may turn on compression, also with a prefix like `loose_`. */
+const enablesCompression = ([name, value]: readonly [string, unknown]): boolean =>
+  name.endsWith('binlog_transaction_compression') && !/^(?:off|false|0)$/i.test(String(value));
+
 /**
- * Returns the my.cnf line that limits the size of a transaction. A larger transaction would get
- * every replica OOM-killed, and again after each restart.
+ * Returns the my.cnf line that limits the size of a transaction if the binary log is compressed. A
+ * larger transaction would get every replica OOM-killed, and again after each restart.
  */
 function transactionLimit({ mysql }: Settings): string {
+  if (!Object.entries(mysql.config).some(enablesCompression)) return '';
   const largestMiB = Math.floor(mysql.burstMemoryMiB / MEMORY_PER_BYTE);
   return largestMiB >= LARGEST_COMPRESSED_MIB ? '' : `max_binlog_cache_size = ${largestMiB}M\n`;
 }
@@ -219,7 +225,9 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
     // margin.
     terminationGracePeriodSeconds: 120,
     ...(initContainers.length === 0 ? {} : { initContainers }),
-    containers: [containerOf(settings)],
+    hostAliases: [syncProxyAlias(settings)],
+    // The kubelet starts containers in this order, so mysqld does not wait for the proxy's image.
+    containers: [containerOf(settings), syncProxyContainer(settings, DATA_MOUNT)],
     volumes: [
       settingsVolume('mysql'),
       passwordsVolume(ACCOUNTS.map(keyOf)),
@@ -253,6 +261,7 @@ const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
           annotations: {
             ...checksum(mysqlFiles(settings)),
             [ANNOTATIONS.clusterDomain]: settings.cluster.domain,
+            'kubectl.kubernetes.io/default-container': 'mysql',
           },
         },
         spec: withMemberHosts(podOf(settings, isFurtherShard)),

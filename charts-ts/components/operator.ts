@@ -45,6 +45,7 @@ import {
 } from '../pods.ts';
 import { rule } from '../rbac.ts';
 import { procedureContainers } from './gateway.ts';
+import { syncProxiesVariable } from './sync-proxy.ts';
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
@@ -89,6 +90,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('OPERATOR_PORT', PORTS.operator),
   variable('LOG_LEVEL', settings.logLevel),
   membersVariable(settings),
+  syncProxiesVariable(settings),
   // These variables are optional, because the passwords do not exist until the operator's first
   // start generates them. On later starts, the variables let the operator run without the
   // Kubernetes API server.

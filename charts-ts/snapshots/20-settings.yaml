@@ -56,8 +56,6 @@ data:
     # ON only on the primary. On a replica the applier would wait for acknowledgements, too.
     rpl_semi_sync_source_enabled = OFF
     rpl_semi_sync_replica_enabled = ON
-    # A replica syncs its relay log after each event. A compressed transaction is two events.
-    binlog_transaction_compression = ON
 
     # CLONE copies only InnoDB tables, and only InnoDB commits atomically with the binary log.
     disabled_storage_engines = MyISAM,MRG_MYISAM,MEMORY,CSV,ARCHIVE,BLACKHOLE,FEDERATED

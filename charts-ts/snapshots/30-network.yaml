@@ -77,6 +77,8 @@ spec:
           protocol: TCP
         - port: 33062
           protocol: TCP
+        - port: 3310
+          protocol: TCP
     - from:
         - podSelector:
             matchLabels:
@@ -394,6 +396,8 @@ spec:
           protocol: TCP
         - port: 33062
           protocol: TCP
+        - port: 3310
+          protocol: TCP
       to:
         - podSelector:
             matchLabels:
@@ -587,6 +591,10 @@ spec:
       port: 33062
       protocol: TCP
       targetPort: mysql-admin
+    - name: sync-proxy
+      port: 3310
+      protocol: TCP
+      targetPort: sync-proxy
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: mysql
@@ -611,6 +619,10 @@ spec:
       port: 33062
       protocol: TCP
       targetPort: mysql-admin
+    - name: sync-proxy
+      port: 3310
+      protocol: TCP
+      targetPort: sync-proxy
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: mysql
@@ -635,6 +647,10 @@ spec:
       port: 33062
       protocol: TCP
       targetPort: mysql-admin
+    - name: sync-proxy
+      port: 3310
+      protocol: TCP
+      targetPort: sync-proxy
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: mysql

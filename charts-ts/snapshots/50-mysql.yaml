@@ -103,6 +103,7 @@ spec:
       annotations:
         holdfast/cluster-domain: cluster.local
         holdfast/configuration: (digest)
+        kubectl.kubernetes.io/default-container: mysql
       labels:
         app.kubernetes.io/component: mysql
         app.kubernetes.io/name: holdfast
@@ -216,6 +217,72 @@ spec:
             - mountPath: /etc/hosts
               name: hosts
               subPath: hosts
+        - command:
+            - sh
+            - -c
+            - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
+            - sh
+            - sh
+            - -c
+            - trap 'kill $!; wait $!; exit' TERM; "$@" & wait $!
+            - sh
+            - node
+            - --max-semi-space-size=1
+            - --optimize-for-size
+            - servers/sync-proxy/main.ts
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
+            - name: HOST
+              value: 0.0.0.0
+            - name: MYSQL_MEMBER
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: MYSQL_MEMBERS
+              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
+            - name: MYSQL_DATA_DIRECTORY
+              value: /var/lib/mysql/data
+            - name: SYNC_PROXY_PORT
+              value: "3310"
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /healthz
+              port: sync-proxy
+            periodSeconds: 10
+            terminationGracePeriodSeconds: 1
+            timeoutSeconds: 5
+          name: sync-proxy
+          ports:
+            - containerPort: 3310
+              name: sync-proxy
+          resources:
+            limits:
+              memory: 128Mi
+            requests:
+              cpu: 50m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /var/lib/mysql
+              name: data
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              readOnly: true
+              subPath: hosts
       dnsConfig:
         options:
           - name: ndots
@@ -225,6 +292,10 @@ spec:
           - name: attempts
             value: "3"
       enableServiceLinks: false
+      hostAliases:
+        - hostnames:
+            - sync-proxy.mysql.holdfast.svc.cluster.local
+          ip: 127.0.0.1
       initContainers:
         - command:
             - bash

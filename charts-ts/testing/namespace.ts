@@ -12,13 +12,16 @@ import { waitFor } from '../../proof/harness/wait.ts';
 import { manifestsOf } from '../synth.ts';
 
 const KUBECTL_MS = 60_000;
+const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
 
 /**
  * A part of an installation, in a namespace of its own, on the cluster of the current kubeconfig.
  */
 export class TestNamespace {
   readonly name = `holdfast-test-${randomBytes(3).toString('hex')}`;
-  readonly #files = manifestsOf(settingsFrom([{ namespace: this.name }]));
+  readonly #files = manifestsOf(
+    settingsFrom([{ namespace: this.name, images: { holdfast: IMAGE } }]),
+  );
 
   /**
    * Creates the namespace with all settings, passwords and certificates, and applies one manifest

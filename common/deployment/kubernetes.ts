@@ -168,10 +168,15 @@ export const MAINTENANCE_LEASE = 'holdfast-maintenance';
 /** The Secret with the credentials of a migration's source, created by `holdfast migrate start`. */
 export const MIGRATION_SECRET = 'holdfast-migration';
 
+/** The name of the sync proxy's container in a MySQL pod. Pods of releases up to 0.4.0 have none. */
+export const SYNC_PROXY = 'sync-proxy';
+
 /** Ports inside the cluster. */
 export const PORTS = {
   mysql: 3306,
   mysqlAdmin: 33_062,
+  /** The sync proxy's status port. Replication channels store the next two, so it must not change. */
+  syncProxy: 3310,
   gateway: 3306,
   gatewayRead: 3307,
   gatewayMetrics: 9090,

@@ -7,6 +7,7 @@ import type { KubernetesConfig } from '../config.ts';
 import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
+import { syncProxiesAt } from '../sync-proxies.ts';
 import { CertificateReconciler } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
@@ -18,6 +19,7 @@ import { readRevision } from './reconciler.ts';
 import { estimateRunnableThreads } from './runnable-threads.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
 import { State } from './state.ts';
+import { guardSyncProxies } from './sync-proxies.ts';
 import { PodWatch } from './watch.ts';
 
 /** Delay between attempts to read the passwords, ms. */
@@ -80,7 +82,10 @@ class KubernetesHost implements Host {
   #operator: Operator | undefined;
   #publisher: Publisher | undefined;
 
-  constructor({ members, podName, podUid }: KubernetesConfig, dependencies: Dependencies) {
+  constructor(
+    { members, syncProxies, podName, podUid }: KubernetesConfig,
+    dependencies: Dependencies,
+  ) {
     const { log, api, paths, state, passwords } = dependencies;
     const pods = this.#pods;
     this.#pod = { name: podName, uid: podUid };
@@ -114,6 +119,11 @@ class KubernetesHost implements Host {
     });
     this.platform = {
       members,
+      syncProxies: guardSyncProxies(
+        syncProxiesAt(members, syncProxies),
+        pods,
+        onceEach(log, 'replicas can use their sync proxies'),
+      ),
       notice: (member) => this.#notice(member),
       initialized: () => state.initialized,
       markInitialized: () => state.markInitialized(),

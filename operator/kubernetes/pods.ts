@@ -7,6 +7,9 @@ export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
 const ENDED = new Set(['Failed', 'Succeeded']);
 
+/** Whether a pod is in a terminal phase, so that none of its containers will run again. */
+export const hasEnded = (pod: Pod | undefined): boolean => ENDED.has(pod?.status?.phase ?? '');
+
 /**
  * Whether a pod resolves the other members' names through a hosts file.
  * Pods of release 0.2.0 use DNS instead, and may cache the old address of a replaced pod. So a
@@ -23,6 +26,12 @@ export class Pods {
   /** The UID of the last pod in which each member's mysqld ran, keyed by member name. */
   readonly #lastRunning = new Map<string, string>();
   #updateRevision: string | undefined;
+  #isListed = false;
+
+  /** Whether a list request has ever succeeded. Until then, the cache may lack any pod. */
+  get isListed(): boolean {
+    return this.#isListed;
+  }
 
   /** All pods, or those of one workload. */
   all(workload?: Workload): readonly Pod[] {
@@ -38,6 +47,7 @@ export class Pods {
 
   /** Replaces the whole cache with the result of a list request. */
   replace(pods: readonly Pod[]): void {
+    this.#isListed = true;
     this.#pods.clear();
     for (const pod of pods) this.#put(pod);
   }
@@ -65,10 +75,7 @@ export class Pods {
     const replaced = ran !== undefined && pod?.metadata.uid !== ran;
     const revision = pod?.metadata.labels?.['controller-revision-hash'];
     return {
-      leaving:
-        replaced ||
-        pod?.metadata.deletionTimestamp !== undefined ||
-        ENDED.has(pod?.status?.phase ?? ''),
+      leaving: replaced || pod?.metadata.deletionTimestamp !== undefined || hasEnded(pod),
       outdated:
         hasHostsFile(pod) &&
         this.#updateRevision !== undefined &&

@@ -37,6 +37,8 @@ import { shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
 
 const LOG_LINES = '100';
+/** By default, kubectl follows at most five containers. A restored MySQL pod has more. */
+const FOLLOW = ['--follow', '--max-log-requests=20'];
 const STATUS_TIMEOUT = { timeoutMs: 20_000 } as const;
 
 /** The kind and the default role that the status table shows for the pods of each workload. */
@@ -61,7 +63,7 @@ export function kubernetesStack(namespace: string): RunningStack {
     status: () => statusOfAll(kube),
     migration: async () => migrationStatus(kube, await podsIn(kube)),
     sendToOperator: (order) => sendToOperator(kube, order),
-    logs: (name, { follow = false }) => logs(kube, name, follow ? ['--follow'] : []),
+    logs: (name, { follow = false }) => logs(kube, name, follow ? FOLLOW : []),
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('./scale.ts')).currentCounts(kube),
     scale: async (counts, report) => (await import('./scale.ts')).scale(kube, counts, report),

@@ -1,5 +1,5 @@
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from '@kubernetes/client-node';
-import { LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { LABELS, SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
 import { resourcesSetting } from './check-capacity.ts';
 import { lastEvent, listed, nameOf } from './objects.ts';
@@ -110,6 +110,14 @@ function unpulled(pod: V1Pod, { events }: Evidence): Trouble | undefined {
   );
 }
 
+function memoryRemedy(component: string, container: string): string {
+  if (container === SYNC_PROXY)
+    return 'Its limit is fixed. Check whether the node ran out of memory, and otherwise report a bug.';
+  const isMigration = component === WORKLOADS.operator && container !== WORKLOADS.operator;
+  const setting = isMigration ? 'operator.migrationResources' : resourcesSetting(component);
+  return `Raise ${setting}.memory${IMAGES[container] === 'mysql' ? ', or mysql.burstMemoryMiB for large transactions' : ''}.`;
+}
+
 function outOfMemory(pod: V1Pod): Trouble | undefined {
   const container = containersOf(pod).find((one) => lastExitOf(one)?.reason === 'OOMKilled');
   if (container === undefined) return undefined;
@@ -117,13 +125,10 @@ function outOfMemory(pod: V1Pod): Trouble | undefined {
   const limit = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])].find(
     (one) => one.name === name,
   )?.resources?.limits?.['memory'];
-  const component = componentOf(pod);
-  const isMigration = component === WORKLOADS.operator && name !== WORKLOADS.operator;
-  const setting = isMigration ? 'operator.migrationResources' : resourcesSetting(component);
   return trouble(
     `oom ${name} ${ready}`,
     `The container ${name} was OOM-killed, with a memory limit of ${limit ?? 'none'}. Restarts: ${restartCount}.`,
-    `Raise ${setting}.memory${IMAGES[name] === 'mysql' ? ', or mysql.burstMemoryMiB for large transactions' : ''}.`,
+    memoryRemedy(componentOf(pod), name),
     ready ? warning : error,
   );
 }

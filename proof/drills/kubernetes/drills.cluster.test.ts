@@ -18,6 +18,7 @@ import { problemsOfMembers } from '../stack/health.ts';
 import { Application } from './testing/application.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';
 import { Installation, URLS } from './testing/installation.ts';
+import { killSyncProxy, untilProxied } from './testing/sync-proxy.ts';
 import { asRoot } from './testing/tls.ts';
 
 /**
@@ -70,18 +71,27 @@ test(
   },
 );
 
-test("gateway sessions survive the deletion of the primary's pod", DRILL, async (t) => {
-  const application = await Application.start(t, installation);
-  assert.deepEqual(await application.query('SELECT CURRENT_USER(), @@read_only'), [['shop@%', 0]]);
-  await waitFor('healthy members', isHealthy, 120_000, 1000);
-  const deleted = await installation.primary();
-  const failures = await application.writeDuring(t, async () => {
-    await installation.run(['delete', 'pod', deleted], { timeoutMs: 300_000 });
-  });
-  assert.deepEqual(failures, []);
-  assert.notEqual(await installation.primary(), deleted);
-  await installation.rolledOut('statefulset/mysql');
-});
+test(
+  "gateway sessions survive the deletion of the primary's pod, and a killed sync proxy",
+  DRILL,
+  async (t) => {
+    const application = await Application.start(t, installation);
+    assert.deepEqual(await application.query('SELECT CURRENT_USER(), @@read_only'), [
+      ['shop@%', 0],
+    ]);
+    await waitFor('healthy members', isHealthy, 120_000, 1000);
+    await untilProxied(installation);
+    const deleted = await installation.primary();
+    const failures = await application.writeDuring(t, async () => {
+      await killSyncProxy(installation);
+      await installation.run(['delete', 'pod', deleted], { timeoutMs: 300_000 });
+    });
+    assert.deepEqual(failures, []);
+    assert.notEqual(await installation.primary(), deleted);
+    await installation.rolledOut('statefulset/mysql');
+    await untilProxied(installation);
+  },
+);
 
 test(
   'the status, switchover, mysql, pause, resume and logs commands work on Kubernetes',
@@ -99,7 +109,11 @@ test(
       await holdfast('resume');
     }
     assert.equal((await operator())?.paused, false);
-    assert.ok((await holdfast('logs', to)).startsWith(`[pod/${to}/mysql] `));
+    // kubectl prints the containers in any order.
+    const log = await holdfast('logs', to);
+    assert.ok(log.startsWith(`[pod/${to}/`));
+    for (const container of ['mysql', 'sync-proxy'])
+      assert.ok(log.includes(`[pod/${to}/${container}] `), container);
   },
 );
 
@@ -301,6 +315,7 @@ slowTest("pods update /etc/hosts when a member's Service is recreated", DRILL, a
   const entry = `\n${address} mysql-1.mysql.holdfast-test.svc.cluster.local `;
   for (const [pod, container] of [
     ['mysql-0', 'mysql'],
+    ['mysql-0', 'sync-proxy'],
     ['deployment/web', 'web'],
     ['deployment/operator', 'migrations'],
   ] as const) {

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import { settingsFrom } from '../../config/settings.ts';
+import { manifestsOf } from '../synth.ts';
+
+/** The pod templates of a workload, by namespace. */
+const podsOf = (name: string, values: object): ReadonlyMap<unknown, V1PodSpec | undefined> =>
+  new Map(
+    (Object.values(manifestsOf(settingsFrom([values]))).flat() as readonly V1StatefulSet[])
+      .filter(({ metadata, spec }) => metadata?.name === name && spec?.template !== undefined)
+      .map(({ metadata, spec }) => [metadata?.namespace, spec?.template.spec]),
+  );
+
+test("each shard's operator and members use a sync proxy host name in that shard's domain", () => {
+  const values = { 'mysql.shards': 2, 'cluster.domain': 'corp.example' };
+  const members = podsOf('mysql', values);
+  const operators = podsOf('operator', values);
+  for (const namespace of ['holdfast', 'holdfast-shard-1']) {
+    const host = `sync-proxy.mysql.${namespace}.svc.corp.example`;
+    assert.deepEqual(members.get(namespace)?.hostAliases, [{ ip: '127.0.0.1', hostnames: [host] }]);
+    assert.equal(
+      operators.get(namespace)?.containers[0]?.env?.find(({ name }) => name === 'SYNC_PROXIES')
+        ?.value,
+      `${host}:3310,${host}:3310,${host}:3310`,
+    );
+  }
+});
+
+test('the sync proxy starts after mysqld, gets no Secret, and mounts its volumes read-only', () => {
+  const proxy = podsOf('mysql', {}).get('holdfast')?.containers[1];
+  assert.equal(proxy?.name, 'sync-proxy');
+  assert.doesNotMatch(JSON.stringify(proxy), /secret/i);
+  assert.deepEqual(
+    proxy.volumeMounts?.map(({ name, readOnly }) => `${name} ${readOnly}`),
+    ['data true', 'hosts true'],
+  );
+});
+
+test("the sync proxy requests an eighth of mysqld's CPU, up to 250m", () => {
+  const requested = ['100m', '1', '16'].map((cpu) => {
+    const pod = podsOf('mysql', { 'mysql.resources.cpu': cpu }).get('holdfast');
+    return pod?.containers[1]?.resources?.requests?.['cpu'];
+  });
+  assert.deepEqual(requested, ['13m', '125m', '250m']);
+});

@@ -1,0 +1,80 @@
+import type { V1Container, V1EnvVar, V1HostAlias, V1VolumeMount } from '@kubernetes/client-node';
+import { PORTS, SYNC_PROXY, memberHost, podNames } from '../../common/deployment/kubernetes.ts';
+import { endpointsText } from '../../common/mysql/members.ts';
+import { SYNC_PROXIES_SETTING } from '../../common/mysql/sync-proxy.ts';
+import { LOOPBACK } from '../../common/names.ts';
+import { amountOf } from '../../config/quantity.ts';
+import type { Settings } from '../../config/settings.ts';
+import { SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM } from '../../servers/sync-proxy/launch.ts';
+import {
+  containerBasics,
+  listening,
+  liveness,
+  membersVariable,
+  podVariable,
+  variable,
+} from '../pods.ts';
+import type { Plain } from './access.ts';
+
+/* The sync proxy in each MySQL pod. See docs/internals/group-sync.md. */
+
+/**
+ * The host name under which mysqld connects to its proxy. mysqld verifies the source's certificate
+ * against this name, so the certificate's wildcard must cover it.
+ */
+const hostOf = ({ namespace, cluster }: Settings): string =>
+  memberHost(SYNC_PROXY, namespace, cluster.domain);
+
+/** Maps the proxy's host name to 127.0.0.1, which the pods of an IPv6 cluster have too. */
+export const syncProxyAlias = (settings: Settings): V1HostAlias => ({
+  ip: LOOPBACK,
+  hostnames: [hostOf(settings)],
+});
+
+/** The environment variable that makes the operator use the proxies. */
+export const syncProxiesVariable = (settings: Settings): V1EnvVar =>
+  variable(
+    SYNC_PROXIES_SETTING.variable,
+    endpointsText(podNames('mysql').map(() => ({ host: hostOf(settings), port: PORTS.syncProxy }))),
+  );
+
+/**
+ * Runs a command as the child of a shell that forwards SIGTERM. As PID 1, a Node.js process that is
+ * still starting could miss SIGTERM, and delay the pod's deletion by the whole grace period.
+ */
+const AS_CHILD = ['sh', '-c', `trap 'kill $!; wait $!; exit' TERM; "$@" & wait $!`, 'sh'];
+
+/** Memory above the request. Under a UID without a compile cache, Node.js needs more to start. */
+const BURST_MIB = 64;
+
+/**
+ * An eighth of mysqld's CPU request, up to 250m. Commits wait for the proxy, and a busy node divides
+ * the pod's CPU time in proportion to the requests.
+ */
+const cpuOf = ({ mysql }: Settings): string =>
+  `${Math.min(250, Math.ceil(Math.round(amountOf(mysql.resources.cpu) * 1000) / 8))}m`;
+
+/**
+ * The proxy's container. It has no readiness probe, because a member also works without its proxy.
+ * @param data the mount of the member's volume
+ */
+export const syncProxyContainer = (
+  settings: Settings,
+  data: Plain<V1VolumeMount>,
+): V1Container => ({
+  ...containerBasics(settings, 'holdfast', { cpu: cpuOf(settings), memory: '64Mi' }, BURST_MIB),
+  name: SYNC_PROXY,
+  ...listening(
+    [...AS_CHILD, 'node', ...SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM],
+    [
+      podVariable('MYSQL_MEMBER', 'metadata.name'),
+      membersVariable(settings),
+      variable('MYSQL_DATA_DIRECTORY', `${data.mountPath}/data`),
+      variable('SYNC_PROXY_PORT', PORTS.syncProxy),
+    ],
+  ),
+  ports: [{ name: SYNC_PROXY, containerPort: PORTS.syncProxy }],
+  // A frozen proxy does not handle SIGTERM, so the pod's grace period would only delay its restart.
+  livenessProbe: Object.assign(liveness(SYNC_PROXY), { terminationGracePeriodSeconds: 1 }),
+  volumeMounts: [{ ...data, readOnly: true }],
+});
