@@ -38,6 +38,7 @@ const as = (gtid: string, sql: string): string =>
 // The 17 MB row event spans two protocol packets.
 await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF;
   ${as(`${UUID}:1`, 'CREATE DATABASE shop')}; USE shop;
+  SET binlog_transaction_compression = ON;
   ${as(`${UUID}:2`, 'CREATE TABLE item (id INT PRIMARY KEY, text LONGTEXT)')};
   ${as(`${TAGGED}:2`, "INSERT INTO item VALUES (1, 'archived')")};
   ${as(`${TAGGED}:3`, "INSERT INTO item VALUES (2, 'compressed')")};

@@ -9,8 +9,8 @@ export const MYSQLD_MIB = 450;
 export const INSTRUMENTATION_MIB = 300;
 
 /**
- * The default of `mysql.burstMemoryMiB`: extra container memory for large transactions and many
- * connections.
+ * The default of `mysql.burstMemoryMiB`: extra container memory for connections, large rows and
+ * compressed transactions. Lowering it would lower `max_connections` in every installation.
  */
 export const BURST_MIB = 3328;
 

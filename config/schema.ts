@@ -87,7 +87,7 @@ const mysql = section({
   }),
   burstMemoryMiB: integer(BURST_MIB, [64, MAX_MIB], {
     description:
-      'Added to the memory limit of MySQL and backup containers, for large transactions and many connections, MiB.',
+      'Added to the memory limit of MySQL and backup containers, for connections, large rows and compressed transactions, MiB. A lower value reduces `max_connections`, and limits the size of a transaction.',
     ...kubernetes,
   }),
   slowQueryMs: integer(0, [0, 3_600_000], {
@@ -103,7 +103,7 @@ const mysql = section({
   }),
   binlogCompatibility: flag(false, {
     description:
-      'Writes the binary log for change data capture clients that support neither tagged GTIDs nor compressed transactions. Writes are slower, and the gateway closes a connection whose commit is in doubt.',
+      'Writes the binary log for change data capture clients that need full row metadata, or do not support tagged GTIDs. Rules out `binlog_transaction_compression`, and the gateway closes a connection whose commit is in doubt.',
   }),
   storage: expandableStorage('2Gi', "a member's data and binary logs"),
   resources: resources('a MySQL container', '400m', '768Mi'),

@@ -30,7 +30,10 @@ data:
     temptable_max_ram = 16M
     max_connections = 1400
     max_prepared_stmt_count = 28000
+    thread_cache_size = 32
+    replica_parallel_workers = 16
     table_open_cache = 400
+    table_open_cache_instances = 4
     table_definition_cache = 400
     innodb_read_io_threads = 2
     innodb_write_io_threads = 2
@@ -101,17 +104,10 @@ data:
     # and a replica with one forgotten locking read would be re-seeded.
     replica_transaction_retries = 1000000
 
-    thread_cache_size = 32
-    table_open_cache_instances = 4
-    # The kernel allows few requests on a machine (fs.aio-max-nr): a third stack would not start.
+    # All servers on a machine share fs.aio-max-nr, and mysqld does not start once that is exhausted.
     innodb_use_native_aio = OFF
-    innodb_buffer_pool_dump_at_shutdown = OFF
-    innodb_buffer_pool_load_at_startup = OFF
+    # Only MyISAM, which is disabled, uses this buffer.
     key_buffer_size = 1M
-    # When no worker is free, the applier's coordinator yields again and again instead of sleeping.
-    # With 4 workers that took half a core on each replica, and more than half of the write rate; 16
-    # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
-    replica_parallel_workers = 16
     performance_schema = ON
     performance_schema_consumer_events_stages_current = ON
     performance_schema_consumer_events_waits_current = ON

@@ -62,8 +62,10 @@ test(
     const start = await executed();
     await run(shop, insert('a'), 'BEGIN', insert('b'), 'SAVEPOINT s', insert('c'), 'COMMIT');
     await bed.asRoot(`SET ROLE ALL; USE shop; FLUSH BINARY LOGS;
+    SET binlog_transaction_compression = ON;
     CREATE TABLE copy (token CHAR(9) PRIMARY KEY) SELECT '<<d>>' AS token; DROP TABLE copy;
-    XA START 'x'; ${insert('e')}; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'; ${insert('f')}`);
+    XA START 'x'; ${insert('e')}; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'; ${insert('f')};
+    BEGIN; ${insert('g')}; SAVEPOINT s; ${insert('h')}; COMMIT`);
     const { mysqlbinlog } = await testPrograms();
     const argv = argvOf(mysqlbinlog, [
       '--no-defaults',
@@ -79,7 +81,7 @@ test(
     ]);
     const env = { ...mysqlbinlog.env, MYSQL_PWD: CDC.password };
     const { stdout } = await runProgram([...argv, ''], { env });
-    assert.deepEqual(stdout.match(/(?<=@1='<<)\w+/g), ['a', 'b', 'c', 'd', 'e', 'f']);
+    assert.deepEqual(stdout.match(/(?<=@1='<<)\w+/g), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']);
     assert.doesNotMatch(stdout, /Transaction_Payload/i);
   },
 );
@@ -155,7 +157,7 @@ test(
  */
 async function inLargeTransaction(t: TestContext, setup: string): Promise<BinlogClient> {
   const root = await rootOn(t, await bed.primary());
-  await root.query(`USE shop; TRUNCATE entry; SET binlog_transaction_compression = OFF; ${setup}`);
+  await root.query(`USE shop; TRUNCATE entry; ${setup}`);
   const client = await connect(t);
   const start = await executed();
   await root.query(`INSERT INTO entry
@@ -198,7 +200,7 @@ async function undoCommit(
   await Promise.all(replicas.map((one) => one.freeze()));
   for (const id of await dumpsOf(root, USERS.replication)) await root.query('KILL ?', [id]);
   await waitFor('no replica', async () => (await dumpsOf(root, USERS.replication)).length === 0);
-  await writer.query('USE shop; SET binlog_transaction_compression = OFF');
+  await writer.query('USE shop');
   void outcomeOf(writer.query(insert('undone')));
   // Wait until the unacknowledged commit is in the binary log, where a direct client sees it at
   // once.
@@ -278,7 +280,8 @@ slowTest(
 
 slowTest('streams a compressed transaction that spans several packets', OPTIONS, async (t) => {
   const start = await executed();
-  await bed.asRoot(`SET cte_max_recursion_depth = 20000; INSERT INTO shop.entry
+  await bed.asRoot(`SET ROLE ALL; SET binlog_transaction_compression = ON;
+    SET cte_max_recursion_depth = 20000; INSERT INTO shop.entry
     WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 18000)
     SELECT CONCAT('<<random', i, '>>'), RANDOM_BYTES(1024) FROM n`);
   const tokens = await (await connect(t)).after(start, 0).until();

@@ -176,11 +176,7 @@ test(
   async () => {
     const before = await uuid(replica);
     await replica.run('STOP REPLICA', 'SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
-    // Turn off binlog compression, so that the test can search the binlog file for the text.
-    await replica.run(
-      'SET binlog_transaction_compression = OFF',
-      "INSERT INTO holdfast.note VALUES (9, 'an errant transaction')",
-    );
+    await replica.run("INSERT INTO holdfast.note VALUES (9, 'an errant transaction')");
     assert.notDeepEqual(relayLogs(replica), []);
     await replica.stop();
     await replica.start();

@@ -7,6 +7,7 @@ import { settingsFrom } from '../../config/settings.ts';
 import { asRoot } from '../../operator/testing/root.ts';
 import { value } from '../../proof/harness/replication.ts';
 import { startMembers, testPrograms } from '../../proof/harness/servers.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { supervisorClient } from './client.ts';
 import { memberDirectory, runOnFiles, type MemberDirectory } from './files.ts';
 import { renderOptions } from './options.ts';
@@ -41,6 +42,19 @@ test('with mysql.binlogCompatibility, the binary log has full row images and is 
   );
   const rows = 'SELECT CONCAT_WS(" ", @@binlog_row_image, @@binlog_row_metadata)';
   assert.equal(await value(root, rows), 'FULL FULL');
+});
+
+test('after a restart, a member loads the pages that it used before', async () => {
+  await asRoot(member, `SET ROLE ALL; CREATE TABLE shop.warm (body LONGBLOB);
+    INSERT INTO shop.warm VALUES (REPEAT('x', 2e6))`);
+  await member.stop();
+  await member.start();
+  await member.run('SET GLOBAL offline_mode = OFF');
+  await using root = await member.connectAsRoot();
+  await root.query('SET ROLE ALL');
+  const pages = `SELECT COUNT(*) FROM information_schema.innodb_buffer_page
+    JOIN information_schema.innodb_tables USING (space) WHERE name = 'shop/warm'`;
+  await waitFor('the pages of the table', async () => (await value<number>(root, pages)) > 100);
 });
 
 function newVolume(name: string): MemberDirectory {

@@ -21,6 +21,24 @@ test('max_connections of a local member scales with its buffer pool', () => {
   assert.equal(options({ bufferPoolMiB: 4096 })['max_connections'], '2600');
 });
 
+test('applier workers, cached threads and table cache instances grow with spare memory', () => {
+  const names = ['replica_parallel_workers', 'thread_cache_size', 'table_open_cache_instances'];
+  const sizes = (more: Partial<MemberSettings>): string =>
+    names.map((name) => options(more)[name]).join(' ');
+  assert.equal(sizes({}), '16 32 4');
+  assert.equal(sizes({ memoryMiB: 768, bufferPoolMiB: 128 }), '16 32 4');
+  assert.equal(sizes({ memoryMiB: 4096, bufferPoolMiB: 2048 }), '32 32 8');
+  assert.equal(sizes({ memoryMiB: 8192, bufferPoolMiB: 4096 }), '64 64 16');
+  assert.equal(sizes({ memoryMiB: 8192, bufferPoolMiB: 7700 }), '16 32 4');
+  assert.equal(sizes({ memoryMiB: 65_536, bufferPoolMiB: 32_768 }), '64 128 16');
+});
+
+test('the binary log is compressed only if mysql.config enables that', () => {
+  const { mysql } = settingsFrom([{ mysql: { config: { binlog_transaction_compression: true } } }]);
+  assert.equal(options()['binlog_transaction_compression'], undefined);
+  assert.equal(options({ config: mysql.config })['binlog_transaction_compression'], '"ON"');
+});
+
 test('chooses innodb_buffer_pool_instances so that InnoDB does not round the pool size up', () => {
   const instances = (bufferPoolMiB) => options({ bufferPoolMiB })['innodb_buffer_pool_instances'];
   assert.deepEqual([96, 2304, 4224, 32_768].map(instances), ['1', '2', '3', '16']);
@@ -69,7 +87,7 @@ test('mysql.config can override only an allowed subset of the options that holdf
     names.filter(
       (name) => whyRefused(name, '+00:00') === undefined && !name.includes('performance_schema_'),
     ),
-    `plugin_load_add binlog_transaction_compression secure_file_priv mysqlx
+    `plugin_load_add secure_file_priv mysqlx
     auto_generate_certs tls_version character_set_server collation_server default_time_zone
     log_timestamps log_error_verbosity log_error_suppression_list
     log_bin_trust_function_creators binlog_expire_logs_seconds
@@ -77,8 +95,7 @@ test('mysql.config can override only an allowed subset of the options that holdf
     max_connections max_prepared_stmt_count thread_cache_size table_open_cache table_definition_cache
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
-    innodb_purge_threads innodb_buffer_pool_dump_at_shutdown
-    innodb_buffer_pool_load_at_startup innodb_buffer_pool_instances key_buffer_size temptable_max_ram
+    innodb_purge_threads innodb_buffer_pool_instances key_buffer_size temptable_max_ram
     replica_parallel_workers innodb_log_writer_threads innodb_rollback_segments`
       .split(/\s+/)
       .toSorted(),

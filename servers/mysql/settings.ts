@@ -140,18 +140,11 @@ const slowLogOptions = ({ file, thresholdMs }: SlowLog): string =>
     ...(thresholdMs > 0 && { slow_query_log: 'ON', long_query_time: thresholdMs / 1000 }),
   });
 
-const SMALL = `
-thread_cache_size = 32
-table_open_cache_instances = 4
-# The kernel allows few requests on a machine (fs.aio-max-nr): a third stack would not start.
+const FIXED_RESOURCES = `
+# All servers on a machine share fs.aio-max-nr, and mysqld does not start once that is exhausted.
 innodb_use_native_aio = OFF
-innodb_buffer_pool_dump_at_shutdown = OFF
-innodb_buffer_pool_load_at_startup = OFF
-key_buffer_size = 1M
-# When no worker is free, the applier's coordinator yields again and again instead of sleeping.
-# With 4 workers that took half a core on each replica, and more than half of the write rate; 16
-# cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
-replica_parallel_workers = 16`;
+# Only MyISAM, which is disabled, uses this buffer.
+key_buffer_size = 1M`;
 
 /** Renders the `[mysqld]` options that all members share, both locally and on Kubernetes. */
 export const sharedSettings = ({
@@ -174,7 +167,7 @@ ${DURABLE}${binlogCompatibility ? COMPATIBLE : ''}${durability === 'received' ? 
 ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}
-${SMALL}
+${FIXED_RESOURCES}
 ${performanceSchemaOptions(performanceSchema)}
 ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
 

@@ -57,6 +57,14 @@ function connectionOptions(availableMiB: number, webProcesses: number): string {
 max_prepared_stmt_count = ${Math.max(STOCK_PREPARED_STATEMENTS, SESSION.statements * connections)}`;
 }
 
+/**
+ * Chooses `replica_parallel_workers`. A replica commits at most one transaction per worker with
+ * each sync, so the workers limit its throughput on a slow disk. Each takes 8.4 MiB on MySQL 9.7.4,
+ * and they get about a quarter of the spare memory. Fewer than 16 waste CPU, because the
+ * coordinator spins while no worker is free.
+ */
+const applierWorkers = (spareMiB: number): number => step(spareMiB / 32, 16, 64);
+
 /** The options that grow with a member's memory. `mysql.config` overrides them. */
 export function sizeOptions({
   bufferPoolMiB = 96,
@@ -86,7 +94,10 @@ innodb_rollback_segments = ${rollbackSegments}
 innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
 temptable_max_ram = ${step(spareMiB / 8, 16, 1024)}M
 ${connectionOptions(Math.max(0, spareMiB) + burstMemoryMiB, webProcesses)}
+thread_cache_size = ${step(spareMiB / 32, 32, 128)}
+replica_parallel_workers = ${applierWorkers(spareMiB)}
 table_open_cache = ${tables}
+table_open_cache_instances = ${step(tables / 256, 4, 16)}
 table_definition_cache = ${tables}
 innodb_read_io_threads = ${threads(2, 32)}
 innodb_write_io_threads = ${threads(2, 16)}

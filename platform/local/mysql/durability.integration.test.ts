@@ -8,9 +8,9 @@ const OPTIONS = { timeout: 600_000 };
 const env = { HOLDFAST_DATABASE_ONLY: 'true' };
 
 /**
- * Asserts that all members use the given `mysql.durability`. The primary syncs to disk in either
- * mode. A replica that does not sync its relay log must record its guarantor: the member that has
- * those transactions on disk.
+ * Asserts that all members use the given `mysql.durability`. With `synced`, a replica leaves the
+ * syncs to its proxy. With `received`, it must record its guarantor: the member that has its
+ * transactions on disk.
  */
 async function assertMode(stack: TestStack, mode: string, replica: string): Promise<void> {
   await stack.healthy();
@@ -32,7 +32,7 @@ slowTest(
     await stack.output('reload', '--set', 'mysql.durability=received');
     await assertMode(stack, 'received', '10001 mysql-_');
     await stack.output('reload', '--set', 'mysql.durability=synced');
-    await assertMode(stack, 'synced', '1 ');
+    await assertMode(stack, 'synced', '0 ');
   },
 );
 
