@@ -105,9 +105,9 @@ export const sumOf = (set: GtidSet): number =>
 
 /** Returns the union of the sets. */
 export function merge(...sets: readonly GtidSet[]): GtidSet {
-  const all = new Map<string, Interval[]>();
-  for (const [key, intervals] of sets.flatMap((set) => [...set]))
-    all.set(key, [...(all.get(key) ?? []), ...intervals]);
+  const all = new Map<string, readonly Interval[]>();
+  for (const set of sets)
+    for (const [key, intervals] of set) all.set(key, all.get(key)?.concat(intervals) ?? intervals);
   return normalised(all);
 }
 

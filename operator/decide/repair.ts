@@ -74,6 +74,7 @@ function routeImprovement({ members, primary, repairs }: Others): readonly Repai
     if (reason !== undefined) return [{ member: member.name, action: 'reroute', reason }];
   }
   return idle
+    .filter(({ status }) => !status.receiver.isProxied)
     .filter(({ syncProxy }) => syncProxy?.responds === true && hasFailedSync(syncProxy))
     .map(({ name, syncProxy }) => ({
       member: name,

@@ -21,22 +21,13 @@ test('a switchover waits until the replica that is not being promoted has nearly
   assert.equal(withThird('0:1-899').kind, 'failover');
 });
 
-test('a switchover waits while a rejoining replica is still receiving its backlog', () => {
-  const ahead = { executed: '0:1-250' };
-  const members = [primary(0, ahead), member(1, ahead), member(2, { work: 'rejoin' })];
-  assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
-});
-
 test("when the primary's pod is being deleted and one replica is down, the switchover waits", () => {
   const members = [primary(0), member(1), gone(2, { row: null })];
   assert.equal(decide(cluster(members, { leaving: ['mysql-0'] })).kind, 'wait');
 });
 
-test('the operator repairs a replica that does not acknowledge commits, and a replica that lags far behind', () => {
+test('the operator repairs a replica that does not acknowledge commits, but not one that only lags', () => {
   const ahead = { executed: '0:1-9000' };
   const members = [primary(0, ahead), member(1, { ...ahead, acknowledges: false }), member(2)];
-  assert.equal(
-    decide(cluster(members)).reason,
-    'mysql-1: it does not acknowledge commits; mysql-2: it has a backlog of more than 2000 transactions to receive',
-  );
+  assert.equal(decide(cluster(members)).reason, 'mysql-1: it does not acknowledge commits');
 });

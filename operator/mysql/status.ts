@@ -1,3 +1,4 @@
+import { memoize } from '../../common/async/memoize.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { isSameLineage, lineageOf, promiserOf } from '../../common/mysql/lineage.ts';
 import { isSameEndpoint } from '../../common/mysql/members.ts';
@@ -220,13 +221,12 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     offline: raw.offline !== 0,
     source: raw.source !== 0,
     wroteSinceStart: raw.trace === WROTE,
-    ...readActivity(raw),
     acknowledges: raw.durable.rpl_semi_sync_replica_enabled === 1,
     durability,
     guarantor,
     skipsSyncs,
     syncPeriod: raw.durable.sync_relay_log,
-    receiver: { ...readReceiver(receiver), ...route?.source, isProxied },
+    receiver: readReceiver(receiver, route),
     applier: readApplier(raw),
     row: raw.row ?? undefined,
     hasOldTable: false,
@@ -236,6 +236,7 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
     gap: gapIn(raw, executed),
     unsafe: unsafeSettings(raw.durable, members, isSyncOptional),
+    ...readActivity(raw),
   };
 }
 
@@ -258,11 +259,14 @@ const readApplier = ({ applier }: RawStatus): MemberStatus['applier'] => ({
   applyingMs: toMs(applier?.applying ?? null),
 });
 
+/** Memoized, because every poll needs it. */
+const ownPromiser = memoize(1000, promiserOf);
+
 function readPromise(raw: RawStatus): EpochPromise | undefined {
   const { promise, serverUuid } = raw;
   const [, epoch, lastCopy] = PROMISED.exec(promise?.host ?? '') ?? [];
   if (epoch === undefined) return undefined;
-  const own = isSameLineage(promise?.user ?? '', promiserOf(serverUuid)) || isMarkedErrant(raw);
+  const own = isSameLineage(promise?.user ?? '', ownPromiser(serverUuid)) || isMarkedErrant(raw);
   return { epoch: Number(epoch), own, isLastCopy: own && lastCopy !== undefined };
 }
 
@@ -274,24 +278,28 @@ const STATES: Readonly<Record<string, MemberStatus['receiver']['state']>> = {
 
 const ER_ACCESS_DENIED = 1045;
 
-function readReceiver({
-  state,
-  host,
-  port,
-  auto,
-  errorNumber,
-  error,
-  heartbeat,
-  queued,
-  queueing,
-  writing,
-}: RawReceiver): Omit<MemberStatus['receiver'], 'isProxied'> {
+function readReceiver(
+  {
+    state,
+    host,
+    port,
+    auto,
+    errorNumber,
+    error,
+    heartbeat,
+    queued,
+    queueing,
+    writing,
+  }: RawReceiver,
+  route: ProxyRoute | undefined,
+): MemberStatus['receiver'] {
   const microseconds = Math.min(heartbeat ?? Infinity, queued ?? Infinity);
   const heardMs = toMs(microseconds === Infinity ? null : microseconds);
   return {
     state: STATES[state] ?? 'off',
-    host,
-    port,
+    host: route?.source.host ?? host,
+    port: route?.source.port ?? port,
+    isProxied: route !== undefined,
     autoPosition: auto === '1',
     error,
     ...(state === 'CONNECTING' && errorNumber === ER_ACCESS_DENIED && { isRefused: true }),

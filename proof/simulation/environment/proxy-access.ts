@@ -21,18 +21,19 @@ export function proxyAccess(member: ModelMember, host: number, process: Process)
     timeline.now < proxy.silentUntil ||
     network.isCut(host, index) ||
     network.isCut(index, host);
+  let isGapReported = false;
   const poll: SyncProxyAccess['poll'] = async (timeoutMs) => {
     if (!proxy.isDeployed) return undefined;
     if (isSilent())
       await new Promise<void>((resolve) => void timeline.after(timeoutMs, resolve, process));
-    if (isSilent()) {
-      // A failed sync that is never reported is outside the guarantee: see "Limits" in
-      // docs/internals/group-sync.md.
-      closeGap(member);
-      throw TIMED_OUT;
+    if (!isSilent() && proxy.isListening) {
+      isGapReported = member.disk.gap !== undefined;
+      return proxy.report();
     }
-    if (!proxy.isListening) throw REFUSED;
-    return proxy.report();
+    // A failed sync that the proxy cannot report is outside the guarantee: see "Limits" in
+    // docs/internals/group-sync.md.
+    if (!isGapReported) closeGap(member);
+    throw isSilent() ? TIMED_OUT : REFUSED;
   };
   return { routes: proxy.routes, poll };
 }

@@ -29,6 +29,11 @@ export class Gtids {
 
   /** Returns this set plus the transaction's GTID. */
   with({ uuid, number }: Transaction): Gtids {
+    // Extending a single interval is the common case, and much cheaper than a union.
+    const intervals = this.#set.get(uuid);
+    const only = intervals?.length === 1 ? intervals[0] : undefined;
+    if (only?.last === number - 1)
+      return new Gtids(new Map(this.#set).set(uuid, [{ first: only.first, last: number }]));
     return new Gtids(union(this.#set, new Map([[uuid, [{ first: number, last: number }]]])));
   }
 

@@ -14,6 +14,8 @@ const LATELY_MS = 3000;
  * in the meantime.
  */
 const LATE_MS = 1000;
+/** How long it takes to stop a receiver that waits for a frozen proxy to forward the greeting. */
+const GREETING_MS = 2000;
 const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
   errno: 3021,
   message:
@@ -29,10 +31,15 @@ const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
 export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
   const { replication, world, member } = mysqld;
   if (sql.includes('IO_THREAD')) {
+    const awaitsGreeting =
+      replication.receiver === 'connecting' &&
+      member.disk.source?.proxy !== undefined &&
+      member.proxy.process.pausedAt !== undefined;
     replication.stopReceiver();
     replication.stoppedAt = session.running?.sentAt ?? world.timeline.now;
     world.history?.note(member.name, 'stops its receiver');
-    done(OK);
+    if (awaitsGreeting) world.timeline.after(GREETING_MS, () => done(OK), mysqld.process);
+    else done(OK);
     return;
   }
   replication.applier.beginNothing();

@@ -5,7 +5,7 @@ import {
 } from '../../../common/mysql/sync-proxy.ts';
 import { newModel, type Process } from '../environment/timeline.ts';
 import type { ModelMember, ModelProxy, ProxyConnection } from '../model.ts';
-import { closeGap, failSync, syncRelayLog, unsyncedIn } from './relay-log.ts';
+import { failSync, syncRelayLog, unsyncedIn } from './relay-log.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The mean duration of a sync on a healthy disk, ms. */
@@ -56,9 +56,6 @@ export class SimulatedProxy implements ModelProxy {
   }
 
   end(how: 'process' | 'machine'): void {
-    // A failed sync that is never reported is outside the guarantee: see "Limits" in
-    // docs/internals/group-sync.md.
-    closeGap(this.#member);
     this.process.alive = false;
     this.process = newModel('sync proxy');
     this.silentUntil = 0;

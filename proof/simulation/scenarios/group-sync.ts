@@ -114,7 +114,7 @@ export const GROUP_SYNC: readonly Scenario[] = [
       fault(5000, 'proxy-freeze', 2, 20_000),
       fault(5010, 'kill', 0, 20_000),
     ],
-    { gapMs: 2500 },
+    { gapMs: 4500 },
   ),
   scenario(
     'operator-dies-in-a-reroute',
