@@ -55,7 +55,7 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
-import { syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
+import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
 /** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */
 const USER = 999;
@@ -234,6 +234,7 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
       certificateVolume('mysql', settings),
       scratch('run', '1Mi', 'Memory'),
       scratch('tmp', '1Gi'),
+      SYNC_PROXY_VOLUME,
       ...volumes,
     ],
   };

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import { ROOT } from '../../common/paths.ts';
 import { settingsFrom } from '../../config/settings.ts';
+import { SYNC_PROXY_PROGRAM } from '../../servers/sync-proxy/launch.ts';
 import { manifestsOf } from '../synth.ts';
 
 /** The pod templates of a workload, by namespace. */
@@ -27,14 +30,26 @@ test("each shard's operator and members use a sync proxy host name in that shard
   }
 });
 
-test('the sync proxy starts after mysqld, gets no Secret, and mounts its volumes read-only', () => {
+test('the sync proxy starts after mysqld, gets no Secret, and mounts the data read-only', () => {
   const proxy = podsOf('mysql', {}).get('holdfast')?.containers[1];
   assert.equal(proxy?.name, 'sync-proxy');
   assert.doesNotMatch(JSON.stringify(proxy), /secret/i);
   assert.deepEqual(
-    proxy.volumeMounts?.map(({ name, readOnly }) => `${name} ${readOnly}`),
-    ['data true', 'hosts true'],
+    proxy.volumeMounts?.map(({ name, readOnly = false }) => `${name} ${readOnly}`),
+    ['data true', 'sync-proxy false', 'hosts true'],
   );
+});
+
+test('the container sets every variable that the sync proxy requires', () => {
+  const { env = [] } = podsOf('mysql', {}).get('holdfast')?.containers[1] ?? {};
+  // An unknown member makes the proxy exit after it has read its settings, and before it listens.
+  const { stderr } = spawnSync(process.execPath, [SYNC_PROXY_PROGRAM], {
+    cwd: ROOT,
+    env: Object.fromEntries(env.map(({ name, value = 'unknown' }) => [name, value])),
+    encoding: 'utf8',
+    timeout: 30_000,
+  });
+  assert.match(stderr, /^MYSQL_MEMBER is unknown, which MYSQL_MEMBERS does not list/);
 });
 
 test("the sync proxy requests an eighth of mysqld's CPU, up to 250m", () => {

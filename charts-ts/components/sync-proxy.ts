@@ -12,6 +12,7 @@ import {
   liveness,
   membersVariable,
   podVariable,
+  scratch,
   variable,
 } from '../pods.ts';
 import type { Plain } from './access.ts';
@@ -44,6 +45,10 @@ export const syncProxiesVariable = (settings: Settings): V1EnvVar =>
  */
 const AS_CHILD = ['sh', '-c', `trap 'kill $!; wait $!; exit' TERM; "$@" & wait $!`, 'sh'];
 
+/** Records failed syncs across container restarts. It is in memory, since the disk may be failing. */
+export const SYNC_PROXY_VOLUME = scratch(SYNC_PROXY, '1Mi', 'Memory');
+const STATE_PATH = '/run/sync-proxy';
+
 /** Memory above the request. Under a UID without a compile cache, Node.js needs more to start. */
 const BURST_MIB = 64;
 
@@ -70,11 +75,15 @@ export const syncProxyContainer = (
       podVariable('MYSQL_MEMBER', 'metadata.name'),
       membersVariable(settings),
       variable('MYSQL_DATA_DIRECTORY', `${data.mountPath}/data`),
+      variable('SYNC_PROXY_STATE_FILE', `${STATE_PATH}/failed-syncs.json`),
       variable('SYNC_PROXY_PORT', PORTS.syncProxy),
     ],
   ),
   ports: [{ name: SYNC_PROXY, containerPort: PORTS.syncProxy }],
   // A frozen proxy does not handle SIGTERM, so the pod's grace period would only delay its restart.
   livenessProbe: Object.assign(liveness(SYNC_PROXY), { terminationGracePeriodSeconds: 1 }),
-  volumeMounts: [{ ...data, readOnly: true }],
+  volumeMounts: [
+    { ...data, readOnly: true },
+    { name: SYNC_PROXY_VOLUME.name, mountPath: STATE_PATH },
+  ],
 });

@@ -247,6 +247,8 @@ spec:
               value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
             - name: MYSQL_DATA_DIRECTORY
               value: /var/lib/mysql/data
+            - name: SYNC_PROXY_STATE_FILE
+              value: /run/sync-proxy/failed-syncs.json
             - name: SYNC_PROXY_PORT
               value: "3310"
           image: holdfast:dev
@@ -279,6 +281,8 @@ spec:
             - mountPath: /var/lib/mysql
               name: data
               readOnly: true
+            - mountPath: /run/sync-proxy
+              name: sync-proxy
             - mountPath: /etc/hosts
               name: hosts
               readOnly: true
@@ -389,6 +393,10 @@ spec:
         - emptyDir:
             sizeLimit: 1Gi
           name: tmp
+        - emptyDir:
+            medium: Memory
+            sizeLimit: 1Mi
+          name: sync-proxy
         - configMap:
             name: member-hosts
           name: member-hosts
