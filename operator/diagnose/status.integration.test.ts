@@ -243,7 +243,12 @@ test('while the operator is paused, the status reports a commit that no replica 
 });
 
 test('the status shows the sync latency and the group size of each replica', async () => {
-  await app("UPDATE note SET text = 'synced'");
+  const writer = await app();
+  // Keep writing, because syncs before the operator's first poll are not measured.
+  using _writes = setInterval(
+    () => void inBackground(writer, 'UPDATE note SET text = UUID()'),
+    100,
+  );
   const status = await client.statusWhen('measured syncs', (now) =>
     replicas.every((name) => {
       const sync = memberIn(now, name).relayLogSync;
