@@ -50,7 +50,7 @@ export async function rerouteIfNeeded(
   const primary = known.find(({ name }) => name === task.primary);
   if (observed === undefined || primary === undefined || !status.applier.running) return;
   const member = { ...observed, status };
-  const reason = whyLeaveProxy(member, primary) ?? whyImproveRoute(member);
+  const reason = whyLeaveProxy(member, primary) ?? whyImproveRoute(member, known);
   if (reason !== undefined) await reroute(context, task, reason);
 }
 

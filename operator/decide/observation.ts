@@ -172,6 +172,8 @@ export interface SyncProxy {
   readonly report: SyncProxyReport | undefined;
   /** Why the proxy should not be used, worded to follow "its sync proxy". */
   readonly problem: string | undefined;
+  /** The proxy failed in the last minutes although it responded, so it may fail again. */
+  readonly isSuspect?: boolean;
 }
 
 /** One member as the operator sees it now. */

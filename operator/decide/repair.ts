@@ -70,7 +70,7 @@ function routeImprovement({ members, primary, repairs }: Others): readonly Repai
       name !== primary.name && work === undefined && repairs.every(({ member }) => member !== name),
   );
   for (const member of idle) {
-    const reason = whyImproveRoute(member);
+    const reason = whyImproveRoute(member, members);
     if (reason !== undefined) return [{ member: member.name, action: 'reroute', reason }];
   }
   return idle

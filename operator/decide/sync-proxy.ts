@@ -1,4 +1,5 @@
 import {
+  responding,
   hasAppliedAll,
   type MemberObservation,
   type MemberStatus,
@@ -38,12 +39,33 @@ export function whyLeaveProxy(
   return isWorking ? undefined : `its sync proxy ${syncProxy.problem}`;
 }
 
+/**
+ * Whether a replica may give up its direct connection. A proxy can respond without forwarding, so
+ * after any sign of that, another replica must be there to acknowledge commits.
+ */
+function mayTryProxy(
+  { name, syncProxy }: ReachableMember,
+  members: readonly MemberObservation[],
+): boolean {
+  const others = responding(members)
+    .filter((other) => other.name !== name)
+    .map(({ status }) => status.receiver);
+  if (others.some(({ state }) => state === 'on')) return true;
+  return syncProxy?.isSuspect !== true && !others.some(({ isProxied }) => isProxied);
+}
+
 /** Why a connected replica should change its route when convenient; undefined if it should not. */
-export function whyImproveRoute({ status, syncProxy }: ReachableMember): string | undefined {
+export function whyImproveRoute(
+  member: ReachableMember,
+  members: readonly MemberObservation[],
+): string | undefined {
+  const { status, syncProxy } = member;
   const { receiver, skipsSyncs, syncPeriod } = status;
   if (receiver.state !== 'on') return undefined;
-  if (wantsProxy(status, syncProxy))
-    return receiver.isProxied && syncPeriod === 0 ? undefined : 'its sync proxy is available';
+  if (wantsProxy(status, syncProxy)) {
+    const isDue = receiver.isProxied ? syncPeriod !== 0 : mayTryProxy(member, members);
+    return isDue ? 'its sync proxy is available' : undefined;
+  }
   if (!receiver.isProxied) return undefined;
   if (skipsSyncs) return 'mysql.durability: received needs no sync proxy';
   return syncProxy === undefined ? 'its sync proxy is disabled' : undefined;

@@ -53,7 +53,18 @@ export class SyncProxyWatcher {
     const report = this.#report;
     if (this.#pollError !== undefined)
       return { responds: false, report, problem: `does not respond: ${this.#pollError}` };
-    return report && { responds: true, report, problem: this.#problemIn(report) };
+    return (
+      report && {
+        responds: true,
+        report,
+        problem: this.#problemIn(report),
+        isSuspect: this.#isSuspect,
+      }
+    );
+  }
+
+  get #isSuspect(): boolean {
+    return this.#clock.now() - this.#backoff.until < LONGEST_BACKOFF_MS;
   }
 
   #problemIn({ syncError, isStopping }: SyncProxyReport): string | undefined {
@@ -111,8 +122,9 @@ export class SyncProxyWatcher {
 
   #avoid(problem: string): void {
     const now = this.#clock.now();
-    const isRepeated = now - this.#backoff.until < LONGEST_BACKOFF_MS;
-    const ms = isRepeated ? Math.min(2 * this.#backoff.ms, LONGEST_BACKOFF_MS) : FIRST_BACKOFF_MS;
+    const ms = this.#isSuspect
+      ? Math.min(2 * this.#backoff.ms, LONGEST_BACKOFF_MS)
+      : FIRST_BACKOFF_MS;
     this.#backoff = { ms, until: now + ms, problem };
   }
 }

@@ -188,7 +188,8 @@ export class SafetyChecks implements Checks {
   }
 
   shown({ disk }: ModelMember): void {
-    for (const one of disk.content) if (one.kind !== 'epoch') this.#keep(one);
+    for (const one of disk.content)
+      if (one.kind !== 'epoch' && one.kind !== 'mark') this.#keep(one);
   }
 
   #keep(transaction: Transaction): void {

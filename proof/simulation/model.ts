@@ -429,6 +429,7 @@ export interface Checks {
    * Called when a client reads from a replica, after which the replica's transactions must never be
    * lost. The records of promotions (epoch rows) are exempt. Clients cannot notice their loss,
    * because clients see only the epoch number, and the next promotion writes a higher one.
+   * Empty transactions are exempt too, because they have no data to read.
    */
   shown({ disk }: ModelMember): void;
   /**

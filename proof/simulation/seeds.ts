@@ -199,7 +199,7 @@ function anySchedule(seed: number, random: Random): Schedule {
   const kinds = Array.from({ length: random.whole(1, 4) }, () => random.pick(KINDS));
   for (let index = 0; index < count; index += 1) {
     const fault = randomFault(random, { at, isFirst: index === 0, kinds });
-    if (!isRuinous(fault) || !faults.some(isRuinous)) faults.push(fault);
+    if (isRecoverable([...faults, fault])) faults.push(fault);
     at = Math.min(
       LAST_MS,
       at +
@@ -221,6 +221,16 @@ function anySchedule(seed: number, random: Random): Schedule {
  */
 const isRuinous = ({ kind }: Fault): boolean =>
   kind === 'lose-disk' || kind === 'lose-replicas' || kind === 'blackout' || kind === 'purge';
+
+/**
+ * Whether the cluster must recover from these faults by itself. A replica with both a failed sync
+ * and a broken applier cannot acknowledge until it is re-seeded, so the other one must stay intact.
+ */
+function isRecoverable(faults: readonly Fault[]): boolean {
+  const has = (kind: FaultKind): boolean => faults.some((fault) => fault.kind === kind);
+  if (has('sync-fails') && has('applier-breaks') && faults.length > 2) return false;
+  return faults.filter(isRuinous).length < 2;
+}
 
 function randomFault(
   random: Random,

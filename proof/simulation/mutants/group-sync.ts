@@ -80,4 +80,10 @@ export const GROUP_SYNC_MUTANTS = [
     rule: 'A relay log is synced before a wipe relies on it.',
     edits: [editOf('operator/act/durable-copies')('await control.flushRelayLog();', '')],
   },
+  {
+    name: 'both-try-their-proxies',
+    scenario: 'return-to-stalled-proxies',
+    rule: 'One replica stays connected while the other tries its proxy.',
+    edits: [editOf('operator/decide/sync-proxy')('mayTryProxy(member, members)', 'true')],
+  },
 ];

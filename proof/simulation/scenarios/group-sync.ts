@@ -87,7 +87,7 @@ const FAILURES = [
   ['proxy-freeze', 'frozen', { gapMs: 2000, failovers: 0 }],
   ['proxy-slow', 'slow', { failovers: 0 }],
   ['sync-fails', 'unable to sync', { gapMs: 1500, failovers: 0 }],
-  ['proxy-stall', 'responding without forwarding', { gapMs: 9000 }],
+  ['proxy-stall', 'responding without forwarding', { gapMs: 9000, failovers: 2 }],
 ] as const;
 
 export const GROUP_SYNC: readonly Scenario[] = [
@@ -115,6 +115,15 @@ export const GROUP_SYNC: readonly Scenario[] = [
       fault(5010, 'kill', 0, 20_000),
     ],
     { gapMs: 4500 },
+  ),
+  scenario(
+    'return-to-stalled-proxies',
+    'Both proxies restart, and then respond without forwarding. One replica must stay direct.',
+    ([1, 2] as const).flatMap((member) => [
+      fault(4000, 'proxy-kill', member, 2000),
+      fault(5500, 'proxy-stall', member, 20_000),
+    ]),
+    { gapMs: 1500, failovers: 0 },
   ),
   scenario(
     'operator-dies-in-a-reroute',
