@@ -43,7 +43,7 @@ export const syncProxiesVariable = (settings: Settings): V1EnvVar =>
  * Runs a command as the child of a shell that forwards SIGTERM. As PID 1, a Node.js process that is
  * still starting could miss SIGTERM, and delay the pod's deletion by the whole grace period.
  */
-const AS_CHILD = ['sh', '-c', `trap 'kill $!; wait $!; exit' TERM; "$@" & wait $!`, 'sh'];
+const AS_CHILD = ['sh', '-c', `trap 'kill $!; wait $!; exit $?' TERM; "$@" & wait $!`, 'sh'];
 
 /** Records failed syncs across container restarts. It is in memory, since the disk may be failing. */
 export const SYNC_PROXY_VOLUME = scratch(SYNC_PROXY, '1Mi', 'Memory');

@@ -224,7 +224,7 @@ spec:
             - sh
             - sh
             - -c
-            - trap 'kill $!; wait $!; exit' TERM; "$@" & wait $!
+            - trap 'kill $!; wait $!; exit $?' TERM; "$@" & wait $!
             - sh
             - node
             - --max-semi-space-size=1
