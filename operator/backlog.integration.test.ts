@@ -11,7 +11,7 @@ import { value } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { NEEDS_STRACE } from '../proof/harness/strace.ts';
 import { STRICT, waitFor } from '../proof/harness/wait.ts';
-import { sameEverywhere, startLoad } from './testing/load.ts';
+import { startLoad } from './testing/load.ts';
 import {
   cluster,
   nothingLost,
