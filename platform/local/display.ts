@@ -3,6 +3,7 @@ import { progressDisplay, type ProgressDisplay } from '../../common/terminal/dis
 import type { Progress } from '../../common/terminal/progress.ts';
 import type { Screen } from '../../common/terminal/screen.ts';
 import { eventLine, statusLines, waitsFor } from '../status/status-lines.ts';
+import type { StackStatus } from '../status/view.ts';
 import type { Stack } from './stack/stack.ts';
 
 const EVERY_MS = 1000;
@@ -43,9 +44,17 @@ function printEvents(
   });
 }
 
+/** With the sync proxies, the table would leave no room for events on a terminal of 24 rows. */
+const withoutHealthyProxies = (status: StackStatus): StackStatus => ({
+  ...status,
+  processes: status.processes.filter(
+    ({ kind, state, health }) => kind !== 'sync' || state !== 'running' || health === 'silent',
+  ),
+});
+
 const drawStatus = (stack: Shown, screen: Screen, signal: AbortSignal): Promise<void> =>
   repeat(EVERY_MS, signal, async () => {
-    const status = await stack.status();
+    const status = withoutHealthyProxies(await stack.status());
     if (signal.aborted) return;
     let events = Math.min(status.events.length, screen.rows);
     const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
