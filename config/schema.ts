@@ -87,7 +87,7 @@ const mysql = section({
   }),
   burstMemoryMiB: integer(BURST_MIB, [64, MAX_MIB], {
     description:
-      'Added to the memory limit of MySQL and backup containers, for connections, large rows and compressed transactions, MiB. A lower value reduces `max_connections`, and limits the size of a transaction.',
+      'Added to the memory limit of MySQL and backup containers, for connections, large rows and compressed transactions, MiB. A lower value reduces `max_connections`, and limits the size of a transaction if compression is on.',
     ...kubernetes,
   }),
   slowQueryMs: integer(0, [0, 3_600_000], {
@@ -249,7 +249,10 @@ export const SCHEMA = section({
   scheduling,
   images: section(
     {
-      holdfast: image('holdfast:dev', 'Image of the service, the operator and the backup process.'),
+      holdfast: image(
+        'holdfast:dev',
+        'Image of the service, the operator, the sync proxy and the backup process.',
+      ),
       keepalived: image(
         'holdfast-keepalived:dev',
         'Image of keepalived and its agent, only for `edge.virtualIp`.',

@@ -86,26 +86,34 @@ test(
   },
 );
 
-test(
-  'a binary log stream can start at a file and offset only if the gateway knows which member wrote that file',
-  OPTIONS,
-  async (t) => {
-    const first = await connect(t);
-    const reported = await first.status();
-    await run(shop, insert('p1'), insert('p2'));
-    await first.from(reported).until(() => first.tokens.length > 0);
-    const inside = first.position;
-    assert.deepEqual(await first.untilCommitOf('p1'), ['p1']);
-    assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['p2']);
-    const unknown = { ...reported, file: `00000000-0000-0000-0000-000000000001-${reported.file}` };
-    for (const [position, message] of [
-      [reported, /does not name its member/],
-      [inside, /not the end of a transaction/],
-      [unknown, /down or was re-seeded/],
-    ] as const)
-      await assert.rejects((await connect(t)).from(position, 0).until(), { errno: 1236, message });
-  },
-);
+for (const compression of ['OFF', 'ON'])
+  test(
+    `with compression ${compression}, a binary log stream can start at a file and offset only if the gateway knows which member wrote that file`,
+    OPTIONS,
+    async (t) => {
+      const first = await connect(t);
+      const reported = await first.status();
+      await bed.asRoot(`SET ROLE ALL; USE shop; SET binlog_transaction_compression = ${compression};
+        BEGIN; ${insert('p0')}; ${insert('p1')}; COMMIT; ${insert('p2')}; TRUNCATE entry`);
+      await first.from(reported).until(() => first.tokens.length > 0);
+      const inside = first.position;
+      assert.deepEqual(await first.untilCommitOf('p1'), ['p0', 'p1']);
+      assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['p2']);
+      const unknown = {
+        ...reported,
+        file: `00000000-0000-0000-0000-000000000001-${reported.file}`,
+      };
+      for (const [position, message] of [
+        [reported, /does not name its member/],
+        [inside, /not the end of a transaction/],
+        [unknown, /down or was re-seeded/],
+      ] as const)
+        await assert.rejects((await connect(t)).from(position, 0).until(), {
+          errno: 1236,
+          message,
+        });
+    },
+  );
 
 test(
   'a binary log stream requires the REPLICATION SLAVE privilege and a valid request, and can be ended with KILL',

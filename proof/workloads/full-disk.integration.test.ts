@@ -76,7 +76,10 @@ test(
     await sameEverywhere(cluster.members);
     for (const member of both) await fill(member, 3);
     // The compressed transaction fits into the relay logs, but there is no space to apply it.
-    await primary().run('SET binlog_transaction_compression = ON', "INSERT INTO holdfast.large VALUES (1, REPEAT('x', 8e6))");
+    await primary().run(
+      'SET binlog_transaction_compression = ON',
+      "INSERT INTO holdfast.large VALUES (1, REPEAT('x', 8e6))",
+    );
     for (const { name } of both) {
       const text = `${name} is postponed: its replication applier stopped because its disk is full`;
       await within(40_000, text, () => events().includes(text));

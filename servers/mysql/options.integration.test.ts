@@ -45,8 +45,11 @@ test('with mysql.binlogCompatibility, the binary log has full row images and is 
 });
 
 test('after a restart, a member loads the pages that it used before', async () => {
-  await asRoot(member, `SET ROLE ALL; CREATE TABLE shop.warm (body LONGBLOB);
-    INSERT INTO shop.warm VALUES (REPEAT('x', 2e6))`);
+  await asRoot(
+    member,
+    `SET ROLE ALL; CREATE TABLE shop.warm (body LONGBLOB);
+    INSERT INTO shop.warm VALUES (REPEAT('x', 2e6))`,
+  );
   await member.stop();
   await member.start();
   await member.run('SET GLOBAL offline_mode = OFF');
