@@ -1,4 +1,4 @@
-import type { EpochRow, MemberObservation } from './observation.ts';
+import { responding, type EpochRow, type MemberObservation } from './observation.ts';
 
 type Members = readonly MemberObservation[];
 
@@ -10,6 +10,18 @@ export function highestRow(members: Members): EpochRow | undefined {
   }
   return top;
 }
+
+/**
+ * Whether an epoch row still waits for its acknowledgment on the member that wrote it. A replica can
+ * apply the row before that, but no client can have written in its epoch.
+ */
+export const isRowPending = ({ epoch, serverUuid }: EpochRow, members: Members): boolean =>
+  responding(members).some(
+    ({ status }) =>
+      status.serverUuid === serverUuid &&
+      status.awaitsAcknowledgment &&
+      (status.row?.epoch ?? 0) < epoch,
+  );
 
 /**
  * The highest epoch that any member has promised (durably recorded ahead of a promotion); 0 when

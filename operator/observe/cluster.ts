@@ -1,6 +1,6 @@
 import { quorum } from '../../common/mysql/members.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
-import { highestRow } from '../decide/epoch.ts';
+import { highestRow, isRowPending } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
   responding,
@@ -213,7 +213,8 @@ export class ClusterWatch {
     const now = clock.now();
     this.#checkStandstill(now);
     const members = this.known();
-    this.knowEpoch(highestRow(members)?.epoch ?? 0);
+    const row = highestRow(members);
+    if (row !== undefined && !isRowPending(row, members)) this.knowEpoch(row.epoch);
     const primary = servingPrimary(members);
     const stalled = this.#stalledPrimary(members, now);
     this.#stalledMs = stalled.ms;

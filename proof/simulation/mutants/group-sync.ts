@@ -86,4 +86,10 @@ export const GROUP_SYNC_MUTANTS = [
     rule: 'One replica stays connected while the other tries its proxy.',
     edits: [editOf('operator/decide/sync-proxy')('mayTryProxy(member, members)', 'true')],
   },
+  {
+    name: 'pending-epoch-remembered',
+    scenario: 'applied-but-unacknowledged',
+    rule: 'The loss of an unacknowledged epoch row does not block a failover.',
+    edits: [editOf('operator/observe/cluster')('!isRowPending(row, members)', 'true')],
+  },
 ];

@@ -126,6 +126,18 @@ export const GROUP_SYNC: readonly Scenario[] = [
     { gapMs: 1500, failovers: 0 },
   ),
   scenario(
+    'applied-but-unacknowledged',
+    "R2 applies R1's epoch row, fails to sync it, and loses its disk. That epoch has no data to lose.",
+    [
+      fault(4000, 'isolate-from-members', 2, 1000),
+      fault(4900, 'power', 0, 9000),
+      at(5000, ['before', 'INSERT INTO'], ['sync-fails', 2, 3000]),
+      at(5000, ['before', 'INSERT INTO'], ['proxy-slow', 2, 3000]),
+      fault(6400, 'lose-disk', 2, 500),
+    ],
+    { ends: 'healed or refused' },
+  ),
+  scenario(
     'operator-dies-in-a-reroute',
     'The operator dies while it connects R1 directly. Later R2 dies, and R1 is needed.',
     [

@@ -254,6 +254,7 @@ const WIPED: readonly Scenario[] = [
       fault(8000, 'applier-breaks', 2, 1),
       fault(8000, 'operator-kill', 0, 1500),
     ],
+    { seed: 7 },
   ),
   scenario(
     'wiped-with-the-only-copy',
@@ -421,7 +422,7 @@ const CHAIN: readonly Fault[] = [
  * search for a new seed.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 88,
+  seed: 64,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
@@ -447,7 +448,7 @@ const FOLLOWERS: readonly Scenario[] = [
   scenario(
     'chain-without-its-primary',
     "R1 dies after errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
-    [...CHAIN, fault(15_750, 'kill', 2, 9000)],
+    [...CHAIN, fault(15_550, 'kill', 2, 9000)],
     CHAIN_TIMES,
   ),
   scenario(
@@ -578,7 +579,7 @@ const OLD_COMMITS: readonly Scenario[] = [
       fault(5000, 'isolate-from-members', 0, 2000),
       fault(5400, 'freeze', 0, 4000),
       at(5000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 12_000]),
-      at(9000, ['after', 'START REPLICA FOR'], ['mute', 0, 2000]),
+      at(9000, ['before', 'INSERT INTO'], ['mute', 0, 2000]),
       fault(10_500, 'power', 0, 2000),
     ],
     { seed: 7, load: { writers: 2, pauseMs: 150, retries: false } },
