@@ -44,11 +44,14 @@ export const PORT_SPAN = 90;
 const MAX_MIB = 1_048_576;
 const kubernetes = { platform: 'kubernetes' } as const;
 
+const IMAGE = '[a-z0-9][a-z0-9._/:-]*(:[A-Za-z0-9._-]+|@sha256:[0-9a-f]{64})';
+
+/** An image setting. It may be empty only if its default is. */
 const image = (value: string, description: string): TString =>
   text(value, {
     description,
     expected: 'an image with a tag or digest',
-    pattern: '^[a-z0-9][a-z0-9._/:-]*(:[A-Za-z0-9._-]+|@sha256:[0-9a-f]{64})$',
+    pattern: value === '' ? `^(${IMAGE})?$` : `^${IMAGE}$`,
   });
 
 const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
@@ -252,6 +255,10 @@ export const SCHEMA = section({
       holdfast: image(
         'holdfast:dev',
         'Image of the service, the operator, the sync proxy and the backup process.',
+      ),
+      syncProxy: image(
+        '',
+        'Image of the sync proxy. Pin it so that a new `images.holdfast` restarts no MySQL pod. Empty: `images.holdfast`.',
       ),
       keepalived: image(
         'holdfast-keepalived:dev',

@@ -59,3 +59,10 @@ test("the sync proxy requests an eighth of mysqld's CPU, up to 250m", () => {
   });
   assert.deepEqual(requested, ['13m', '125m', '250m']);
 });
+
+test('a new holdfast image changes the MySQL pods only if images.syncProxy is not pinned', () => {
+  const next = { 'images.holdfast': 'app:2' };
+  const pinned = { 'images.syncProxy': 'app:1' };
+  assert.equal(podsOf('mysql', next).get('holdfast')?.containers[1]?.image, 'app:2');
+  assert.deepEqual(podsOf('mysql', { ...pinned, ...next }), podsOf('mysql', pinned));
+});

@@ -69,6 +69,7 @@ export const syncProxyContainer = (
 ): V1Container => ({
   ...containerBasics(settings, 'holdfast', { cpu: cpuOf(settings), memory: '64Mi' }, BURST_MIB),
   name: SYNC_PROXY,
+  image: settings.images.syncProxy || settings.images.holdfast,
   ...listening(
     [...AS_CHILD, 'node', ...SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM],
     [
