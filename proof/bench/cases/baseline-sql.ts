@@ -106,6 +106,6 @@ export const sqlBesideBaseline = (baseline: string): readonly Case[] => [
   onSlowDisk(inserts(baseline, 64, { gateway: 3, direct: 4 })),
   onSlowDisk(shortened(inserts(baseline, 1, { gateway: 1 }))),
   inserts(baseline, 32, { gateway: 1.3 }),
-  memory(baseline),
+  ...(process.platform === 'linux' ? [memory(baseline)] : []),
   kill(baseline),
 ];
