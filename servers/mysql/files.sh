@@ -68,11 +68,45 @@ prepare_start() {
   rm -f "$kill_request"
   # Crash recovery may commit part of this log, so it is not cut after this start.
   { binlog_state >"$recovery_mark" && sync "$recovery_mark"; } 2>/dev/null
+  restore_relay_index && reserve_relay_number || return 1
   # A killed mysqld leaves unsynced relay logs. At its start, it durably records their GTIDs as
   # received, and would not request them again after a power loss.
   for log in "$data"/relay.[0-9]*; do [ ! -e "$log" ] || sync "$log" || return 1; done
   # first-start.pid must be on the disk, or gone from it, also after a power cut.
   sync "$data"
+}
+
+# A purge renames the new relay log index into place before it syncs it. A power loss can thus leave
+# it empty, and mysqld would ignore relay logs with acknowledged transactions. If this lists a file
+# that was about to be purged, the applier skips its transactions by their GTIDs.
+restore_relay_index() {
+  index=$data/relay.index
+  # mysqld completes an interrupted rename by itself.
+  [ -e "$index" ] || index=$data/relay.index_crash_safe
+  [ -e "$index" ] || return 0
+  grep -a -q relay "$index"
+  # Any status but 1 means that it lists a file, or is unreadable.
+  [ $? -eq 1 ] || return 0
+  logs=$(for log in "$data"/relay.[0-9]*; do [ ! -s "$log" ] || echo "./${log##*/}"; done)
+  [ -n "$logs" ] || return 0
+  say "has an empty relay log index, which is rebuilt from the files"
+  echo "$logs" | sort -t . -k 3 -n >"$data/relay.index.new" && sync "$data/relay.index.new" &&
+    mv "$data/relay.index.new" "$data/relay.index"
+}
+
+# The applier's checkpoint can name the newest relay log, although a power loss has dropped all its
+# transactions. At its start, mysqld deletes trailing logs without transactions, and replication
+# fails unless the log that it then creates has that name. It takes the highest number in the
+# directory plus one, so an empty file with extra leading zeros holds the preceding number.
+reserve_relay_number() {
+  number=$(tail -n 1 "$data/relay.index" 2>/dev/null | grep -a -o '[1-9][0-9]*$') || return 0
+  for reserved in "$data"/relay.000000[0-9]*; do
+    [ -e "$reserved" ] || continue
+    # An interrupted start may have deleted the trailing logs already.
+    [ "${reserved##*.000000}" -lt $((number - 1)) ] || return 0
+    rm -f "$reserved"
+  done
+  touch "$data/relay.000000$((number - 1))"
 }
 
 last_binlog() {

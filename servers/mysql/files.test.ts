@@ -227,6 +227,31 @@ for (const shell of SHELLS) {
       assert.ok(existsSync(join(volume, 'partial', 'first-start.pid')));
     });
 
+    test('rebuilds a relay log index that a power loss has emptied, and no other', () => {
+      const indexAfterStart = (name: string, content: string): string => {
+        rmSync(inData('relay.index'), { force: true });
+        writeFileSync(inData(name), content);
+        run('prepare_start "$volume/statement"');
+        return readFileSync(inData('relay.index'), 'utf8');
+      };
+      for (const name of ['relay.999999', 'relay.1000000']) writeFileSync(inData(name), 'events');
+      const rebuilt = './relay.999999\n./relay.1000000\n';
+      assert.equal(indexAfterStart('relay.index', './relay.1000000\n'), './relay.1000000\n');
+      assert.equal(indexAfterStart('relay.index', ''), rebuilt);
+      assert.equal(indexAfterStart('relay.index', '\0\0\0'), rebuilt);
+      assert.equal(indexAfterStart('relay.index_crash_safe', ''), rebuilt);
+    });
+
+    test('reserves the number that precedes the newest relay log, and never lowers it', () => {
+      for (const name of ['relay.000008', 'relay.000010', 'relay.000008']) {
+        writeFileSync(inData(name), 'events');
+        writeFileSync(inData('relay.index'), `./${name}\n`);
+        run('prepare_start "$volume/statement"');
+      }
+      const logs = readdirSync(inData('')).filter((name) => /^relay\.\d/.test(name));
+      assert.deepEqual(logs.sort(), ['relay.0000009', 'relay.000008', 'relay.000010']);
+    });
+
     test('a MySQL pod waits to start until all processes of earlier pods on its volume have exited', async (t) => {
       // The background `sleep` stands in for mysqld: it outlives the script, and holds the named
       // pipe that marks the volume as in use.
