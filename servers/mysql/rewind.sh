@@ -38,8 +38,21 @@ awaits_recovery() {
 
 # Compares server IDs, so that a crashed replica starts at once.
 wrote_last_transaction() {
-  newest=$(last_transactions 1)
-  [ -n "$newest" ] && [ "$(number_at $((newest + 5)) 4)" = "$(number_at 9 4)" ]
+  for most in 1 64; do
+    for newest in $(last_transactions $most | sort -n -r); do
+      is_event "$newest" || continue
+      [ "$(number_at $((newest + 5)) 4)" = "$(number_at 9 4)" ]
+      return
+    done
+  done
+  # Only false matches, or none. The operator can examine more of them.
+  [ -n "$(last_transactions 1)" ]
+}
+
+# is_event OFFSET: row data can resemble an event's header, but a real one has the event's end offset.
+is_event() {
+  event_bytes=$(number_at $(($1 + 9)) 4)
+  [ "$(number_at $(($1 + 13)) 4)" = $((($1 + ${event_bytes:-0}) % 4294967296)) ]
 }
 
 # --- describing the log ---

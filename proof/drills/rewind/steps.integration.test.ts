@@ -6,7 +6,7 @@ import { isSameLineage } from '../../../common/mysql/lineage.ts';
 import { hangCommits } from '../../../operator/testing/hung-commits.ts';
 import { readKeptBinlogs } from '../../../operator/testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere } from '../../../operator/testing/load.ts';
-import { moveToOwnDisks } from '../../../operator/testing/own-disks.ts';
+import { moveToOwnDisks, powerCycle } from '../../../operator/testing/own-disks.ts';
 import { valueOnEach } from '../../../operator/testing/root.ts';
 import {
   cluster,
@@ -39,8 +39,7 @@ const disks = missing === undefined ? await moveToOwnDisks(cluster, [victim]) : 
 after(() => disks?.close());
 
 async function cutPower(): Promise<void> {
-  await disks?.powerOff();
-  await disks?.powerOn(victim.name);
+  if (disks !== undefined) await powerCycle(cluster, disks, [victim]);
 }
 
 const uuid = async () => String(await valueOnEach([victim], 'SELECT @@server_uuid'));
@@ -190,6 +189,20 @@ slowTest(
     );
     assert.deepEqual(await valueOnEach([victim], `SELECT CONCAT(${counts.join()})`), ['011']);
     assert.equal(existsSync(join(victim.dataDir, 'holdfast/created.ibd')), false);
+  },
+);
+
+slowTest(
+  'a failed primary is rewound past a compressed transaction, and a row that resembles a GTID event',
+  LIMIT,
+  async () => {
+    await victim.run('CREATE TABLE holdfast.lookalike (id SERIAL, a VARCHAR(9), b INT, c INT)');
+    await hang(
+      `SET binlog_transaction_compression = ON; ${insert('a'.repeat(60))}`,
+      "INSERT INTO holdfast.lookalike (a, b, c) VALUES ('hello!', 9, 80)",
+    );
+    await crashAndFailOver();
+    assert.equal(await heal(), 'rewound');
   },
 );
 
