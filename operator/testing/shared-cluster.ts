@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
-import { primaryOf, startCluster, stateOf, waitUntilHealthy } from '../../proof/harness/cluster.ts';
+import { startCluster, stateOf, waitUntilHealthy } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
 import type { TestProxy } from '../../proof/harness/sync-proxy.ts';
 import { STRICT, waitFor } from '../../proof/harness/wait.ts';
+import { lastPrimary } from '../decide/roles.ts';
 import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
 
 /* One healthy cluster, with an operator and the table of load.ts, for all tests of a file. */
@@ -18,7 +19,9 @@ export function replaceOperator(): void {
   operator = cluster.operate();
 }
 
-export const primary = (): TestMember => cluster.member(primaryOf(operator) ?? '');
+/** The last promoted member. It need not respond: after a stall of this process, none briefly does. */
+export const primary = (): TestMember =>
+  cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
 
 export function replicas(of = primary()): readonly [TestMember, TestMember] {
   const [first, second] = cluster.members.filter((member) => member !== of);
