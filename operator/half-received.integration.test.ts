@@ -101,6 +101,39 @@ for (const { title, upTo, meanwhile } of [
   });
 }
 
+test(
+  'a new primary admits no client while it still applies a partially received transaction',
+  LIMIT,
+  async (t) => {
+    const { cluster, members } = await start(t);
+    const [old, next, other] = members;
+    await openReplication(members);
+    await createTable(members);
+    await other.run('STOP REPLICA IO_THREAD');
+    const replica = await open(next);
+    await follow(replica, { host: old.host, port: await badLink(old, 'never sent') });
+    const writer = await open(old);
+    await writer.query("SET SESSION binlog_format = 'STATEMENT'");
+    await writer.beginTransaction();
+    // This statement takes 4 s on a replica, like the rows of a large transaction.
+    await writer.query(
+      "INSERT INTO letter VALUES ('slow', SLEEP(IF(@@global.server_id = 1, 0, 4)))",
+    );
+    await writer.query("INSERT INTO letter (text) VALUES ('contested')");
+    await writer.query("INSERT INTO letter (text) VALUES ('never sent')");
+    void writer.commit().catch(() => undefined);
+    await waitFor('the first part', async () => (await value(replica, IS_HALF)) === 1, STRICT);
+    await takeDown(cluster, old);
+    await promote(next, [other], 2);
+    const busy = `SELECT COUNT(*) FROM performance_schema.replication_applier_status_by_worker
+    WHERE CHANNEL_NAME = '' AND (APPLYING_TRANSACTION <> '' OR LAST_ERROR_NUMBER > 0)`;
+    const primary = await open(next);
+    assert.equal(await value(primary, busy), 0);
+    await primary.query("INSERT INTO letter (text) VALUES ('contested')");
+    assert.equal(await value(primary, 'SELECT GROUP_CONCAT(text) FROM letter'), 'contested');
+  },
+);
+
 /**
  * Checks that an errant replica with a partially received transaction is re-seeded without waiting
  * for STOP REPLICA to time out.

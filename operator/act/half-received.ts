@@ -1,9 +1,11 @@
 import { contains } from '../../common/gtid/set.ts';
 import { everything, hasAppliedAll } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import type { MemberControl } from '../mysql/control.ts';
 import { follow } from '../mysql/source.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
+import { unblockApplier } from './unblock-applier.ts';
 
 /** Whether a member has received only a part of its last transaction: 1 or 0. */
 const HALF_RECEIVED = `SELECT QUEUEING_TRANSACTION <> '' AS half
@@ -21,11 +23,10 @@ const LEFT_OVER = `SELECT ${busy('replication_connection_status', 'QUEUEING_TRAN
   OR ${busy('replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_worker', 'APPLYING_TRANSACTION')} AS left_over`;
 
-/**
- * How long the promotion waits for the partially received transaction to roll back, ms. If a large
- * rollback takes longer, the promotion continues anyway.
- */
-const WAIT_MS = 500;
+/** How long the temporary replication connection may take, and the interval of later checks, ms. */
+const CHECK_MS = 1000;
+/** After this long, the promotion continues even though the rollback has not finished, ms. */
+const ROLLBACK_MS = 300_000;
 const POLL_MS = 5;
 
 /**
@@ -39,29 +40,54 @@ export async function dropHalfReceived(
   context: Context,
   { name, status, followers }: Promotion,
 ): Promise<void> {
-  const { clock, journal } = context;
   const control = controlOf(context, name);
   if (!hasAppliedAll(status)) return;
-  if (Number((await control.run(HALF_RECEIVED))[0]?.['half']) !== 1) return;
+  if (!(await isHalfReceived(control))) return;
   // Do not use an old primary as the temporary replication source. It may have unacknowledged
   // commits that its status does not list. Replicating those commits could overwrite newer,
   // acknowledged writes.
   const other = followers.find(
     (one) => !needsDemotion(one.status) && contains(status.executed, everything(one)),
   );
-  if (other === undefined) {
-    return journal.warn(
-      'PARTIAL_TRANSACTION_STUCK',
-      `${name} cannot roll back an incomplete transaction, so some rows may stay ` +
-        'locked. When all members are back, run: npx holdfast switchover',
-    );
-  }
-  journal.note('PARTIAL_TRANSACTION', `${name} is rolling back a partially received transaction`);
+  if (other === undefined) return warnStuck(context, name);
+  context.journal.note(
+    'PARTIAL_TRANSACTION',
+    `${name} is rolling back a partially received transaction`,
+  );
   // There is only one attempt, so it must not depend on the sync proxy.
   await follow(control.withoutProxy(), controlOf(context, other.name).address, status);
-  const until = clock.now() + WAIT_MS;
-  while (Number((await control.run(LEFT_OVER))[0]?.['left_over']) > 0 && clock.now() < until) {
-    await clock.sleep(POLL_MS);
-  }
+  if (!(await untilRolledBack(context, name))) warnStuck(context, name);
   await control.fence(await control.status());
 }
+
+const isHalfReceived = async (control: MemberControl): Promise<boolean> =>
+  Number((await control.run(HALF_RECEIVED))[0]?.['half']) === 1;
+
+/**
+ * Waits for the rollback. The applier first executes all rows that it has received, and would stop
+ * with an error if a client changed one of them in the meantime.
+ * @returns false if the transaction may still be open
+ */
+async function untilRolledBack(context: Context, name: string): Promise<boolean> {
+  const { clock, watch } = context;
+  const control = controlOf(context, name);
+  const deadline = clock.now() + ROLLBACK_MS;
+  let checkAt = clock.now() + CHECK_MS + watch.graceMs(name);
+  while (Number((await control.run(LEFT_OVER))[0]?.['left_over']) > 0) {
+    await clock.sleep(POLL_MS);
+    if (clock.now() < checkAt) continue;
+    const status = await control.status();
+    if (!status.applier.running) return true;
+    if (clock.now() > deadline || (await isHalfReceived(control))) return false;
+    await unblockApplier(context, { name, status });
+    checkAt = clock.now() + CHECK_MS;
+  }
+  return true;
+}
+
+const warnStuck = ({ journal }: Context, name: string): void =>
+  journal.warn(
+    'PARTIAL_TRANSACTION_STUCK',
+    `${name} cannot roll back an incomplete transaction, so some rows may stay ` +
+      'locked. When all members are back, run: npx holdfast switchover',
+  );

@@ -34,7 +34,7 @@ const IS_BLOCKED = `SELECT (
  */
 export async function unblockApplier(
   context: Context,
-  { name, status }: ReachableMember,
+  { name, status }: Pick<ReachableMember, 'name' | 'status'>,
 ): Promise<void> {
   const control = controlOf(context, name);
   const [row] = await control.run(IS_BLOCKED);
