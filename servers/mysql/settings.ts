@@ -123,6 +123,8 @@ log_error_suppression_list = MY-010069,MY-013595,MY-011810,MY-010190
 log_bin_trust_function_creators = ON
 binlog_expire_logs_seconds = 259200
 max_binlog_size = 128M
+# A replica without its sync proxy syncs after each event, which by default has only 8 KiB of rows.
+binlog_row_event_max_size = 128K
 replica_net_timeout = 10
 # MiB/s. A re-seed must leave its donor enough of the disk to commit or acknowledge.
 loose_clone_max_data_bandwidth = 100
