@@ -9,12 +9,8 @@ import { endpointsText, membersText } from '../../../common/mysql/members.ts';
 import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { isAlive } from '../../../common/system/processes.ts';
-import {
-  membersFrom,
-  pathsIn,
-  portsFrom,
-  syncProxiesFrom,
-} from '../../../platform/local/stack/layout.ts';
+import { membersFrom, pathsIn, syncProxiesFrom } from '../../../platform/local/stack/layout.ts';
+import { freePorts } from '../../harness/ports.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
@@ -130,9 +126,9 @@ export const primaryGets =
     return await end(primary, signal, [() => promotedAfter(stage, epoch), restarted])(stage);
   };
 
-/** Starts a second operator process, on the port after that of the stack's own operator. */
+/** Starts a second operator process on a free port. */
 async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
-  const port = portsFrom(stack.basePort).operator + 1;
+  const [port = 0] = await freePorts(1);
   const paths = pathsIn(stack.dataDir);
   const log = openSync(paths.log('operator-second'), 'a');
   const child = spawn(process.execPath, [programPath('operator/main.ts')], {
