@@ -64,7 +64,7 @@ export function whyImproveRoute(
   if (receiver.state !== 'on') return undefined;
   if (wantsProxy(status, syncProxy)) {
     const isDue = receiver.isProxied ? syncPeriod !== 0 : mayTryProxy(member, members);
-    return isDue ? 'its sync proxy is available' : undefined;
+    return isDue ? 'it is returning to its sync proxy' : undefined;
   }
   if (!receiver.isProxied) return undefined;
   if (skipsSyncs) return 'mysql.durability: received needs no sync proxy';

@@ -128,8 +128,9 @@ function roleOf(
       return 'migration';
     case 'web':
       return 'serves';
-    case 'gateway':
     case 'sync':
+      return 'syncs';
+    case 'gateway':
       return 'proxy';
     case 'nginx':
       return 'edge';
