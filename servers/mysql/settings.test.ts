@@ -91,7 +91,7 @@ test('mysql.config can override only an allowed subset of the options that holdf
     auto_generate_certs tls_version character_set_server collation_server default_time_zone
     log_timestamps log_error_verbosity log_error_suppression_list
     log_bin_trust_function_creators binlog_expire_logs_seconds
-    max_binlog_size loose_clone_max_data_bandwidth
+    max_binlog_size binlog_row_event_max_size loose_clone_max_data_bandwidth
     max_connections max_prepared_stmt_count thread_cache_size table_open_cache table_definition_cache
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
