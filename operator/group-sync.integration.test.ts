@@ -120,7 +120,9 @@ test(
     await blocker.query('LOCK TABLES holdfast.probe READ');
     await load.more();
     await using failing = await failSyncs(proxyOf(replica).process.pid);
-    await within(20_000, 'the refusal', () => events().includes('must apply that log first'));
+    await within(20_000, 'the status to name the cause', () =>
+      /cannot connect .* syncing relay.* failed: EIO/.test(operator.loop.decided?.reason ?? ''),
+    );
     await failing.stop();
     await load.more();
     assert.match(await routeOf(replica), /^(OFF|CONNECTING) proxy/);

@@ -18,7 +18,7 @@ import { mayFence } from './quorum.ts';
 import { repairsFor } from './repair.ts';
 import { hears, isClosed, isHalfDone, isOpen, lastPrimary } from './roles.ts';
 import { planSwitchover } from './switchover.ts';
-import { describeFallback } from './sync-proxy.ts';
+import { describeFallback, isBlockedByProxy } from './sync-proxy.ts';
 
 /**
  * A primary counts as silent when neither the operator nor the replicas have heard from it for this
@@ -229,6 +229,11 @@ function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?:
   };
 }
 
+const whyUnconnected = (member: ReachableMember): string =>
+  isBlockedByProxy(member)
+    ? `its sync proxy ${member.syncProxy?.problem}`
+    : member.status.receiver.error.slice(0, 200);
+
 /** Classifies the cluster when the primary accepts writes and there is no repair to start. */
 function whenWorking(members: readonly MemberObservation[], primary: ReachableMember): Decision {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
@@ -249,8 +254,7 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
   const trouble = [
     ...away.map((name) => `${name} is unreachable`),
     ...unconnected.map(
-      ({ name, status }) =>
-        `${name} cannot connect to ${primary.name}: ${status.receiver.error.slice(0, 200)}`,
+      (member) => `${member.name} cannot connect to ${primary.name}: ${whyUnconnected(member)}`,
     ),
     ...responding(members).flatMap(describeFallback),
     ...working.map(({ name, work }) => `${name}: ${work}`),
