@@ -93,7 +93,7 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
     const roles = processes.map(({ kind, role }) => `${kind} ${role ?? ''}`).sort();
     assert.equal(roles.filter((role) => role === 'mysql primary').length, 1);
     assert.equal(roles.filter((role) => role === 'redis master').length, 1);
-    assert.equal(roles.filter((role) => role === 'sync proxy').length, 3);
+    assert.equal(roles.filter((role) => role === 'sync syncs').length, 3);
     assert.equal(operator?.epoch, 1);
     assert.ok(readySeconds !== null && readySeconds > 0);
     const leads = (pid: number): boolean => groupMembers(pid).some((one) => one.pid === pid);
