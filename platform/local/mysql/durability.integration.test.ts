@@ -9,14 +9,15 @@ const env = { HOLDFAST_DATABASE_ONLY: 'true' };
 
 /**
  * Asserts that all members use the given `mysql.durability`. With `synced`, a replica leaves the
- * syncs to its proxy. With `received`, it must record its guarantor: the member that has its
+ * syncs to its proxy, and a primary keeps its 0 or 1, since it receives nothing.
+ * With `received`, it must record its guarantor: the member that has its
  * transactions on disk.
  */
 async function assertMode(stack: TestStack, mode: string, replica: string): Promise<void> {
   await stack.healthy();
   assert.match(await stack.output('status'), new RegExp(`^durability: ${mode}$`, 'm'));
   await stack.assertEverywhere(
-    `SELECT CONCAT(@@sync_relay_log, ' ', SSL_CRL_PATH) LIKE IF(@@read_only, '${replica}', '1 ')
+    `SELECT CONCAT(@@sync_relay_log, ' ', SSL_CRL_PATH) LIKE IF(@@read_only, '${replica}', '_ ')
       FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = 'epoch'`,
     ['1'],
   );
