@@ -113,13 +113,20 @@ test(
   },
 );
 
-test('a clone that makes no progress is killed', LIMIT, async () => {
+test('a clone that makes no progress is killed', LIMIT, async (t) => {
   const control = controlOf(operator.context, victim.name);
   await operator.context.platform.recordPause(true);
-  await control.run('SET GLOBAL clone_max_data_bandwidth = 1');
+  // A slow link keeps the clone running. So small a one can finish despite MySQL's own throttling.
+  const [port = 0] = await freePorts(1);
+  const link = await Link.open(port, other.port);
+  t.after(() => link.close());
+  link.expose({ delayMs: 100, lost: 0 });
   const reports: string[] = [];
   const reporting = { clock: CLOCK, report: (text: string) => reports.push(text), stalledMs: 3000 };
-  const failed = assert.rejects(clone(control, other, reporting), /made no progress after \d+ MB/);
+  const failed = assert.rejects(
+    clone(control, { host: other.host, port }, reporting),
+    /made no progress after \d+ MB/,
+  );
   await waitFor('some progress', () => reports.some((text) => /^[1-9]/.test(text)), STRICT);
   await other.freeze();
   await failed;
