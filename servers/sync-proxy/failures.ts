@@ -1,6 +1,20 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
+/** @throws Error if the file is damaged, since the failures that it recorded are then unknown */
+function parseState(stored: string, stateFile: string): Map<string, string> {
+  // The file is not synced, so a power loss can leave it empty or full of zeros.
+  if (stored.replaceAll('\0', '') === '') return new Map();
+  try {
+    return new Map(JSON.parse(stored) as [string, string][]);
+  } catch (cause) {
+    throw new Error(
+      `Cannot read the failed syncs in ${stateFile}. Delete the file when the replica has no replication lag.`,
+      { cause },
+    );
+  }
+}
+
 /**
  * The relay logs whose sync has failed. After a failed sync, the kernel drops the write, and later
  * syncs succeed without it. So a failure lasts until the log is purged, even if the proxy restarts.
@@ -17,9 +31,7 @@ export class SyncFailures {
   constructor(stateFile: string) {
     this.#stateFile = stateFile;
     const stored = existsSync(stateFile) ? readFileSync(stateFile, 'utf8') : '';
-    this.#errors = new Map(
-      stored.startsWith('[') ? (JSON.parse(stored) as [string, string][]) : [],
-    );
+    this.#errors = parseState(stored, stateFile);
   }
 
   /** @throws Error if the state file cannot be written. This process still remembers the failure */
