@@ -63,14 +63,14 @@ ${table('local')}
 | 20 to 28, 30 to 38 | Redis servers, Sentinels |
 | 29, 39, 78 | gateway metrics |
 | 40 to 49, then 3 to 5, 8, 9, 13 to 19 | API processes |
-| 50 to 59, then 77, 90 to 97, 73 to 75 | their metrics |
+| 50 to 59, then 61 to 69, 73 to 75 | their metrics |
 | 60 | the operator |
-| 61 to 69 | [sync proxies](../internals/group-sync.md), three ports for each member |
+| 61 to 69 on 127.0.0.2 | [sync proxies](../internals/group-sync.md), three ports for each member |
 | 70, 71, 72, 76 | the supervisor, the dashboard, backups, the migration follower |
 | 79, 85 to 89 | the virtual IP |
 | 80 to 84 | nginx health checks |
 
-Only a stack with more than 11 API processes uses offsets from 90. Those skip the configured ports of the API and the gateway.
+On systems other than Linux, the sync proxies use offsets 90 to 98 on 127.0.0.1.
 Shard 1 starts at offset 200, and each further shard 100 higher.
 
 ## Kubernetes

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { Endpoint, MemberAddress } from '../common/mysql/members.ts';
-import { proxyRoutes, type SyncProxyReport } from '../common/mysql/sync-proxy.ts';
+import { isLoopback, proxyRoutes, type SyncProxyReport } from '../common/mysql/sync-proxy.ts';
 import type { SyncProxyAccess } from './ports.ts';
 
 /**
@@ -17,9 +17,10 @@ export function syncProxiesAt(
     members.flatMap(({ name, host }, index) => {
       const proxy = proxies[index];
       if (proxy === undefined) return [];
+      const status = isLoopback(proxy.host) ? proxy : { host, port: proxy.port };
       const access: SyncProxyAccess = {
         routes: proxyRoutes(name, members, proxy),
-        poll: (timeoutMs) => fetchReport({ host, port: proxy.port }, timeoutMs),
+        poll: (timeoutMs) => fetchReport(status, timeoutMs),
       };
       return [[name, access] as const];
     }),

@@ -28,12 +28,15 @@ export const proxyRoutes = (
       source: { host, port },
     }));
 
+/** Whether a host is a loopback address. A local stack's proxies have one of their own. */
+export const isLoopback = (host: string): boolean => /^127(\.\d+){3}$/.test(host);
+
 export const SYNC_PROXIES_SETTING = {
   variable: 'SYNC_PROXIES',
   parse: parseEndpoints,
   meaning:
     'comma-separated HOST:STATUS_PORT of the sync proxy of each member, in the order of ' +
-    "MYSQL_MEMBERS; HOST must resolve to 127.0.0.1 on the member's machine",
+    "MYSQL_MEMBERS; HOST must resolve to a loopback address on the member's machine",
   fallback: [] as readonly Endpoint[],
 } as const;
 

@@ -115,7 +115,7 @@ export class ThisMachine implements Platform {
   /**
    * Lists the processes that have their own dashboard card. Four kinds have none: keepalived
    * appears on the nginx card, the migration follower appears as a banner, a sync proxy belongs to
-   * its member, and the relay only stands in for the network.
+   * its member, and the relay only simulates the network.
    */
   readonly parts = (): readonly Seen[] =>
     this.#processes

@@ -3,12 +3,12 @@ import { jobOf, shardsOf, type Component } from '../../charts-ts/monitoring/targ
 import { LOOPBACK } from '../../common/names.ts';
 import { shardBasePort } from '../../config/sections/shards.ts';
 import type { Settings } from '../../config/settings.ts';
-import { configuredPorts, portsFrom } from './stack/layout.ts';
+import { portsFrom } from './stack/layout.ts';
 
 type Processes = readonly (readonly [name: string, port: number])[];
 
 function localProcesses(settings: Settings, shard: number): Record<Component, Processes> {
-  const ports = portsFrom(shardBasePort(settings.local.basePort, shard), configuredPorts(settings));
+  const ports = portsFrom(shardBasePort(settings.local.basePort, shard));
   const numbered = (name: string, length: number, portOf: (index: number) => number): Processes =>
     Array.from({ length }, (_, index) => [`${name}-${index}`, portOf(index)]);
   return {

@@ -14,7 +14,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
-import { proxyRoutes, type SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
+import { isLoopback, proxyRoutes, type SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { port, readConfig, textSetting, type Config } from '../../config/environment.ts';
 import { forward } from './connection.ts';
@@ -26,7 +26,11 @@ const SETTINGS = {
   members: MEMBERS_SETTING,
   directory: textSetting('MYSQL_DATA_DIRECTORY', "the member's data directory"),
   stateFile: textSetting('SYNC_PROXY_STATE_FILE', 'file that records failed syncs across restarts'),
-  host: textSetting('HOST', 'listen address of the status endpoint', LOOPBACK),
+  host: textSetting(
+    'HOST',
+    'listen address of the status endpoint; if it is a loopback address, also of the other ports',
+    LOOPBACK,
+  ),
   port: {
     variable: 'SYNC_PROXY_PORT',
     parse: port,
@@ -52,7 +56,8 @@ async function main(config: Config<typeof SETTINGS>): Promise<void> {
   if (!members.some(({ name }) => name === member))
     throw new Error(`MYSQL_MEMBER is ${member}, which MYSQL_MEMBERS does not list.`);
   const monitor = new SyncMonitor(new SyncFailures(config.stateFile));
-  const routes = proxyRoutes(member, members, { host: LOOPBACK, port: config.port });
+  const host = isLoopback(config.host) ? config.host : LOOPBACK;
+  const routes = proxyRoutes(member, members, { host, port: config.port });
   const servers = await Promise.all(
     routes.map(({ proxy, source }) => {
       const server = createServer({ noDelay: true }, (replica) => {

@@ -4,16 +4,20 @@ import { setImmediate } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { LocalConfig } from './config.ts';
-import { allPorts, configuredPorts } from './layout.ts';
+import { allPorts, syncProxyPorts } from './layout.ts';
 
 /**
  * Reserves a port by listening on it.
  * @param setting the setting that changes this port, for the error message
  * @returns the listening server, or undefined if another program uses the port
  */
-export async function hold(port: number, setting = 'PORT'): Promise<Server | undefined> {
+export async function hold(
+  port: number,
+  setting = 'PORT',
+  host = LOOPBACK,
+): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy());
-  server.listen({ port, host: LOOPBACK, exclusive: true });
+  server.listen({ port, host, exclusive: true });
   try {
     await once(server, 'listening');
     return server;
@@ -68,10 +72,10 @@ export async function claimPorts({
   httpPort,
   basePort,
   counts,
-  settings,
-}: Pick<LocalConfig, 'httpPort' | 'basePort'> &
-  Partial<Pick<LocalConfig, 'counts' | 'settings'>>): Promise<() => Promise<void>> {
-  const ports = allPorts(basePort, counts, settings && configuredPorts(settings));
+}: Pick<LocalConfig, 'httpPort' | 'basePort'> & Partial<Pick<LocalConfig, 'counts'>>): Promise<
+  () => Promise<void>
+> {
+  const ports = [...allPorts(basePort, counts), ...syncProxyPorts(basePort)];
   if (counts?.edge === 0) {
     await requireFree(ports);
     return () => Promise.resolve();
@@ -101,10 +105,10 @@ export async function claimPorts({
  * @throws Problem that names the ports that are taken
  */
 export async function requireFree(
-  ports: ReturnType<typeof allPorts>,
+  ports: readonly { readonly port: number; readonly name: string; readonly host?: string }[],
   setting = 'HOLDFAST_BASE_PORT=NUMBER',
 ): Promise<void> {
-  const servers = await Promise.all(ports.map(({ port }) => hold(port)));
+  const servers = await Promise.all(ports.map(({ port, host }) => hold(port, 'PORT', host)));
   for (const server of servers) await server?.[Symbol.asyncDispose]();
   const taken = ports.filter((_, index) => servers[index] === undefined);
   if (taken.length > 0) throw new Problem(takenText(taken, setting), { code: 'PORT_IN_USE' });

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
 import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import type { Settings } from '../../../config/schema.ts';
 import type { Counts } from '../../../config/sections/counts.ts';
 
 /** The environment that child processes inherit: this process's own, without npm's variables. */
@@ -43,23 +42,14 @@ const span = (first: number, last: number): readonly number[] =>
  * the same.
  */
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
+const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];
 
 /**
- * The API processes' metrics ports, as offsets from the base port. With more than 11 processes, up
- * to eight lie beyond `PORT_SPAN`, where they skip the ports that the user has configured.
+ * Where the sync proxies listen. With the maximum process counts, the stack's range has no free
+ * ports, so they have a loopback address of their own. Only Linux provides one by default.
  */
-function webMetricsOffsets(base: number, configured: readonly number[]): readonly number[] {
-  const beyond = span(90, 97 + configured.length).filter((one) => !configured.includes(base + one));
-  return [...span(50, 59), 77, ...beyond.slice(0, 8), ...span(73, 75)];
-}
-
-/** The ports that have settings of their own. */
-export const configuredPorts = ({ local, gateway, edge }: Settings): readonly number[] => [
-  local.port,
-  gateway.port,
-  gateway.readPort,
-  edge.tls.port,
-];
+export const SYNC_PROXIES: { readonly host: string; readonly offset: number } =
+  process.platform === 'linux' ? { host: '127.0.0.2', offset: 61 } : { host: LOOPBACK, offset: 90 };
 
 /**
  * The gateways' metrics ports, as offsets from the base port. Their MySQL ports (offsets 6 and 7)
@@ -78,21 +68,17 @@ const SUPERVISOR_OFFSET = 70;
 /** Derives a stack's base port from its supervisor's status port. */
 export const baseOf = (statusPort: number): number => statusPort - SUPERVISOR_OFFSET;
 
-/**
- * The ports that are derived from the base port. The API's port is configured separately.
- * @param configured the result of {@link configuredPorts}, which only `webMetrics` needs
- */
-export const portsFrom = (base: number, configured: readonly number[] = []) =>
+/** The ports that are derived from the base port. The API's port is configured separately. */
+export const portsFrom = (base: number) =>
   ({
     mysql: (index: number) => base + index,
     mysqlAdmin: (index: number) => base + 10 + index,
     redis: (index: number) => base + 20 + index,
     sentinel: (index: number) => base + 30 + index,
     web: (index: number) => base + offsetAt(WEB_OFFSETS, index),
-    webMetrics: (index: number) => base + offsetAt(webMetricsOffsets(base, configured), index),
+    webMetrics: (index: number) => base + offsetAt(WEB_METRICS_OFFSETS, index),
     gatewayMetrics: (index: number) => base + offsetAt(GATEWAY_METRICS_OFFSETS, index),
     operator: base + 60,
-    syncProxy: (index: number) => base + 61 + SYNC_PROXY_PORTS * index,
     supervisor: base + SUPERVISOR_OFFSET,
     page: base + SUPERVISOR_OFFSET + 1,
     backup: base + SUPERVISOR_OFFSET + 2,
@@ -102,21 +88,17 @@ export const portsFrom = (base: number, configured: readonly number[] = []) =>
     keepalived: (index: number) => base + 85 + index,
   }) as const;
 
-/** Lists the stack's ports, each with the name of the process that listens on it. */
+/** Lists the stack's ports on {@link LOOPBACK}, each with the name of the process that listens on it. */
 export function allPorts(
   base: number,
   counts?: Counts,
-  configured?: readonly number[],
 ): readonly { readonly port: number; readonly name: string }[] {
-  const ports = portsFrom(base, configured);
+  const ports = portsFrom(base);
   const of = (kind: keyof typeof COUNTS, port: (index: number) => number) =>
     numbered(kind, counts).map(({ name, index }) => ({ port: port(index), name }));
   return [
     ...of('mysql', ports.mysql),
     ...of('mysql', ports.mysqlAdmin),
-    ...syncProxiesFrom(base).flatMap(({ name, port: first }) =>
-      span(first, first + SYNC_PROXY_PORTS - 1).map((port) => ({ port, name })),
-    ),
     ...of('redis', ports.redis),
     ...of('sentinel', ports.sentinel),
     ...of('web', ports.web),
@@ -140,13 +122,24 @@ export const membersFrom = (base: number): readonly MemberAddress[] =>
 /** The process name of a member's sync proxy: `sync-0` for `mysql-0`. */
 export const syncProxyName = (member: string): string => member.replace('mysql', 'sync');
 
+/** The status endpoint of the sync proxy of the member with this index. */
+export const syncProxyAt = (base: number, index: number): Endpoint => ({
+  host: SYNC_PROXIES.host,
+  port: base + SYNC_PROXIES.offset + SYNC_PROXY_PORTS * index,
+});
+
 /** The names and status endpoints of the sync proxies, in the order of the members. */
 export const syncProxiesFrom = (base: number): readonly (Endpoint & { readonly name: string })[] =>
   numbered('mysql').map(({ name, index }) => ({
     name: syncProxyName(name),
-    host: LOOPBACK,
-    port: portsFrom(base).syncProxy(index),
+    ...syncProxyAt(base, index),
   }));
+
+/** Lists all addresses on which the sync proxies listen, each with the name of its process. */
+export const syncProxyPorts = (base: number): readonly (Endpoint & { readonly name: string })[] =>
+  syncProxiesFrom(base).flatMap((proxy) =>
+    span(proxy.port, proxy.port + SYNC_PROXY_PORTS - 1).map((port) => ({ ...proxy, port })),
+  );
 
 /** The paths in a data directory. */
 export const pathsIn = (dataDir: string) =>

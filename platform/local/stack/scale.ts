@@ -14,7 +14,7 @@ import { STOP_ORDER, type ProcessSpec } from '../supervisor/spec.ts';
 import { readSecrets } from './data-directory.ts';
 import { requireFree } from './free-ports.ts';
 import type { Host } from './host.ts';
-import { allPorts, configuredPorts, pathsIn } from './layout.ts';
+import { allPorts, pathsIn } from './layout.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
 import type { StackDependencies } from './specs/parts.ts';
@@ -91,7 +91,7 @@ async function check(host: Host, counts: Partial<Counts>): Promise<void> {
   const config = validated(withCounts(parts.config, counts));
   const added = without(stackSpecs({ ...parts, config }), host.supervisor.specs);
   await requireFree(
-    allPorts(config.basePort, config.counts, configuredPorts(settings)).filter(({ name }) =>
+    allPorts(config.basePort, config.counts).filter(({ name }) =>
       // With a virtual IP, do not require a new nginx's port to be free. The stack already listens
       // on that port, to forward connections into the nginx's network namespace.
       added.some((spec) => spec.name === name && (spec.kind !== 'nginx' || !parts.network)),

@@ -1,28 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_COUNTS } from '../../../config/sections/counts.ts';
-import { settingsFrom } from '../../../config/settings.ts';
 import { reservePorts } from '../../../proof/harness/ports.ts';
 import { PORT_SPAN } from './config.ts';
 import { claimPorts, hold, takenText } from './free-ports.ts';
-import { allPorts, baseOf, configuredPorts, portsFrom } from './layout.ts';
+import { allPorts, baseOf, portsFrom, syncProxyPorts } from './layout.ts';
 import { wholeStatus, type KnownStatus } from './status.ts';
 
 test("the stack's ports are distinct and within PORT_SPAN of the base port", () => {
   const ports = allPorts(18_000).map(({ port }) => port);
-  assert.equal(new Set(ports).size, 32);
+  assert.equal(new Set(ports).size, 23);
   assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   assert.equal(baseOf(portsFrom(18_000).supervisor), 18_000);
 });
 
-test('with the maximum process counts, all ports are distinct, and only eight metrics ports exceed PORT_SPAN', () => {
+test('with the maximum process counts, all ports are distinct and within PORT_SPAN of the base port', () => {
   const gateways = [18_006, 18_007, ...[0, 1, 2].map(portsFrom(18_000).gatewayMetrics)];
   const ports = [...allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port), ...gateways];
-  assert.deepEqual([ports.length, new Set(ports).size], [92, 92]);
-  assert.deepEqual(
-    ports.filter((port) => port < 18_000 || port >= 18_000 + PORT_SPAN),
-    [18_090, 18_091, 18_092, 18_093, 18_094, 18_095, 18_096, 18_097],
-  );
+  assert.deepEqual([ports.length, new Set(ports).size], [83, 83]);
+  assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   const { web, webMetrics } = portsFrom(18_000);
   assert.deepEqual(
     [web(0), web(1), webMetrics(0), webMetrics(1)],
@@ -30,10 +26,12 @@ test('with the maximum process counts, all ports are distinct, and only eight me
   );
 });
 
-test('the metrics ports beyond PORT_SPAN skip the ports of the API and the gateway', () => {
-  const settings = settingsFrom([{ local: { port: 18_090 }, gateway: { port: 18_092 } }]);
-  const { webMetrics } = portsFrom(18_000, configuredPorts(settings));
-  assert.deepEqual([10, 11, 12, 18, 19].map(webMetrics), [18_077, 18_091, 18_093, 18_099, 18_073]);
+test("the sync proxies leave the API processes' metrics ports of 0.4.0 in place", () => {
+  assert.deepEqual([10, 18, 19].map(portsFrom(18_000).webMetrics), [18_061, 18_069, 18_073]);
+  const others = new Set(allPorts(18_000, MAX_COUNTS.local).map(({ port }) => `127.0.0.1:${port}`));
+  const proxies = new Set(syncProxyPorts(18_000).map(({ host, port }) => `${host}:${port}`));
+  assert.equal(proxies.size, 9);
+  assert.ok(proxies.isDisjointFrom(others));
 });
 
 test('if ports are in use, the error lists those ports and names the setting for choosing others', () => {

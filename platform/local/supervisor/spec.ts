@@ -16,8 +16,10 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'redis',
 ];
 
-/** A health check on {@link LOOPBACK}, by TCP or HTTP. */
+/** A health check by TCP or HTTP. */
 export interface Probe {
+  /** Defaults to 127.0.0.1. */
+  readonly host?: string;
   readonly port: number;
   /**
    * With a path, any HTTP response to a GET passes. Without one, a successful TCP connection

@@ -105,9 +105,12 @@ const pause = (ms: number, signal: AbortSignal): Promise<void> =>
  * connect. Any response counts as success.
  * @param timeoutMs the timeout for the response
  */
-export function responds({ port, path }: Probe, timeoutMs: number): Promise<boolean> {
+export function responds(
+  { host = LOOPBACK, port, path }: Probe,
+  timeoutMs: number,
+): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host: LOOPBACK, port });
+    const socket = connect({ host, port });
     const settle = (responded: boolean): void => {
       clearTimeout(late);
       socket.destroy();

@@ -1,8 +1,7 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import type { SyncProxyReport } from '../../../common/mysql/sync-proxy.ts';
-import { fetchJson } from '../../../common/system/http.ts';
 import { cpuMsOf } from '../../../common/system/processes.ts';
-import { syncProxyName } from '../../../platform/local/stack/layout.ts';
+import { SYNC_PROXIES, syncProxyName } from '../../../platform/local/stack/layout.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { replicated } from '../large/fill.ts';
@@ -34,8 +33,11 @@ interface Member extends ProcessView {
   readonly syncProxy: ProcessView | undefined;
 }
 
-const syncsOf = async ({ port }: ProcessView): Promise<number> =>
-  ((await fetchJson(port, '/status', 5000)) as SyncProxyReport).syncs;
+const syncsOf = async ({ port }: ProcessView): Promise<number> => {
+  const url = `http://${SYNC_PROXIES.host}:${port}/status`;
+  const response = await fetch(url, { signal: AbortSignal.timeout(5000) });
+  return ((await response.json()) as SyncProxyReport).syncs;
+};
 
 /** Reads the CPU time and fsync counts of each tier of an installation. Linux only. */
 export class Meter {

@@ -24,12 +24,12 @@ import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-directory.ts';
 import {
-  configuredPorts,
   inherited,
   membersFrom,
   pathsIn,
   portsFrom,
   syncProxiesFrom,
+  syncProxyAt,
   syncProxyName,
   type NumberedProcess,
 } from '../layout.ts';
@@ -72,7 +72,7 @@ function ownLaunch(
 function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
   const { file, env, envAtStart, nodeOptions = [], patience = PATIENCE, ...rest } = program;
   const launch = (): Launch => ownLaunch(file, { ...env, ...envAtStart?.() }, nodeOptions);
-  const probe = { port: program.port, path: '/healthz' };
+  const probe = { host: env['HOST'] ?? LOOPBACK, port: program.port, path: '/healthz' };
   return {
     ...rest,
     launch,
@@ -125,8 +125,9 @@ export function syncProxySpec(
   { dataDir, config }: StackDependencies,
   member: NumberedProcess,
 ): ProcessSpec {
-  const port = portsFrom(config.basePort).syncProxy(member.index);
+  const { host, port } = syncProxyAt(config.basePort, member.index);
   const env = {
+    HOST: host,
     SYNC_PROXY_PORT: String(port),
     SYNC_PROXY_STATE_FILE: join(dataDir, `${member.name}-failed-syncs.json`),
     MYSQL_MEMBER: member.name,
@@ -185,7 +186,7 @@ export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
 
 export function webSpec(parts: StackDependencies, index: number): ProcessSpec {
   const { config, secrets, dataDir } = parts;
-  const ports = portsFrom(config.basePort, configuredPorts(config.settings));
+  const ports = portsFrom(config.basePort);
   const name = `web-${index}`;
   const port = ports.web(index);
   const env = {
