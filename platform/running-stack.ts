@@ -1,5 +1,6 @@
 import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
+import type { History, HistoryQuery } from '../common/history/entry.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
 import type { Logins } from '../migrate/state.ts';
@@ -16,6 +17,8 @@ export interface RunningStack {
    */
   readonly logins: () => Promise<Store<Logins>>;
   readonly status: () => Promise<StatusView>;
+  /** The recorded events of all layers and shards. Works while the stack is stopped, too. */
+  readonly events: (query: HistoryQuery) => Promise<History>;
   /** Only the `migration` field of the status, for polling. */
   readonly migration: () => Promise<StatusView['migration']>;
   /** @throws Problem with the operator's message if it refuses the command */

@@ -19,6 +19,7 @@ import type { RunningStack } from '../running-stack.ts';
 import type { TableRow } from '../status/process.ts';
 import { throttlingIn } from '../status/throttling.ts';
 import type { StatusView } from '../status/view.ts';
+import { kubernetesHistory } from './history.ts';
 import {
   BACKUP_CONTAINER,
   backupArgv,
@@ -61,6 +62,7 @@ export function kubernetesStack(namespace: string): RunningStack {
   const kube = new Kube(namespace);
   return {
     status: () => statusOfAll(kube),
+    events: (query) => kubernetesHistory(kube, query),
     migration: async () => migrationStatus(kube, await podsIn(kube)),
     sendToOperator: (order) => sendToOperator(kube, order),
     logs: (name, { follow = false }) => logs(kube, name, follow ? FOLLOW : []),

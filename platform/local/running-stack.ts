@@ -4,11 +4,13 @@ import { checkGrowth } from '../../maintenance/shards/next.ts';
 import type { RunningStack } from '../running-stack.ts';
 import { logs } from './commands/logs.ts';
 import { requireStatus, sendToOperator } from './commands/running.ts';
+import { localHistory } from './history/read.ts';
 
 /** Implements the CLI's `RunningStack` interface for the local stack with this data directory. */
 export function localStack(data: string): RunningStack {
   return {
     status: () => requireStatus(data),
+    events: (query) => localHistory(data, query),
     migration: async () => (await requireStatus(data)).migration,
     sendToOperator: (order) => sendToOperator(data, order),
     logs: (name, options) => logs(data, name, options),
