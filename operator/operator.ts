@@ -9,6 +9,7 @@ import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killOrder } from './diagnose/kill.ts';
+import { locksOrder } from './diagnose/locks.ts';
 import type { OperatorEvent } from './journal.ts';
 import type { ControlLoop } from './loop.ts';
 import { LostGateways } from './lost-gateways.ts';
@@ -93,7 +94,11 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const diagnostics = new Diagnostics(context);
   const server = statusServer({
     pages: pagesOf(name, metrics, { context, loop, diagnostics }),
-    orders: { ...ordersOf(context, loop), [OPERATOR_API.kill]: killOrder(context, access) },
+    orders: {
+      ...ordersOf(context, loop),
+      [OPERATOR_API.kill]: killOrder(context, access),
+      [OPERATOR_API.locks]: locksOrder(platform.members, access),
+    },
     token: operatorToken(passwords.operator),
   });
   const stopped = new AbortController();

@@ -4,6 +4,7 @@ import type { History, HistoryQuery } from '../common/history/entry.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
 import type { Logins } from '../migrate/state.ts';
+import type { SessionsView } from './sessions/view.ts';
 import type { StatusView } from './status/view.ts';
 
 /**
@@ -21,6 +22,12 @@ export interface RunningStack {
   readonly events: (query: HistoryQuery) => Promise<History>;
   /** Only the `migration` field of the status, for polling. */
   readonly migration: () => Promise<StatusView['migration']>;
+  /**
+   * The gateways' sessions and the members' lock waits. Call it on shard 0, which has the gateways.
+   * A process that does not respond is named in the result, and is no failure.
+   * @param shard lists only this shard
+   */
+  readonly sessions: (shard?: number) => Promise<SessionsView>;
   /** @throws Problem with the operator's message if it refuses the command */
   readonly sendToOperator: (order: Order) => Promise<OperatorResponse>;
   /**

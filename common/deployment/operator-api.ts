@@ -19,6 +19,8 @@ export const OPERATOR_API = {
   failover: '/failover',
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
   kill: '/kill',
+  /** Reads the members' transactions and locks, for `holdfast sessions`. Changes nothing. */
+  locks: '/locks',
   /**
    * Makes one member's data authoritative, including changes that bypassed the binlog, by copying
    * it to the others. The body is `{ "member": "mysql-1" }`. Without `"confirm": "yes"`, this is a

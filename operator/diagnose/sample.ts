@@ -8,6 +8,7 @@ export interface SessionInfo {
   readonly id: number;
   readonly user: string;
   readonly host: string;
+  readonly database?: string | null;
   readonly command: string;
   /** Time since the session's statement began, or since the session became idle. */
   readonly seconds: number;
@@ -101,6 +102,9 @@ export const COMMIT_STATES: readonly string[] = [
   'waiting for handler commit',
   'Waiting for disk space',
 ];
+
+/** The {@link MetadataLock.scope} of `GET_LOCK()` and of other advisory locks. */
+export const NAMED_LOCKS: readonly string[] = ['USER LEVEL LOCK', 'LOCKING SERVICE'];
 
 /** Metadata lock types that exclude writes to a table. */
 export const WRITE_EXCLUDING: readonly string[] = [

@@ -2,6 +2,7 @@ import { DATABASE } from '../../common/names.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import {
   COMMIT_STATES,
+  NAMED_LOCKS,
   WRITE_EXCLUDING,
   type Activity,
   type Overview,
@@ -35,10 +36,9 @@ const oneOf = (texts: readonly string[]): string => `('${texts.join("', '")}')`;
  */
 const PROCESSES = 'performance_schema.processlist';
 const THREADS = 'performance_schema.threads';
-/** Excludes GET_LOCK and other advisory locks, because applications normally wait for those. */
 const LOCKS = `performance_schema.metadata_locks l
   JOIN ${THREADS} t ON t.THREAD_ID = l.OWNER_THREAD_ID
-  WHERE OBJECT_TYPE NOT IN ('USER LEVEL LOCK', 'LOCKING SERVICE')`;
+  WHERE LOCK_STATUS IN ('GRANTED', 'PENDING') AND t.PROCESSLIST_ID <> CONNECTION_ID()`;
 
 const OVERVIEW = `SELECT ${object({
   now: 'UNIX_TIMESTAMP(NOW(6))',
@@ -74,49 +74,61 @@ const OVERVIEW = `SELECT ${object({
   ),
 })} AS sample FROM ${PROCESSES}`;
 
-const ACTIVITY = `SELECT ${object({
-  sessions: list(
-    {
-      id: 'ID',
-      user: 'USER',
-      host: 'HOST',
-      command: 'COMMAND',
-      seconds: 'TIME',
-      state: 'STATE',
-      sql: 'LEFT(INFO, 500)',
-    },
-    PROCESSES,
-  ),
-  locks: list(
-    {
-      session: 't.PROCESSLIST_ID',
-      scope: 'OBJECT_TYPE',
-      schema: 'OBJECT_SCHEMA',
-      name: 'OBJECT_NAME',
-      type: 'LOCK_TYPE',
-      status: 'LOCK_STATUS',
-    },
-    `${LOCKS} AND LOCK_STATUS IN ('GRANTED', 'PENDING') AND t.PROCESSLIST_ID <> CONNECTION_ID()`,
-  ),
-  transactions: list(
-    {
-      id: 'CAST(trx_id AS CHAR)',
-      session: 'trx_mysql_thread_id',
-      // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
-      seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
-      rowsModified: 'trx_rows_modified',
-    },
-    'information_schema.innodb_trx',
-  ),
-  // Keep one row per waiting session, which is enough to find the head of a lock queue. MySQL
-  // reports n² / 2 rows when n sessions wait for one row lock.
-  rowLockWaits: list(
-    { waiter: 'CAST(waiter AS CHAR)', holder: 'CAST(holder AS CHAR)' },
-    `(
+const activityWith = (locks: string): string =>
+  `SELECT ${object({
+    sessions: list(
+      {
+        id: 'ID',
+        user: 'USER',
+        host: 'HOST',
+        database: 'DB',
+        command: 'COMMAND',
+        seconds: 'TIME',
+        state: 'STATE',
+        sql: 'LEFT(INFO, 500)',
+      },
+      PROCESSES,
+    ),
+    locks: list(
+      {
+        session: 't.PROCESSLIST_ID',
+        scope: 'OBJECT_TYPE',
+        schema: 'OBJECT_SCHEMA',
+        name: 'OBJECT_NAME',
+        type: 'LOCK_TYPE',
+        status: 'LOCK_STATUS',
+      },
+      locks,
+    ),
+    transactions: list(
+      {
+        id: 'CAST(trx_id AS CHAR)',
+        session: 'trx_mysql_thread_id',
+        // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
+        seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
+        rowsModified: 'trx_rows_modified',
+      },
+      'information_schema.innodb_trx',
+    ),
+    // Keep one row per waiting session, which is enough to find the head of a lock queue. MySQL
+    // reports n² / 2 rows when n sessions wait for one row lock.
+    rowLockWaits: list(
+      { waiter: 'CAST(waiter AS CHAR)', holder: 'CAST(holder AS CHAR)' },
+      `(
     SELECT REQUESTING_ENGINE_TRANSACTION_ID AS waiter, MIN(BLOCKING_ENGINE_TRANSACTION_ID) AS holder
     FROM performance_schema.data_lock_waits GROUP BY waiter) waits`,
-  ),
-} satisfies Record<keyof Activity, string>)} AS sample`;
+    ),
+  } satisfies Record<keyof Activity, string>)} AS sample`;
+
+/** Excludes GET_LOCK and other advisory locks, because applications normally wait for those. */
+const ACTIVITY = activityWith(`${LOCKS} AND OBJECT_TYPE NOT IN ${oneOf(NAMED_LOCKS)}`);
+
+/**
+ * Reads a member's sessions, transactions and locks, including named locks.
+ * @throws DeadlineError if the query times out, or SessionError if it fails
+ */
+export const readActivity = async (session: AdminSession): Promise<Activity> =>
+  (await session.query(activityWith(LOCKS), DEADLINE_MS))[0]?.['sample'] as Activity;
 
 const NO_ACTIVITY: Activity = { sessions: [], locks: [], transactions: [], rowLockWaits: [] };
 

@@ -64,6 +64,7 @@ export function kubernetesStack(namespace: string): RunningStack {
     status: () => statusOfAll(kube),
     events: (query) => kubernetesHistory(kube, query),
     migration: async () => migrationStatus(kube, await podsIn(kube)),
+    sessions: async (shard) => (await import('./sessions.ts')).kubernetesSessions(kube, shard),
     sendToOperator: (order) => sendToOperator(kube, order),
     logs: (name, { follow = false }) => logs(kube, name, follow ? FOLLOW : []),
     mysql: (options) => mysql(kube, options),

@@ -12,6 +12,7 @@ export function localStack(data: string): RunningStack {
     status: () => requireStatus(data),
     events: (query) => localHistory(data, query),
     migration: async () => (await requireStatus(data)).migration,
+    sessions: async (shard) => (await import('./sessions.ts')).localSessions(data, shard),
     sendToOperator: (order) => sendToOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
