@@ -43,6 +43,7 @@ function addStack(program: Command): void {
     .alias('page')
     .description('Open the dashboard to watch the cluster and inject faults')
     .argument('[history]', 'replay a recorded drill from its file, drill-reports/….jsonl')
+    .option('--read-only', 'only observe: no test load and no faults')
     .option('--port <n>', 'local port of the dashboard (default: any free port)', whole(0, 65_535))
     .action(does(async () => (await import('./dashboard/dashboard.ts')).dashboard));
   program

@@ -204,6 +204,11 @@ const local = section(
       variable: 'HOLDFAST_BASE_PORT',
       needsRestart: true,
     }),
+    dashboard: choice('demo', ['demo', 'read-only'], {
+      description:
+        'The dashboard that `holdfast start` serves. `demo`: runs test clients, and lets every local user inject faults. `read-only`: only observes.',
+      needsRestart: true,
+    }),
     linkPort: integer(0, [0, 65_535], {
       description:
         'Set by drills: base port of the proxies that inject network faults; 0 for none.',

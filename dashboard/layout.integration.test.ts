@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { slowTest } from '../testing/tiers.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
+import { assertNoViolations, findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
+import { MARKUP, openFakeInstallation } from './testing/installation.ts';
 import { overlapsOn } from './testing/overlaps.ts';
+import { part as partNamed } from './testing/part.ts';
 import { openScene, virtualIpAt, type Counts, type Scene } from './testing/scene.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -94,7 +96,14 @@ for (const width of [1440, 390, 1200]) {
       scene.tell({ kind: 'fault', at: Date.now(), part, fault: 'kill' });
     }
     scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });
+    const trouble = { problem: 'cannot reach the next layer', isWithdrawn: true } as const;
+    const parts = ['nginx-2', 'web-3', 'redis-1', 'gateway-0', 'mysql-2'].map((name) => ({
+      ...partNamed(name),
+      ...trouble,
+    }));
+    scene.tell({ kind: 'parts', at: Date.now(), parts });
     await page.waitForSelector('#nginx-0[data-state=frozen]');
+    await page.waitForSelector('#nginx-2[title="nginx-2 cannot reach the next layer."]');
     await assertNoOverlap(page, 'faults');
   });
 
@@ -197,5 +206,45 @@ test(
       { do: 'story', story: 'edge-pause' },
       { do: 'back', part: 'nginx-0' },
     ]);
+  },
+);
+
+test(
+  'on a phone, a guarded dashboard asks before a fault, and shows a statement as text',
+  OPTIONS,
+  async (context) => {
+    const installation = await openFakeInstallation('guarded');
+    const viewport = { width: 390, height: 844 };
+    const page = await browser.newPage({ viewport, reducedMotion: 'reduce', bypassCSP: true });
+    context.after(async () => {
+      await page.close();
+      await installation.close();
+    });
+    await page.goto(installation.adminUrl);
+    await page.waitForSelector('#redis-0[data-role=master]');
+    assert.equal(page.url(), installation.url);
+    assert.equal(await page.isChecked('[name=load][value=off]'), true);
+    assert.deepEqual(installation.reads, { events: 0, sessions: 0 });
+    await assertNoOverlap(page, 'guarded');
+
+    await page.click('#sessions summary');
+    assert.equal(await page.textContent('#sessions td:nth-child(3) small'), MARKUP);
+    assert.equal(await page.locator('#injected').count(), 0);
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+    await page.click('#sessions summary');
+
+    const ask = async (): Promise<void> => {
+      await page.click('[data-scenario=master-kill]');
+      await page.waitForSelector(
+        'dialog li:text("redis-0 (master): pod redis-0 in namespace shop")',
+      );
+    };
+    await ask();
+    await page.keyboard.press('Enter');
+    await ask();
+    assert.deepEqual(installation.done, []);
+    await assertNoViolations(page);
+    await Promise.all([page.waitForResponse('**/order'), page.click('button:text("Inject")')]);
+    assert.deepEqual(installation.done, ['shop kill redis-0']);
   },
 );

@@ -32,6 +32,10 @@ export interface Part {
   readonly missing: number | null;
   /** The problem of a running member, if it has one. */
   readonly alert?: 'writes blocked' | 'applier blocked' | 'errant' | 'still applying';
+  /** Why a running process cannot do its work. It follows the name, as in "web-0 cannot …". */
+  readonly problem?: string;
+  /** Set if the process has left service because of its problem. */
+  readonly isWithdrawn?: true;
   /** The number of clients connected to an nginx. Null if unknown, and for other components. */
   readonly clients: number | null;
 }
@@ -160,6 +164,14 @@ export interface Said {
   readonly more: string;
 }
 
+/**
+ * What the dashboard of an installation may do. The server enforces it.
+ * - `demo`: the test load starts with the first viewer, and faults are injected at once.
+ * - `guarded`: the test load starts on request, and each fault needs a confirmation.
+ * - `read-only`: there is no test load, and every command is refused.
+ */
+export type Mode = 'demo' | 'guarded' | 'read-only';
+
 /** The first event of a stream, which describes the platform. */
 export interface Hello {
   readonly kind: 'hello';
@@ -169,6 +181,8 @@ export interface Hello {
    * automatically.
    */
   readonly where: 'machine' | 'kubernetes' | 'simulation';
+  /** Omitted for drills, recordings and simulations. */
+  readonly mode?: Mode;
   /** The faults that this platform supports. */
   readonly faults: readonly Fault[];
   /** Explains which faults are unavailable and why. Empty if all are available. */
@@ -246,9 +260,22 @@ type Content =
   | { readonly kind: 'verdict'; readonly at: number; readonly verdict: Verdict }
   | ({ readonly kind: 'said'; readonly at: number } & Said);
 
+/** The command to inject one fault. */
+export interface FaultOrder extends OfShard {
+  readonly do: Fault;
+  readonly part: string;
+  /**
+   * The server's description of the fault, which names its target, role and namespace. A `guarded`
+   * dashboard responds to a command without the current description with status 428. The body lists
+   * the commands to send once the user has confirmed them.
+   */
+  readonly confirmed?: string;
+}
+
 /** A command that the browser sends when a button is clicked. */
 export type Order =
-  | ({ readonly do: Fault | 'back'; readonly part: string } & OfShard)
+  | FaultOrder
+  | ({ readonly do: 'back'; readonly part: string } & OfShard)
   | ({ readonly do: 'story'; readonly story: Scenario } & OfShard)
   | { readonly do: 'load'; readonly load: Load };
 
@@ -258,6 +285,22 @@ export interface Details {
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** The last lines of the component's log, oldest first. */
   readonly log: readonly string[];
+}
+
+/** A table that the browser fetches while it is shown: the history or the sessions. */
+export interface Listing {
+  readonly summary: string;
+  /** Why rows may be missing. */
+  readonly warnings: readonly string[];
+  readonly columns: readonly string[];
+  readonly rows: readonly Row[];
+}
+
+/** A row of a {@link Listing}. Clients of the database control some of its texts. */
+export interface Row {
+  /** A number is a time in Unix milliseconds. A list is a text and the notes below it. */
+  readonly cells: readonly (number | readonly string[])[];
+  readonly isWarning: boolean;
 }
 
 /** The state of `holdfast migrate`, as display text. */

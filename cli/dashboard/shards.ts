@@ -12,6 +12,9 @@ import { shardsIn } from '../../platform/kubernetes/shards.ts';
 
 const TIMEOUT_MS = 3000;
 
+/** Replaces {@link permissionsOf} in a read-only dashboard, which must not even dry-run a pod. */
+export const NO_FAULTS: Pick<Hello, 'faults' | 'hint'> = { faults: [], hint: '' };
+
 /**
  * Gives the dashboard access to shards 1 and above on Kubernetes. Each shard has its own namespace
  * and RBAC permissions.
@@ -19,10 +22,12 @@ const TIMEOUT_MS = 3000;
 export class ShardsOnKubernetes implements ShardSource {
   readonly #first: InstalledStack;
   readonly #cuts: Cuts;
+  readonly #isReadOnly: boolean;
   readonly #stacks: InstalledStack[] = [];
   readonly #closing = new AbortController();
 
-  constructor(first: InstalledStack, cuts: Cuts) {
+  constructor(first: InstalledStack, cuts: Cuts, isReadOnly: boolean) {
+    this.#isReadOnly = isReadOnly;
     this.#first = first;
     this.#cuts = cuts;
   }
@@ -35,18 +40,18 @@ export class ShardsOnKubernetes implements ShardSource {
     const stack = new InstalledStack(await findStack(kube, this.#closing.signal));
     try {
       let platform: OnKubernetes | undefined = undefined;
-      const access = await accessTo(stack, () => platform);
+      const access = this.#isReadOnly ? undefined : await accessTo(stack, () => platform);
       platform = new OnKubernetes({
         stack,
         cuts: this.#cuts,
-        ...(await permissionsOf(stack, this.#cuts)),
+        ...(this.#isReadOnly ? NO_FAULTS : await permissionsOf(stack, this.#cuts)),
         // Only shard 0 runs nginx, so these two nginx callbacks do nothing for the other shards.
         addressOf: () => '',
         edgeBroken: () => undefined,
       });
       this.#closing.signal.throwIfAborted();
       this.#stacks.push(stack);
-      return { platform, access };
+      return { platform, ...(access && { access }) };
     } catch (error) {
       stack.forwards.close();
       throw error;

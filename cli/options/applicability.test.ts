@@ -34,6 +34,8 @@ const SUPERFLUOUS: readonly (readonly [line: string, ...flags: string[]])[] = [
   ['completion bash --data d', '--data'],
   ['completion bash -- --data d logs w'],
   ['dashboard --port 1', '--port'],
+  ['dashboard --read-only --port 1'],
+  ['dashboard a.jsonl --read-only', '--read-only'],
   ['page a.jsonl --port 1 -n shop', '--namespace'],
   ['dashboard --target kubernetes --port 1'],
   ['logs -f', '--follow'],

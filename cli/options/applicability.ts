@@ -31,10 +31,10 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
     [true, ['--target', '--data'], 'on synth, which always generates Kubernetes manifests'],
   ],
   completion: ({ operands }) => [[operands.length === 1, LOCATION, 'on the completion script']],
-  dashboard: ({ operands, target }) => [
-    [operands.length > 0, LOCATION, 'on the replay of a recording'],
+  dashboard: ({ operands, given, target }) => [
+    [operands.length > 0, [...LOCATION, '--read-only'], 'on the replay of a recording'],
     [
-      operands.length === 0 && target === 'local',
+      operands.length === 0 && target === 'local' && !given.has('--read-only'),
       ['--port'],
       'on a local installation, which serves its own dashboard',
     ],

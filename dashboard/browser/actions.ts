@@ -1,5 +1,5 @@
 import { canBeCut, type Details, type Fault, type Order } from '../protocol.ts';
-import { promiseOf, SAYS } from '../world/words.ts';
+import { problemOf, promiseOf, SAYS } from '../world/words.ts';
 import type { World } from '../world/world.ts';
 import { all, byId, escaped, fill, sign } from './elements.ts';
 
@@ -29,6 +29,7 @@ const BUTTONS: Readonly<Record<Fault, Pick<Button, 'icon' | 'name' | 'how'>>> = 
 };
 
 function buttonsFor(world: World, part: string): string {
+  if (world.mode === 'read-only') return '';
   const back = { order: 'back', part, icon: 'healing' } as const;
   if (world.is(part, 'dead')) {
     return world.isSimulated ? button({ ...back, name: 'Start it', how: '' }) : '';
@@ -92,7 +93,7 @@ export function refreshActions(world: World): void {
   }
   if (part === undefined || document.getElementById('actions-menu') === null) return;
   fill(byId('actions-state'), SAYS[part.state] || part.role);
-  fill(byId('actions-promise'), promiseOf(world, part));
+  fill(byId('actions-promise'), escaped(problemOf(part)) || promiseOf(world, part));
   fill(byId('actions-menu'), buttonsFor(world, shown));
 }
 

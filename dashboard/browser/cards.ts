@@ -9,9 +9,11 @@ import {
   type Headline,
   lasting,
   number,
+  problemOf,
   reasonOf,
   SAYS,
   span,
+  troubleOf,
 } from '../world/words.ts';
 import type { World } from '../world/world.ts';
 import { all, byId, escaped, fill, sign, write } from './elements.ts';
@@ -29,15 +31,14 @@ export interface Now {
 /** Draws the status bar at the top. It shows live values even during slow motion. */
 export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void {
   const { verdict, load } = world;
-  const words = isUnheard ? 'Unknown' : servingOf(world);
-  const isRight = words !== 'Not serving' && (verdict === null || hasNoError(verdict));
-  byId('verdict').dataset['serving'] = isUnheard ? 'unknown' : String(isRight);
+  const isUnknown = isUnheard || (world.mode !== 'demo' && world.parts.size === 0);
+  const words = isUnknown ? 'Unknown' : servingOf(world);
+  const isRight = !words.startsWith('No') && (verdict === null || hasNoError(verdict));
+  byId('verdict').dataset['serving'] = isUnknown ? 'unknown' : String(isRight);
   write('serving', words);
-  const rate = world.isDatabaseOnly
-    ? 'database only'
-    : load === 'off'
-      ? 'test load is off'
-      : rateOf(sample);
+  const source = load === 'off' ? 'test load is off' : rateOf(sample);
+  const rate =
+    world.mode === 'read-only' ? 'read-only' : world.isDatabaseOnly ? 'database only' : source;
   write('rate', isUnheard ? 'no connection to holdfast' : rate);
   const failed = verdict === null ? '' : `, ${verdict.failed} failed`;
   const title = `holdfast: ${words.toLowerCase()}${failed}`;
@@ -45,7 +46,18 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   if (verdict !== null) drawFigures(verdict, now, world.shards.length > 0);
 }
 
-function servingOf(world: World): 'Serving' | 'Holding' | 'Not serving' {
+type Serving = 'Serving' | 'Running' | 'Holding' | 'No primary' | 'Not serving';
+
+function servingOf(world: World): Serving {
+  const byLayers = servingOfLayers(world);
+  if (world.load !== 'off' || byLayers === 'Not serving') return byLayers;
+  // Without test clients, only the state of the processes is known.
+  const { shards } = world;
+  const hasPrimary = (one: World): boolean => one.whoIs('primary') !== null;
+  return (shards.length > 0 ? shards : [world]).every(hasPrimary) ? 'Running' : 'No primary';
+}
+
+function servingOfLayers(world: World): Serving {
   const isUp = (kind: string): boolean => world.names(kind).some((name) => world.is(name, 'up'));
   if (world.isDatabaseOnly) {
     if (world.names('gateway').length > 0 && !isUp('gateway')) return 'Not serving';
@@ -123,7 +135,8 @@ export function drawHeadline({ title, text, mark, button }: Headline): void {
  */
 export function drawCards(world: World, { sample, at }: Now): void {
   for (const card of all('.part')) drawPart(world, card);
-  drawQueue(sample?.held ?? 0, world.verdict?.writers ?? 1);
+  if (world.isUnmeasured) write('queue', '');
+  else drawQueue(sample?.held ?? 0, world.verdict?.writers ?? 1);
   write('reads', sample === null ? '–' : `${number(sample.reads)}/s`);
   write('writes', sample === null ? '–' : `${number(sample.writes)}/s`);
   write('reason', reasonOf(world));
@@ -159,8 +172,9 @@ function drawFailover(world: World, at: number): void {
   byId('failover').classList.toggle('none', run === null);
   if (run === null) {
     write('since', 'Steps of a failover');
-    const hint = '<dd class="of">kill the primary to see one</dd>';
-    fill(byId('failover'), `<dt>last failover</dt><dd>–</dd>${hint}`);
+    const hint =
+      world.mode === 'demo' ? 'kill the primary to see one' : 'none while this page was open';
+    fill(byId('failover'), `<dt>last failover</dt><dd>–</dd><dd class="of">${hint}</dd>`);
     return;
   }
   const { from, to, how, beganAt, tookMs } = run;
@@ -178,24 +192,26 @@ function drawPart(world: World, card: HTMLElement): void {
   const part = world.parts.get(card.id);
   if (part === undefined) return;
   const { name, state, role, clients } = part;
+  const trouble = state === 'up' ? troubleOf(part) : '';
+  const label = SAYS[state] || trouble;
   const says =
     state === 'fenced' && world.failover !== null
       ? `fenced off from ${world.failover.from}`
-      : SAYS[state] || role;
-  Object.assign(card.dataset, { state, role: state === 'up' ? role : '' });
+      : (name.startsWith('mysql') ? SAYS[state] : label) || role;
+  Object.assign(card.dataset, { state, role: state === 'up' ? role : '', trouble });
   // Small cards have no room for a state label, so the state is also a tooltip.
-  card.title = SAYS[state];
+  card.title = problemOf(part) || label;
   const use = card.querySelector('use');
-  const icon = `#sign-${ICONS[state] ?? state}`;
+  const icon = `#sign-${trouble === '' ? (ICONS[state] ?? state) : 'cut'}`;
   if (use !== null && use.getAttribute('href') !== icon) use.setAttribute('href', icon);
   const roleAt = card.querySelector('.role');
   const factAt = card.querySelector('.fact');
   if (roleAt !== null) fill(roleAt, says);
   if (factAt === null) return;
-  if (name.startsWith('mysql')) fill(factAt, lagOf(part));
-  else if (name.startsWith('operator')) fill(factAt, SAYS[state] || dutyOf(world, part));
-  else if (name.startsWith('gateway')) fill(factAt, SAYS[state] || loadOf(world, name));
-  else fill(factAt, SAYS[state] || (clients === null ? '' : `${number(clients)} clients`));
+  if (name.startsWith('mysql')) fill(factAt, trouble || lagOf(part));
+  else if (name.startsWith('operator')) fill(factAt, label || dutyOf(world, part));
+  else if (name.startsWith('gateway')) fill(factAt, label || loadOf(world, name));
+  else fill(factAt, label || (clients === null ? '' : `${number(clients)} clients`));
 }
 
 function loadOf({ gateway }: World, name: string): string {

@@ -9,7 +9,9 @@ import { Shards } from '../world/shards.ts';
 import { TrafficMemory } from '../world/traffic.ts';
 import { headlineOf } from '../world/words.ts';
 import { offer } from './actions.ts';
+import { confirm } from './confirmation.ts';
 import { all, byId, isUpright, loadInputs } from './elements.ts';
+import { followListings } from './listings.ts';
 import { draw, refuse } from './picture.ts';
 import { detailsOf, listen, send } from './stream.ts';
 import { markNews, record } from './timeline.ts';
@@ -79,9 +81,11 @@ function frame(): void {
 const order = async (command: Order): Promise<void> => {
   // On Kubernetes, a command is as slow as kubectl, so show a progress message.
   const late = setTimeout(() => refuse('In progress…'), LATE_MS);
-  const why = await send(command);
+  const result = await send(command);
   clearTimeout(late);
-  refuse(why);
+  if (typeof result !== 'object') return refuse(result);
+  refuse(undefined);
+  if (await confirm(result)) await Promise.all(result.map(order));
 };
 
 function select(shard: number): void {
@@ -112,5 +116,6 @@ for (const input of loadInputs()) {
   input.addEventListener('change', () => void order({ do: 'load', load: input.value as Load }));
 }
 
+followListings();
 void listen(onEvent);
 setInterval(frame, FRAME_MS);

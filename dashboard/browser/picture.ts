@@ -25,6 +25,7 @@ export interface Look extends Now {
 /** Draws one frame of the whole dashboard. */
 export function draw(world: World, frame: Look): void {
   document.body.classList.toggle('database-only', world.isDatabaseOnly);
+  document.body.classList.toggle('unmeasured', world.isUnmeasured);
   drawVerdict(world, { ...frame, sample: frame.live });
   drawMigration(world);
   drawShards(world);

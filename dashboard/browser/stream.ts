@@ -1,4 +1,4 @@
-import type { Details, DashboardEvent, Order } from '../protocol.ts';
+import type { Details, DashboardEvent, FaultOrder, Listing, Order } from '../protocol.ts';
 
 /**
  * The stream is considered disconnected after this long without data, even if the browser reports
@@ -7,8 +7,22 @@ import type { Details, DashboardEvent, Order } from '../protocol.ts';
 const SILENCE_MS = 2000;
 const RECONNECT_MS = 500;
 
+const UNREACHABLE = 'The dashboard cannot reach holdfast. Check that it is running.';
+
 const token = document.querySelector<HTMLMetaElement>('meta[name=holdfast-token]')?.content ?? '';
-const headers = { 'x-holdfast-token': token };
+const headers = { 'x-holdfast-token': token, 'x-holdfast-key': '' };
+
+/** Moves the administrator's key out of the address bar, where a screenshot would reveal it. */
+function takeKey(): void {
+  const key = /^#key=([\w-]+)$/.exec(location.hash)?.[1];
+  if (key !== undefined) {
+    sessionStorage.setItem('key', key);
+    history.replaceState(null, '', '/');
+  }
+  headers['x-holdfast-key'] = sessionStorage.getItem('key') ?? '';
+}
+takeKey();
+addEventListener('hashchange', takeKey);
 
 /** Reads the event stream while the tab is visible, and reconnects after an interruption. */
 export async function listen(onEvent: (news: DashboardEvent) => void): Promise<never> {
@@ -54,13 +68,27 @@ async function readOnce(onEvent: (news: DashboardEvent) => void): Promise<void> 
 
 /**
  * Sends a command to the server.
- * @returns the error message, or undefined on success
+ * @returns undefined on success, an error message, or the faults that the user must confirm first
  */
-export async function send(order: Order): Promise<string | undefined> {
+export async function send(order: Order): Promise<string | readonly FaultOrder[] | undefined> {
   const body = JSON.stringify(order);
   const response = await fetch('/order', { method: 'POST', headers, body }).catch(() => null);
-  if (response === null) return 'The dashboard cannot reach holdfast. Check that it is running.';
+  if (response === null) return UNREACHABLE;
+  if (response.status === 428) return (await response.json()) as readonly FaultOrder[];
   return response.ok ? undefined : await response.text();
+}
+
+/**
+ * Fetches the history or the sessions.
+ * @returns the error message if the request fails
+ */
+export async function listingAt(path: string): Promise<Listing | string> {
+  try {
+    const response = await fetch(path, { headers });
+    return response.ok ? ((await response.json()) as Listing) : await response.text();
+  } catch {
+    return UNREACHABLE;
+  }
 }
 
 /**

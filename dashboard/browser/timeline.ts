@@ -46,8 +46,7 @@ export function markNews(news: DashboardEvent, world?: World): void {
 
 /**
  * Adds a timeline column for the displayed time `at`. Slow-motion playback jumps back in time, so
- * any columns after `at` are dropped first. Also updates the peak number of waiting writes for each
- * failover in progress.
+ * any columns after `at` are dropped first. Also lets the view model observe the traffic.
  */
 export function record(
   world: World,
@@ -55,10 +54,7 @@ export function record(
   { at, isSlow }: { readonly at: number; readonly isSlow: boolean },
 ): void {
   while ((columns.at(-1)?.at ?? 0) > at) columns.pop();
-  for (const { failover: run } of [world, ...world.shards]) {
-    if (run === null || run.to !== null) continue;
-    run.waited = Math.max(run.waited, traffic.sample(at, 10)?.held ?? 0);
-  }
+  world.observe(traffic, at);
   const forMs = isSlow ? SLOW_SPAN_MS : SPAN_MS;
   columns.push(columnOf(world, traffic, { at, isSlow, marks, forMs }));
   marks = [];
@@ -66,11 +62,11 @@ export function record(
 }
 
 export function drawTimeline(world: World): void {
-  const { virtualIp, isDatabaseOnly } = world;
-  const gateways = isDatabaseOnly ? world.names('gateway') : [];
+  const { virtualIp, isUnmeasured } = world;
+  const gateways = isUnmeasured ? world.names('gateway') : [];
   const edges = virtualIp === null ? [] : world.names('nginx');
   const names = [...edges, ...gateways, ...world.names('mysql')];
-  const lanes = !isDatabaseOnly ? 'clients' : gateways.length > 0 ? 'gateway' : 'none';
+  const lanes = !isUnmeasured ? 'clients' : gateways.length > 0 ? 'gateway' : 'none';
   const svg = byId('timeline');
   svg.style.height = `${heightFor({ names, lanes })}px`;
   const shard = world.shards.length === 0 ? undefined : world.shard;

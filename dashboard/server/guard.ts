@@ -30,6 +30,13 @@ export function refusal(headers: IncomingHttpHeaders, token: string | null): str
   return 'The dashboard token is missing or expired. Reload the page.';
 }
 
+/**
+ * Whether a request has the administrator's key. Every local user can read the token from the HTML,
+ * but only the CLI prints the key.
+ */
+export const hasAdminKey = (headers: IncomingHttpHeaders, key = ''): boolean =>
+  key !== '' && isSame(String(headers['x-holdfast-key'] ?? ''), key);
+
 /** Compares tokens in constant time. `timingSafeEqual` throws unless the byte lengths are equal. */
 const isSame = (given: string, token: string): boolean =>
   Buffer.byteLength(given) === Buffer.byteLength(token) &&

@@ -225,6 +225,11 @@ export class OnKubernetes implements Platform {
     this.#mended(name);
   };
 
+  readonly placeOf = (name: string): string => {
+    const pod = this.podOf(name)?.metadata.name ?? '(none)';
+    return `pod ${pod} in namespace ${this.#options.stack.kube.namespace}`;
+  };
+
   readonly details = async (name: string): Promise<Details | undefined> => {
     const slot = this.#slots.find((one) => one.name === name);
     if (slot === undefined) return undefined;

@@ -43,6 +43,8 @@ export function partOf(seen: Seen, { operator, before, isNew }: Known): Part {
     lagSeconds: member?.lagSeconds ?? null,
     missing: member?.missingCount ?? null,
     ...alertOf(member),
+    ...(seen.problem !== undefined && { problem: seen.problem }),
+    ...(seen.inService === false && { isWithdrawn: true as const }),
   };
   if (process === 'gone' || process === 'stopped') {
     return { ...part, state: AWAY[process], role: '' };

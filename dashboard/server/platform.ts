@@ -22,6 +22,10 @@ export interface Seen {
   readonly role: string | null;
   /** The number of clients connected to an nginx. Null if unknown, and for other components. */
   readonly clients: number | null;
+  /** Why the process cannot do its work, according to the status. */
+  readonly problem?: string | undefined;
+  /** False if the process has left service. */
+  readonly inService?: boolean | undefined;
 }
 
 /** The gateway's addresses and the metrics of its processes. */
@@ -83,6 +87,8 @@ export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
    * @throws Error with a message for the user if the fault cannot be undone
    */
   readonly bringBack: (part: string) => Promise<void>;
+  /** Says where a component runs, for the confirmation of a fault, such as `pod P in namespace N`. */
+  readonly placeOf?: (part: string) => string;
   /** Fetches a component's details and last log lines. Undefined for an unknown component. */
   readonly details: (part: string) => Promise<Details | undefined>;
 }

@@ -105,14 +105,16 @@ export class Proof {
   readonly #onReport: (report: LoadReport) => void;
   readonly #shards: ShardOrder[] = [];
   #thread: Worker | undefined;
-  #load: Load = 'gentle';
+  #load: Load;
   /** Why the test clients were turned off automatically. Cleared when the user selects a load. */
   #refusal: string | undefined;
   /** The last nginx that held the virtual IP. */
   #holder: string | null = null;
   #isWanted = false;
 
-  constructor(data: LoadData, onReport: (report: LoadReport) => void) {
+  /** @param load the load until the user selects another */
+  constructor(data: LoadData, load: Load, onReport: (report: LoadReport) => void) {
+    this.#load = load;
     this.#data = data;
     this.#onReport = onReport;
   }
@@ -130,12 +132,13 @@ export class Proof {
   choose(load: Load): void {
     this.#load = load;
     this.#refusal = undefined;
-    if (this.#isWanted) this.#order({ kind: 'load', load });
+    if (this.#isWanted) this.begin();
   }
 
+  /** Runs the selected load. No thread starts until there is one. */
   begin(): void {
     this.#isWanted = true;
-    this.#thread ??= this.#start();
+    if (this.#load !== 'off') this.#thread ??= this.#start();
     this.#order({ kind: 'load', load: this.#load });
   }
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Problem } from '../../common/errors/problem.ts';
 import type { DashboardEvent } from '../protocol.ts';
-import type { World } from './server.ts';
+import type { Backend } from './backend.ts';
 
 /** The timer interval of a replay, and so the maximum delay of a replayed event. */
 const STEP_MS = 40;
@@ -15,7 +15,7 @@ interface RecordingLine {
 type Listener = (news: DashboardEvent) => void;
 
 /** Handlers that refuse every command, because a recording is read-only. */
-const untouched = (why: string): Pick<World, 'obey' | 'details'> => ({
+const untouched = (why: string): Pick<Backend, 'obey' | 'details'> => ({
   obey: () => Promise.resolve(why),
   details: () => Promise.resolve({ facts: [], log: [] }),
 });
@@ -37,7 +37,7 @@ export class Recording {
   }
 
   /** A dashboard backend that streams the events live as they are recorded. */
-  get world(): World {
+  get world(): Backend {
     const join = (listen: Listener) => {
       this.#listeners.add(listen);
       return { news: [...this.#news], leave: () => void this.#listeners.delete(listen) };
@@ -50,7 +50,7 @@ export class Recording {
 }
 
 /** Replays a recording from the start, at its original speed, for each viewer who connects. */
-export function replayed(recording: readonly DashboardEvent[]): World {
+export function replayed(recording: readonly DashboardEvent[]): Backend {
   const first = recording.find(({ kind }) => kind === 'hello');
   if (first === undefined) throw new Error('Invalid recording: it has no "hello" message.');
   const rest = recording.filter((news) => news !== first).toSorted((a, b) => a.at - b.at);

@@ -3,12 +3,14 @@ import {
   isOfShard,
   type Details,
   type DashboardEvent,
+  type FaultOrder,
   type Order,
   type Said,
+  type Scenario,
 } from '../protocol.ts';
 import type { Platform } from './platform.ts';
 import type { ShardAccess } from './proof.ts';
-import { actionsOf } from './scenarios.ts';
+import { actionsOf, type Action } from './scenarios.ts';
 import { WatchedStack } from './stack.ts';
 
 const POLL_MS = 3000;
@@ -21,7 +23,11 @@ export interface ShardSource {
    * Connects to a shard.
    * @throws Error when the shard cannot be reached yet. The caller retries.
    */
-  readonly open: (shard: number) => Promise<{ platform: Platform; access: ShardAccess }>;
+  readonly open: (shard: number) => Promise<{
+    readonly platform: Platform;
+    /** Omitted if the dashboard has no test clients. */
+    readonly access?: ShardAccess;
+  }>;
 }
 
 /** The options of {@link WatchedShards}. */
@@ -89,14 +95,9 @@ export class WatchedShards {
     const { shard = 0 } = order;
     if (shard === 0) return await this.first.obey(order);
     const stack = this.#further.get(shard);
-    if (stack === undefined) return `Shard ${shard} does not exist, or cannot be reached yet.`;
+    if (stack === undefined) return unreachable(shard);
     if (order.do !== 'story') return await (isOfShard(order.part) ? stack : this.first).obey(order);
-    const shared = this.first.parts.filter(({ name }) => !isOfShard(name));
-    const actions = actionsOf(order.story, [...shared, ...stack.parts], {
-      faults: stack.faults,
-      random: Math.random,
-      virtualIp: this.first.virtualIp,
-    });
+    const actions = this.#actionsOf(order.story, stack);
     if (typeof actions === 'string') return actions;
     const refusals = await Promise.all([
       this.first.strikeAll(actions.filter(({ part }) => !isOfShard(part))),
@@ -106,12 +107,45 @@ export class WatchedShards {
   }
 
   /**
+   * Resolves a command to single faults, without injecting them.
+   * @returns the commands with the descriptions that confirm them, or an error message
+   */
+  plan(order: FaultOrder | Extract<Order, { do: 'story' }>): readonly FaultOrder[] | string {
+    const { shard = 0 } = order;
+    const stack = shard === 0 ? this.first : this.#further.get(shard);
+    if (stack === undefined) return unreachable(shard);
+    const actions =
+      order.do === 'story'
+        ? this.#actionsOf(order.story, stack)
+        : [{ part: order.part, fault: order.do }];
+    if (typeof actions === 'string') return actions;
+    const orders: FaultOrder[] = [];
+    for (const { part, fault } of actions) {
+      const confirmed = (isOfShard(part) ? stack : this.first).describe({ part, fault });
+      if (confirmed === undefined) return `Unknown component ${part}.`;
+      orders.push({ do: fault, part, shard, confirmed });
+    }
+    return orders;
+  }
+
+  /**
    * Returns the details that the dashboard shows for a component.
    * @returns undefined for an unknown component or shard
    */
   async details(part: string, shard = 0): Promise<Details | undefined> {
     const stack = shard === 0 || !isOfShard(part) ? this.first : this.#further.get(shard);
     return await stack?.details(part);
+  }
+
+  /** Selects a scenario's faults among the shared components and those of one shard. */
+  #actionsOf(scenario: Scenario, stack: WatchedStack): readonly Action[] | string {
+    const shared = this.first.parts.filter(({ name }) => !isOfShard(name));
+    const own = stack.parts.filter(({ name }) => isOfShard(name));
+    return actionsOf(scenario, [...shared, ...own], {
+      faults: stack.faults,
+      random: Math.random,
+      virtualIp: this.first.virtualIp,
+    });
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
@@ -147,7 +181,7 @@ export class WatchedShards {
       const { platform, access } = await source.open(shard);
       const stack = new WatchedStack(platform, pass);
       this.#further.set(shard, stack);
-      opened(shard, access);
+      if (access !== undefined) opened(shard, access);
       for (const news of stack.news()) pass(news);
       if (this.#watching !== undefined) stack.watch();
     } catch (error) {
@@ -171,6 +205,9 @@ export class WatchedShards {
     return news.kind === 'said' ? own(news) : news;
   }
 }
+
+const unreachable = (shard: number): string =>
+  `Shard ${shard} does not exist, or cannot be reached yet.`;
 
 const named = <T extends Said>(shard: number, said: T): T => ({
   ...said,

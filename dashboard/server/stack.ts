@@ -153,6 +153,19 @@ export class WatchedStack {
   }
 
   /**
+   * Describes a fault for its confirmation. The description changes with the target's role and pod,
+   * so a confirmation for a replica does not apply once that member is the primary.
+   * @returns undefined for an unknown component
+   */
+  describe({ part, fault }: Action): string | undefined {
+    const role = this.#parts.get(part)?.role;
+    if (role === undefined) return undefined;
+    const shown = { acts: 'leader', 'stands by': 'standby' }[role] ?? role;
+    const target = shown === '' ? part : `${part} (${shown})`;
+    return `${FAULTS[fault].verb} ${target}: ${this.#platform.placeOf?.(part) ?? 'on this machine'}`;
+  }
+
+  /**
    * Injects faults concurrently.
    * @returns the first error message, or undefined if all succeeded
    */

@@ -127,6 +127,7 @@ export class ThisMachine implements Platform {
         isCut: this.#cut.has(one.name),
         process: this.#processOf(one),
         clients: this.#ports.get(one.name)?.size ?? null,
+        problem: one.problem,
       }));
 
   readonly virtualIp = (): VirtualIp | null => this.#virtualIp;

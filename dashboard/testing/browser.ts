@@ -60,6 +60,11 @@ export async function assertAccessible(page: Page, card: string): Promise<void> 
   await page.keyboard.press('Enter');
   await page.waitForSelector('#actions-facts dd');
   assert.equal(await page.evaluate('document.activeElement.dataset.do'), 'kill');
+  await assertNoViolations(page);
+}
+
+/** Runs the axe accessibility checks. The page needs `bypassCSP`, and is not redrawn afterward. */
+export async function assertNoViolations(page: Page): Promise<void> {
   // Mark the page as hidden, which stops the dashboard from redrawing. axe needs a layout that is
   // stable over many frames.
   await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })");

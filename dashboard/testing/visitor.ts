@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DashboardEvent, Order } from '../protocol.ts';
+import type { DashboardEvent, FaultOrder, Order } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
@@ -9,11 +9,15 @@ export class Visitor {
   readonly #headers: Readonly<Record<string, string>>;
   readonly #leaving = new AbortController();
 
-  private constructor(url: string, token: string) {
-    [this.#url, this.#headers] = [url, { 'x-holdfast-token': token }];
+  private constructor(link: string, token: string) {
+    const [url = '', key = ''] = link.split('#key=');
+    [this.#url, this.#headers] = [url, { 'x-holdfast-token': token, 'x-holdfast-key': key }];
   }
 
-  /** Connects to a dashboard. The caller must call {@link leave}. */
+  /**
+   * Connects to a dashboard. The caller must call {@link leave}.
+   * @param url may end with the administrator's key
+   */
   static async at(url: string): Promise<Visitor> {
     const html = await (await fetch(url)).text();
     const [, token = ''] = /name="holdfast-token" content="([^"]+)"/.exec(html) ?? [];
@@ -31,8 +35,32 @@ export class Visitor {
    * @returns the error message, or an empty string on success
    */
   async order(order: Order): Promise<string> {
-    const request = { method: 'POST', headers: this.#headers, body: JSON.stringify(order) };
-    return await (await fetch(`${this.#url}order`, request)).text();
+    return await (await this.request('POST', 'order', JSON.stringify(order))).text();
+  }
+
+  /** Calls a route directly, with the dashboard's token. */
+  request(method: string, path: string, body: string | null = null): Promise<Response> {
+    return fetch(`${this.#url}${path}`, { method, headers: this.#headers, body });
+  }
+
+  /**
+   * Sends a command that needs a confirmation.
+   * @returns the faults to confirm
+   * @throws Error if the server does not ask for one
+   */
+  async propose(order: Order): Promise<readonly FaultOrder[]> {
+    const response = await this.request('POST', 'order', JSON.stringify(order));
+    if (response.status === 428) return (await response.json()) as readonly FaultOrder[];
+    throw new Error(`Expected status 428, got ${response.status}: ${await response.text()}`);
+  }
+
+  /**
+   * Sends a command, and confirms its faults.
+   * @returns the error messages, or an empty string on success
+   */
+  async confirm(order: Order): Promise<string> {
+    const faults = await this.propose(order);
+    return (await Promise.all(faults.map((fault) => this.order(fault)))).join('');
   }
 
   /**

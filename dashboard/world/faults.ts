@@ -4,6 +4,8 @@ interface FaultDisplay {
   /** `done` and `is` complete sentences such as "mysql-0 was killed" and "mysql-0 is dead". */
   readonly done: string;
   readonly is: string;
+  /** The imperative, for a confirmation. */
+  readonly verb: string;
   readonly sign: Said['sign'];
   /** The component's state after the fault. */
   readonly after: State;
@@ -11,9 +13,15 @@ interface FaultDisplay {
 
 /** The display text, icon and resulting state of each fault. */
 export const FAULTS: Readonly<Record<Fault, FaultDisplay>> = {
-  kill: { done: 'was killed', is: 'dead', sign: 'dead', after: 'dead' },
-  freeze: { done: 'was frozen', is: 'frozen', sign: 'frozen', after: 'frozen' },
-  pause: { done: 'was paused', is: 'paused', sign: 'frozen', after: 'frozen' },
-  cut: { done: 'was isolated', is: 'isolated', sign: 'cut', after: 'cut' },
-  delete: { done: 'was deleted', is: 'being stopped', sign: 'dead', after: 'ending' },
+  kill: { verb: 'Kill', done: 'was killed', is: 'dead', sign: 'dead', after: 'dead' },
+  freeze: { verb: 'Freeze', done: 'was frozen', is: 'frozen', sign: 'frozen', after: 'frozen' },
+  pause: { verb: 'Pause', done: 'was paused', is: 'paused', sign: 'frozen', after: 'frozen' },
+  cut: { verb: 'Isolate', done: 'was isolated', is: 'isolated', sign: 'cut', after: 'cut' },
+  delete: {
+    verb: 'Delete',
+    done: 'was deleted',
+    is: 'being stopped',
+    sign: 'dead',
+    after: 'ending',
+  },
 };

@@ -64,7 +64,9 @@ export function healthOf(shard: World): Health {
     return parts.some(isAway) ? 'unknown' : 'starting';
   }
   if (parts.some(({ alert }) => alert === 'writes blocked')) return 'writes blocked';
-  const isWhole = parts.every(({ state, alert }) => state === 'up' && alert === undefined);
+  const isWhole = parts.every(
+    ({ state, alert, problem }) => state === 'up' && (alert ?? problem) === undefined,
+  );
   const isGuarded = shard.epoch !== null && (shard.backup?.problem ?? '') === '';
   return isWhole && isGuarded ? 'healthy' : 'degraded';
 }

@@ -384,7 +384,7 @@ function drawMarks({ drawing, frame, shown, bottom, x }: Sheet): void {
     }
     const [first] = faults;
     if (first === undefined) continue;
-    const text = faults.length > 1 ? `${faults.length} faults injected` : first.text;
+    const text = faults.length > 1 ? `${faults.length} faults` : first.text;
     drawing.path('fault', `M${x(index)} 2V${bottom}`);
     drawing.labelIfFree(x(index) - 7, 13, {
       text: shortened(text, x(index) - 7),

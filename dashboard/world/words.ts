@@ -2,7 +2,7 @@ import type { Part, State } from '../protocol.ts';
 import { FAULTS } from './faults.ts';
 import { SLOWED } from './playhead.ts';
 import { healthOf, isDown } from './shards.ts';
-import type { World } from './world.ts';
+import type { Failover, World } from './world.ts';
 
 /** The label of each state. A component that is `up` shows its role instead. */
 export const SAYS: Readonly<Record<State, string>> = {
@@ -16,6 +16,14 @@ export const SAYS: Readonly<Record<State, string>> = {
   promoting: 'taking over',
   ending: 'stopping',
 };
+
+/** The label of a component that runs but cannot do its work. Empty for a healthy one. */
+export const troubleOf = ({ problem, isWithdrawn }: Part): string =>
+  isWithdrawn === true ? 'withdrawn' : problem === undefined ? '' : 'problem';
+
+/** A component's problem as a sentence, or an empty string. */
+export const problemOf = ({ name, problem }: Part): string =>
+  problem === undefined ? '' : `${name} ${problem.replace(/\.$/, '')}.`;
 
 export const number = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -68,10 +76,16 @@ function headlineOfShard(world: World, moment: Moment): Headline {
   const other = world.shards.find((one, shard) => shard !== world.shard && isDown(one));
   if (other !== undefined) {
     const title = `Shard ${world.shards.indexOf(other)}: ${healthOf(other)}.`;
-    return { title, text: 'Its writes wait. Select it to see the cause.' };
+    return { title, text: 'Select it to see the cause.' };
   }
-  const headline =
-    world.fault === null && world.failover === null ? invitation(world) : aftermath(world);
+  const isUntouched = world.fault === null && world.failover === null;
+  const troubled = [...world.parts.values()].find((one) => one.state === 'up' && troubleOf(one));
+  // In a demonstration, the outcome of the viewer's own fault matters more.
+  if (troubled !== undefined && (isUntouched || world.mode !== 'demo')) {
+    const is = troubled.isWithdrawn === true ? 'is out of service' : 'has a problem';
+    return { title: `${troubled.name} ${is}.`, text: problemOf(troubled) };
+  }
+  const headline = isUntouched ? invitation(world) : aftermath(world, moment);
   if (world.loadRefusal === '' || headline.button !== undefined) return headline;
   return { ...headline, mark: 'test load is off', text: world.loadRefusal };
 }
@@ -87,22 +101,18 @@ function failingOver(world: World, { at, isSlow }: Moment): Headline {
   return { title, mark: `${SLOWED}× slow motion`, text, button };
 }
 
-function meanwhile({ isSimulated, isDatabaseOnly, gateway, shards }: World): string {
+function meanwhile(world: World): string {
+  const { isSimulated, isDatabaseOnly, gateway, shards, load, failover, failedAt } = world;
+  if (load === 'off') return 'There is no primary.';
+  if (failedAt >= (failover?.beganAt ?? 0)) return 'Requests have failed.';
   if (shards.length > 0) return 'Its writes wait.';
   if (isDatabaseOnly && gateway !== null) return 'The gateway holds statements.';
   return isSimulated || isDatabaseOnly ? 'Writes wait.' : 'Writes wait, reads continue.';
 }
 
-const INVITES = {
-  machine: ['holdfast runs on your machine.', 'Nothing outside the demo is touched.'],
-  kubernetes: [
-    'holdfast runs on Kubernetes.',
-    'Faults are injected with your kubectl credentials.',
-  ],
-} as const;
-
 function invitation(world: World): Headline {
   const { where, faults, hint, isDatabaseOnly, gateway } = world;
+  if (world.mode !== 'demo') return summary(world);
   // Do not suggest that the viewer inject a fault, because a drill injects its own faults.
   if (faults.length === 0) return { title: hint, text: '' };
   if (where === 'simulation') {
@@ -114,39 +124,63 @@ function invitation(world: World): Headline {
   const actions = world.homeOf('mysql').faults.includes('cut')
     ? 'Kill, freeze or isolate'
     : 'Kill or freeze';
-  const [title, more] = INVITES[where];
   const isUnused = gateway !== null && Object.values(gateway.connections).every((one) => one === 0);
   const connect = isUnused ? ' Connect an application to the gateway first.' : '';
   const text = isDatabaseOnly
     ? `${actions} any component with a click.${connect}`
-    : `${actions} any component with a click: no client should notice. ${more}`;
+    : `${actions} any component with a click: no client should notice. Nothing outside the demo is touched.`;
   const select = world.shards.length === 0 ? '' : `Shard ${world.shard} is selected. `;
-  return { title: `${title} Go on, break it.`, text: `${select}${text}` };
+  return { title: 'holdfast runs on your machine. Go on, break it.', text: `${select}${text}` };
+}
+
+/** The headline outside a demonstration, while the dashboard has seen no fault. */
+function summary(world: World): Headline {
+  const primary = world.whoIs('primary');
+  const troubled = [...world.parts.values()].filter(({ state }) => state !== 'up');
+  const text =
+    troubled.length === 0
+      ? 'Select a component to see its details.'
+      : `${troubled.map(({ name, state }) => `${name}: ${SAYS[state]}`).join(', ')}.`;
+  if (primary !== null) return { title: `${primary} is the primary.`, text };
+  return { title: world.epoch === null ? 'The primary is unknown.' : 'There is no primary.', text };
+}
+
+/** What the test clients saw of a finished failover. Empty if they were not running. */
+function outcomeOf({ verdict, failedAt }: World, run: Failover): readonly [string, string] {
+  if (!run.isObserved || verdict === null || verdict.requests === 0) return ['', ''];
+  const { failed } = verdict;
+  const isComplete = run.isDrained && failedAt < run.beganAt;
+  const waited = `${number(run.waited)} writes waited for the failover`;
+  return [
+    ` ${failed === 0 ? 'No request' : `${number(failed)} requests`} failed.`,
+    run.waited === 0 ? '' : `${waited}${isComplete ? ' and then completed' : ''}. `,
+  ];
+}
+
+/** For this long after a test write has succeeded, the service counts as available. */
+const AVAILABLE_MS = 3000;
+
+/** Whether test writes succeed since the last fault, and no request has failed recently. */
+function isAvailable({ fault, failedAt }: World, at: number): boolean {
+  const servedAt = fault?.servedAt ?? -Infinity;
+  return at - servedAt < AVAILABLE_MS && at - failedAt > AVAILABLE_MS;
 }
 
 const GATEWAY_FAULT =
   'Only its own connections break. Their clients can reconnect to another gateway.';
 
-function aftermath(world: World): Headline {
-  const { fault, failover: run, verdict } = world;
+function aftermath(world: World, { at }: Moment): Headline {
+  const { fault, failover: run } = world;
   const help = helpFor(world);
-  const failed = verdict?.failed ?? 0;
-  const outcome =
-    verdict === null
-      ? ''
-      : ` ${failed === 0 ? 'No request' : `${number(failed)} requests`} failed.`;
   // Keep the failover as the headline, unless a fault was injected after the failover ended.
   // Compare timestamps instead of arrival order, because simultaneous faults are reported to the
   // dashboard in any order.
   const endedAt = (run?.beganAt ?? 0) + (run?.tookMs ?? 0);
   if (run !== null && run.to !== null && (fault === null || fault.at <= endedAt)) {
-    const waited =
-      run.waited === 0
-        ? 'No write was in flight.'
-        : `${number(run.waited)} writes waited for the failover and then completed.`;
+    const [outcome, waited] = outcomeOf(world, run);
     const old = world.parts.get(run.from);
     const fate = old === undefined ? '' : fateOf(old);
-    const text = world.isDatabaseOnly ? fate : `${waited} ${fate}`;
+    const text = `${waited}${fate}`;
     const title = `${run.to} took over after ${lasting(run.tookMs ?? 0)}.${outcome}`;
     return { title, ...(help ?? { text }) };
   }
@@ -160,11 +194,13 @@ function aftermath(world: World): Headline {
       ...(help ?? { text }),
     };
   }
+  const next = world.mode === 'demo' ? 'Break something else, or two things at once.' : '';
   const text =
     world.isSimulated || world.isDatabaseOnly || world.whoIs('master') !== null
-      ? 'Break something else, or two things at once.'
+      ? next
       : 'Reads go to MySQL until a new Redis master is elected.';
-  return { title: `${title} The service is still available.`, ...(help ?? { text }) };
+  const available = isAvailable(world, at) ? ' The service is still available.' : '';
+  return { title: `${title}${available}`, ...(help ?? { text }) };
 }
 
 /** Offers a recovery button for the first component that will not recover automatically. */
@@ -199,7 +235,8 @@ const NOBODY_WAITS: Readonly<Record<string, string>> = {
 };
 
 /** Describes what the user can expect from injecting a fault into a component, or recovering it. */
-export function promiseOf({ where, virtualIp }: World, { name, role, state }: Part): string {
+export function promiseOf({ where, mode, virtualIp }: World, { name, role, state }: Part): string {
+  if (mode === 'read-only') return '';
   if (state === 'dead' && where === 'simulation') {
     return 'It stays down until you start it. Then it catches up.';
   }

@@ -82,10 +82,7 @@ const serves = (name: string): DashboardEvent => ({
 });
 
 test('the dashboard stops showing a failover if a frozen primary resumes before the operator notices the freeze', () => {
-  assert.equal(
-    titleOf(after(FREEZE, serves('mysql-0'))),
-    'mysql-0 was frozen. The service is still available.',
-  );
+  assert.equal(titleOf(after(FREEZE, serves('mysql-0'))), 'mysql-0 was frozen.');
   const tooLate = after(FREEZE, step(1800, 'notice', 'mysql-0'), serves('mysql-0'));
   assert.equal(titleOf(tooLate), 'mysql-0 is frozen. Writes wait, reads continue.');
 });
@@ -94,20 +91,17 @@ test('the dashboard shows a failover as finished once a new primary appears, eve
   const world = after(FREEZE, step(1800, 'notice', 'mysql-0'), HELLO);
   assert.equal(titleOf(world), 'mysql-0 is frozen. Writes wait, reads continue.');
   world.apply(serves('mysql-2'));
-  assert.equal(titleOf(world), 'mysql-0 was frozen. The service is still available.');
+  assert.equal(titleOf(world), 'mysql-0 was frozen.');
 });
 
 test("a fault in Koa or Redis appears in the dashboard's headline, and is not shown as a MySQL failover", () => {
-  assert.equal(
-    titleOf(broken('web-0', 'freeze')),
-    'web-0 was frozen. The service is still available.',
-  );
+  assert.equal(titleOf(broken('web-0', 'freeze')), 'web-0 was frozen.');
   const { title, text } = headlineOf(broken('redis-0', 'kill'), {
     at: 2,
     isSlow: false,
     deafSince: null,
   });
-  assert.equal(title, 'redis-0 was killed. The service is still available.');
+  assert.equal(title, 'redis-0 was killed.');
   assert.equal(text, 'Reads go to MySQL until a new Redis master is elected.');
 });
 

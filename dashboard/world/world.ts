@@ -4,6 +4,7 @@ import type {
   Hello,
   Load,
   Migration,
+  Mode,
   DashboardEvent,
   OperatorSummary,
   Part,
@@ -15,6 +16,7 @@ import type {
 } from '../protocol.ts';
 import { isOfShard } from '../protocol.ts';
 import { FAULTS } from './faults.ts';
+import type { TrafficMemory } from './traffic.ts';
 
 /** The known progress of a failover. `times` are milliseconds since it began. */
 export interface Failover {
@@ -32,7 +34,27 @@ export interface Failover {
   tookMs: number | null;
   /** The peak number of waiting writes. */
   waited: number;
+  /** Whether the traffic of the test clients was seen while there was no primary. */
+  isObserved: boolean;
+  /** Whether, since the takeover, a test write has succeeded at a time when none was waiting. */
+  isDrained: boolean;
 }
+
+/** The most recent fault. */
+interface LastFault {
+  readonly part: string;
+  readonly fault: Fault;
+  readonly at: number;
+  /** When a test write last succeeded after the fault, or null if none has. */
+  servedAt: number | null;
+}
+
+/** The window in which {@link World.observe} looks for successful writes. */
+const WINDOW_MS = 200;
+
+/** The number of test requests that failed for any reason. */
+const failuresOf = (verdict: Verdict | null): number =>
+  verdict === null ? 0 : verdict.failed + verdict.endedWithEdge;
 
 /** Whether a component is unreachable: killed, frozen or partitioned. */
 export const isAway = ({ state }: Part): boolean => ['dead', 'frozen', 'cut'].includes(state);
@@ -60,6 +82,8 @@ export class World {
   operator: OperatorSummary | null = null;
   backup: Extract<DashboardEvent, { kind: 'backup' }> | null = null;
   where: Hello['where'] = 'machine';
+  /** Drills, recordings and simulations count as demonstrations. */
+  mode: Mode = 'demo';
   /** The faults that the user can inject on this platform. */
   faults: readonly Fault[] = [];
   /**
@@ -68,8 +92,9 @@ export class World {
    */
   hint = '';
   verdict: Verdict | null = null;
-  /** The most recent fault. */
-  fault: { readonly part: string; readonly fault: Fault; readonly at: number } | null = null;
+  /** When the number of failed test requests last grew. */
+  failedAt = -Infinity;
+  fault: LastFault | null = null;
   failover: Failover | null = null;
   readonly log: (Said & { readonly at: number })[] = [];
   /** Each shard's view model, if there are several shards. `shard` is the selected one. */
@@ -93,6 +118,7 @@ export class World {
         // drill has started. Clear the previous drill's fault and failover.
         if (news.hint !== this.hint) Object.assign(this, { fault: null, failover: null });
         Object.assign(this, { where: news.where, faults: news.faults, hint: news.hint });
+        this.mode = news.mode ?? 'demo';
         this.log.splice(0, this.log.length, ...news.log);
         this.#followsSteps = false;
         this.#isStale = true;
@@ -130,6 +156,7 @@ export class World {
         this.loadRefusal = news.refusal ?? '';
         return;
       case 'verdict':
+        if (failuresOf(news.verdict) > failuresOf(this.verdict)) this.failedAt = news.at;
         this.verdict = news.verdict;
         return;
       case 'said':
@@ -141,6 +168,25 @@ export class World {
         return;
       default:
         news satisfies never;
+    }
+  }
+
+  /**
+   * Notes what the test clients did at the displayed time. The headline says nothing about requests
+   * that is not noted here.
+   */
+  observe(traffic: TrafficMemory, at: number): void {
+    if (this.load === 'off') return;
+    const held = traffic.sample(at, 10)?.held;
+    const hasWritten = (traffic.sample(at, WINDOW_MS)?.writes ?? 0) > 0;
+    for (const { failover: run, fault } of [this, ...this.shards]) {
+      if (fault !== null && hasWritten && at - WINDOW_MS > fault.at) fault.servedAt = at;
+      if (run === null || held === undefined) continue;
+      const endedAt = run.beganAt + (run.tookMs ?? Infinity);
+      // A short failover can begin and end between two frames.
+      if (at < endedAt + WINDOW_MS) run.isObserved = true;
+      if (run.to === null) run.waited = Math.max(run.waited, held);
+      else if (held === 0 && hasWritten && at - WINDOW_MS > endedAt) run.isDrained = true;
     }
   }
 
@@ -194,6 +240,11 @@ export class World {
     return !this.isSimulated && isKnown && !hasService;
   }
 
+  /** The test clients have not run, so there are no figures about requests to the API. */
+  get isUnmeasured(): boolean {
+    return this.isDatabaseOnly || (this.load === 'off' && this.verdict === null);
+  }
+
   get isFailingOver(): boolean {
     return this.failover !== null && this.failover.to === null;
   }
@@ -219,7 +270,7 @@ export class World {
   #break({ part: name, fault, at }: DashboardEvent & { kind: 'fault' }): void {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
-    this.fault = { part: name, fault, at };
+    this.fault = { part: name, fault, at, servedAt: null };
     // When a fault hits the primary, show a failover at once, unless the fault is a pod deletion. A
     // deleted pod terminates gracefully, and accepts writes until the operator promotes another
     // member.
@@ -261,4 +312,6 @@ const begun = (from: string, how: Fault | null, beganAt: number): Failover => ({
   to: null,
   tookMs: null,
   waited: 0,
+  isObserved: false,
+  isDrained: false,
 });

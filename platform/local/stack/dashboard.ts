@@ -13,6 +13,8 @@ export interface DashboardData {
    * Whether the stack was started with `--links`, so that the dashboard can partition processes.
    */
   readonly canCut: boolean;
+  /** The setting `local.dashboard`. */
+  readonly mode: 'demo' | 'read-only';
 }
 
 /** A request from the dashboard to the supervisor to partition or reconnect a process. */

@@ -119,9 +119,10 @@ export class Stack {
       this.#supervisor?.processes.find(({ name }) => name === part)?.pid ?? null;
     const cuts = links === undefined ? undefined : new Cuts(links, pidOf);
     const { dataDir, url } = this;
+    const mode = this.config.settings.local.dashboard;
     return openDashboard({
       worker,
-      data: { dataDir, statusPort, dashboardPort, url, canCut: cuts !== undefined },
+      data: { dataDir, statusPort, dashboardPort, url, canCut: cuts !== undefined, mode },
       say: (text) => this.say('DASHBOARD_FAILED', text),
       cut: ({ part, isCut }) => cuts?.set(part, isCut),
     });

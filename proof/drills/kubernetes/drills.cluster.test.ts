@@ -16,6 +16,7 @@ import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../harness/wait.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 import { Application } from './testing/application.ts';
+import { checkReadOnlyDashboard } from './testing/dashboard.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';
 import { Installation, URLS } from './testing/installation.ts';
 import { killSyncProxy, untilProxied } from './testing/sync-proxy.ts';
@@ -114,6 +115,7 @@ test(
     assert.ok(log.startsWith(`[pod/${to}/`));
     for (const container of ['mysql', 'sync-proxy'])
       assert.ok(log.includes(`[pod/${to}/${container}] `), container);
+    await checkReadOnlyDashboard(installation, to);
   },
 );
 
@@ -130,8 +132,12 @@ slowTest(
     t.after(() => visitor.leave());
     const shown = await visitor.heard('parts', ({ parts }) => parts.some(isPrimary), 60_000);
     const old = shown.parts.find(isPrimary)?.name ?? '';
+    assert.equal((await visitor.heard('load', () => true, 60_000)).load, 'off');
+    assert.equal(await visitor.order({ do: 'load', load: 'gentle' }), '');
     await visitor.heard('verdict', ({ verdict }) => verdict.comparedRows > 0, 60_000);
-    assert.equal(await visitor.order({ do: 'story', story: 'primary-kill' }), '');
+    const [kill = assert.fail()] = await visitor.propose({ do: 'story', story: 'primary-kill' });
+    assert.equal(kill.confirmed, `Kill ${old} (primary): pod ${old} in namespace ${NAMESPACE}`);
+    assert.equal(await visitor.order(kill), '');
     const { members } = await visitor.heard('step', ({ step }) => step === 'release', 60_000);
     assert.notEqual(members[0], old);
     const back = ({ text }: { readonly text: string }): boolean =>
@@ -141,7 +147,7 @@ slowTest(
     const third = ['mysql-0', 'mysql-1', 'mysql-2'].find(
       (name) => ![old, members[0]].includes(name),
     );
-    assert.equal(await visitor.order({ do: 'cut', part: third ?? '' }), '');
+    assert.equal(await visitor.confirm({ do: 'cut', part: third ?? '' }), '');
     await visitor.heard('operator', ({ reason }) => reason === `${third} is unreachable`, 60_000);
     assert.equal(await visitor.order({ do: 'back', part: third ?? '' }), '');
     await visitor.heard('said', ({ text }) => text.startsWith(`${third} is back`), 120_000);
@@ -152,7 +158,7 @@ slowTest(
       60_000,
     );
     assert.equal(polled.gateway?.address, `gateway.${NAMESPACE}.svc:3306`);
-    assert.equal(await visitor.order({ do: 'kill', part: 'gateway-0' }), '');
+    assert.equal(await visitor.confirm({ do: 'kill', part: 'gateway-0' }), '');
     await visitor.heard('said', ({ text }) => text === 'gateway-0 is back', 120_000);
 
     const { verdict } = visitor.news.findLast(({ kind }) => kind === 'verdict') as Shown;

@@ -1,0 +1,94 @@
+import { createHmac } from 'node:crypto';
+import { join } from 'node:path';
+import { builtInToken } from '../../common/security/api-token.ts';
+import type { Identity } from '../../common/system/processes.ts';
+import { shardBasePort } from '../../config/sections/shards.ts';
+import { openDashboard, type OpenDashboard } from '../../dashboard/server/open.ts';
+import type { LoadData, ShardAccess } from '../../dashboard/server/proof.ts';
+import { ThisMachine } from '../../dashboard/server/this-machine.ts';
+import { localStack } from '../../platform/local/running-stack.ts';
+import { shardDirectory, storedShards } from '../../platform/local/shards/paths.ts';
+import type { DashboardData, DashboardRequest } from '../../platform/local/stack/dashboard.ts';
+import { readSecrets } from '../../platform/local/stack/data-directory.ts';
+import { baseOf, numbered, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
+import { LOAD_WORKER } from './workers.ts';
+
+/**
+ * Derives the administrator's key for the dashboard that a supervisor serves. It takes the data
+ * directory's secrets to compute, and changes with each start.
+ */
+export const adminKeyOf = (dataDir: string, supervisor: Identity | undefined): string =>
+  createHmac('sha256', `dashboard-key:${readSecrets(pathsIn(dataDir).secrets).cookie}`)
+    .update(JSON.stringify([supervisor?.pid, supervisor?.born]))
+    .digest('base64url')
+    .slice(0, 32);
+
+interface LocalOptions {
+  readonly adminKey: string;
+  /** Asks the supervisor to partition or reconnect a process. */
+  readonly cut: (request: DashboardRequest) => void;
+}
+
+/** Serves a dashboard for a local stack. */
+export function openLocal(
+  { dataDir, statusPort, dashboardPort, url, canCut, mode }: DashboardData,
+  { adminKey, cut }: LocalOptions,
+): Promise<OpenDashboard> {
+  const pathsOf = (shard: number) => pathsIn(shardDirectory(dataDir, shard));
+  const portsOf = (shard: number) => portsFrom(shardBasePort(baseOf(statusPort), shard));
+  const placeOf = (shard: number) => ({
+    statusPort: portsOf(shard).supervisor,
+    operatorPort: portsOf(shard).operator,
+    logOf: pathsOf(shard).log,
+  });
+  const accessTo = (shard: number): ShardAccess => {
+    const { operator, mysqlAdmin } = portsOf(shard);
+    const members = numbered('mysql').map(({ name, index }) => [name, mysqlAdmin(index)]);
+    return {
+      operatorPort: operator,
+      sqlPorts: Object.fromEntries(members),
+      // Read on every access, because the password can be rotated while the dashboard runs.
+      get sqlPassword() {
+        return readSecrets(pathsOf(shard).secrets).mysql.operator;
+      },
+    };
+  };
+  // Unlike a spread, Object.assign onto this object keeps its sqlPassword getter.
+  const load = (): LoadData =>
+    Object.assign(accessTo(0), {
+      program: LOAD_WORKER,
+      urls: [url],
+      token: builtInToken(readSecrets(pathsOf(0).secrets).cookie),
+      patience: 1,
+      directory: join(pathsOf(0).logs, 'page'),
+    });
+  // Shards 1 and above run no nginx and cannot simulate network partitions, so the callbacks for
+  // both do nothing.
+  const openShard = (shard: number) => ({
+    platform: new ThisMachine({
+      ...placeOf(shard),
+      shard,
+      canCut: false,
+      cut: () => undefined,
+      edgeBroken: () => undefined,
+    }),
+    access: accessTo(shard),
+  });
+  return openDashboard({
+    ...(mode === 'read-only' ? { mode } : { mode, load: load() }),
+    port: dashboardPort,
+    adminKey,
+    records: localStack(dataDir),
+    platformFor: (edgeBroken) =>
+      new ThisMachine({
+        ...placeOf(0),
+        canCut,
+        edgeBroken,
+        cut: (part, isCut) => cut({ part, isCut }),
+      }),
+    source: {
+      count: () => Promise.resolve(storedShards(dataDir)),
+      open: (shard) => Promise.resolve(openShard(shard)),
+    },
+  });
+}

@@ -1,0 +1,32 @@
+import type { Details, DashboardEvent, FaultOrder, Mode, Order } from '../protocol.ts';
+import type { Records } from './records.ts';
+
+/** The dashboard's backend: a live stack or a recording. */
+export interface Backend {
+  /** Omitted for drills and recordings. */
+  readonly mode?: Mode;
+  /** The secret with which a viewer proves to be an administrator. Without it, nobody is one. */
+  readonly adminKey?: string;
+  /** Omitted for drills and recordings. */
+  readonly records?: Records;
+  /**
+   * Subscribes a viewer to events.
+   * @returns the initial events, a function that unsubscribes, and optionally the backend's clock,
+   * which defaults to `Date.now`
+   */
+  readonly join: (tell: (news: DashboardEvent) => void) => {
+    readonly news: readonly DashboardEvent[];
+    readonly leave: () => void;
+    readonly now?: () => number;
+  };
+  /**
+   * Executes a command.
+   * @returns undefined on success, an error message, or the faults that the user must confirm first
+   */
+  readonly obey: (order: Order) => Promise<string | readonly FaultOrder[] | undefined>;
+  /**
+   * Returns the details of a component.
+   * @returns undefined for an unknown component
+   */
+  readonly details: (part: string, shard: number) => Promise<Details | undefined>;
+}

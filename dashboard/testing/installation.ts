@@ -1,0 +1,130 @@
+import { join } from 'node:path';
+import type { History } from '../../common/history/entry.ts';
+import type { SessionView } from '../../platform/sessions/view.ts';
+import type { Mode } from '../protocol.ts';
+import { openDashboard } from '../server/open.ts';
+import type { Platform, Seen } from '../server/platform.ts';
+
+/** The real dashboard server, on two synthetic shards that only record what is done to them. */
+export interface FakeInstallation {
+  readonly url: string;
+  /** The URL with the administrator's key. */
+  readonly adminUrl: string;
+  /** The injected faults and recoveries, such as `shop-1 kill redis-0`. */
+  readonly done: readonly string[];
+  /** The number of times that the history and the sessions were read. */
+  readonly reads: { events: number; sessions: number };
+  /** Makes redis-0 a `master` or a `replica`. */
+  readonly setRole: (role: string) => void;
+  readonly close: () => Promise<void>;
+}
+
+/** A statement that would change the page if it were treated as HTML. */
+export const MARKUP = 'SELECT \'<img id="injected" src="x">\'';
+
+const SESSION: SessionView = {
+  gateway: 'gateway-0',
+  shard: 0,
+  id: 7,
+  port: 'write',
+  client: '192.0.2.7:50112',
+  user: 'shop',
+  database: 'shop',
+  member: 'mysql-0',
+  thread: 41,
+  state: 'idle',
+  seconds: 12,
+  inTransaction: true,
+  statement: MARKUP,
+  failover: { outcome: 'close', reason: 'it has a temporary table', risks: [] },
+  transactionSeconds: 12,
+  waitsFor: null,
+  blocks: 1,
+};
+
+const AT = '2026-01-01T00:00:00Z';
+const EVENT = { at: AT, layer: 'mysql', process: 'mysql-0' } as const;
+const CHANGE = { from: 'mysql-1', to: 'mysql-0', epoch: 2, cause: 'crashed', reason: 'refused' };
+const HISTORY: History = {
+  events: [
+    { ...EVENT, code: 'FAILOVER', text: '', failover: { ...CHANGE, sessions: null } },
+    ...Array.from({ length: 5000 }, () => ({ ...EVENT, code: 'BLOCKED', text: 'by 192.0.2.7' })),
+  ],
+  warnings: [],
+};
+
+const platformIn = (done: string[], namespace: string, parts: () => readonly Seen[]): Platform => ({
+  where: 'kubernetes',
+  faults: ['kill', 'freeze'],
+  hint: '',
+  look: () => Promise.resolve({ ended: [], said: [] }),
+  parts,
+  virtualIp: () => null,
+  operator: () => Promise.resolve(null),
+  gateway: () => Promise.resolve(null),
+  backup: () => Promise.resolve(null),
+  migration: () => Promise.resolve(undefined),
+  strike: async (part, fault) => {
+    done.push(`${namespace} ${fault} ${part}`);
+    return Date.now();
+  },
+  bringBack: async (part) => void done.push(`${namespace} back ${part}`),
+  placeOf: (part) => `pod ${part} in namespace ${namespace}`,
+  details: () => Promise.resolve({ facts: [['pod', 'a']], log: ['closed 192.0.2.7'] }),
+});
+
+export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation> {
+  const done: string[] = [];
+  const reads = { events: 0, sessions: 0 };
+  let role = 'master';
+  const seen = (name: string, kind: Seen['kind']): Seen => ({
+    name,
+    kind,
+    process: 'runs',
+    isCut: false,
+    role: kind === 'redis' ? role : null,
+    clients: null,
+  });
+  const own = [seen('mysql-0', 'mysql'), seen('operator', 'operator')];
+  const program = join(import.meta.dirname, 'idle-thread.ts');
+  const access = { operatorPort: 0, sqlPorts: {}, sqlPassword: '' };
+  const load = { ...access, program, urls: ['unused'], token: '', patience: 1, directory: '' };
+  const { port, close } = await openDashboard({
+    ...(mode === 'read-only' ? { mode } : { mode, load }),
+    port: 0,
+    adminKey: 'secret',
+    platformFor: () =>
+      platformIn(done, 'shop', () => [
+        ...own,
+        seen('nginx-0', 'nginx'),
+        seen('web-0', 'web'),
+        seen('redis-0', 'redis'),
+      ]),
+    source: {
+      count: () => Promise.resolve(2),
+      open: () => Promise.resolve({ platform: platformIn(done, 'shop-shard-1', () => own) }),
+    },
+    records: {
+      events: async () => {
+        reads.events += 1;
+        return HISTORY;
+      },
+      sessions: async () => {
+        reads.sessions += 1;
+        const sessions = Array.from({ length: 20_000 }, () => SESSION);
+        return { at: AT, shards: 2, gateways: ['gateway-0'], missing: [], sessions };
+      },
+    },
+  });
+  const url = `http://127.0.0.1:${port}/`;
+  return {
+    url,
+    adminUrl: `${url}#key=secret`,
+    done,
+    reads,
+    setRole: (next) => {
+      role = next;
+    },
+    close: () => close(AbortSignal.abort()),
+  };
+}
