@@ -151,6 +151,7 @@ export class Archiver {
       gaps: gaps.map(({ from, to }) => ({ from: new Date(from).toISOString(), to: iso(to ?? 0) })),
       uploadedAt: new Date(currentAt).toISOString(),
       work: this.#work ?? this.#upkeep,
+      reachesMysql: this.#follower.reachesMysql,
       problem: [...problems].join(' ') || null,
       events: this.#events,
     };

@@ -72,6 +72,8 @@ export class Follower {
   #lastError = '';
   readonly #cuts = new Map<string, Transaction>();
   #isInDoubt = false;
+  /** The number of consecutive polls to which no member responded. */
+  #failedPolls = 0;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
@@ -96,6 +98,11 @@ export class Follower {
   /** The members that were serving clients at the last poll. */
   get members(): readonly OpenMember[] {
     return this.#open;
+  }
+
+  /** False after two polls without a response. One such poll is normal during a failover. */
+  get reachesMysql(): boolean {
+    return this.#failedPolls < 2;
   }
 
   /** Whether the named member is a replica and the cluster has a primary. */
@@ -154,6 +161,7 @@ export class Follower {
     const polledAt = Date.now();
     const before = archive.covered;
     this.#open = await openMembers(this.#pools);
+    this.#failedPolls = this.#open.length === 0 ? this.#failedPolls + 1 : 0;
     if (await this.#readArrived()) this.#movedAt = performance.now();
     for (const name of archive.splitAtLost()) {
       this.#options.say(

@@ -22,6 +22,8 @@ export interface BackupView {
   readonly uploadedAt?: string;
   /** The current step of a full backup, or of the prune and check that follow it. */
   readonly work: string | null;
+  /** False while no MySQL member responds to the backup process. Absent in releases up to 0.4.0. */
+  readonly reachesMysql?: boolean;
   /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;
   readonly events: readonly {

@@ -86,6 +86,7 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'operator', to: 'sentinel', port: PORTS.sentinel, why: 'quorum and peers after scaling' },
   { from: 'operator', to: 'web', port: PORTS.web, why: 'health check' },
   { from: 'operator', to: 'edge', port: PORTS.edgeHealth, why: 'health check' },
+  { from: 'operator', to: 'gateway', port: PORTS.gatewayMetrics, why: 'self-test and metrics' },
   {
     from: 'maintenance',
     to: 'mysql',

@@ -32,6 +32,12 @@ const SETTINGS = {
   host: { variable: 'HOST', parse: text, meaning: 'listen address', fallback: '127.0.0.1' },
   port: { variable: 'GATEWAY_PORT', parse: port, meaning: 'port for reads and writes' },
   readPort: { variable: 'GATEWAY_READ_PORT', parse: port, meaning: 'port for reads from replicas' },
+  sharesPorts: {
+    variable: 'GATEWAY_SHARES_PORTS',
+    parse: oneOf(['yes', 'no']),
+    meaning: 'whether other gateways listen on the same address and ports',
+    fallback: 'no',
+  },
   metricsPort: { variable: 'METRICS_PORT', parse: port, meaning: 'port of /metrics and /healthz' },
   holdSeconds: {
     variable: 'GATEWAY_HOLD_SECONDS',

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Endpoint } from '../common/mysql/members.ts';
 import { unlessAborted } from '../mysql-client/async.ts';
 import type { ServedCertificate } from './certificate.ts';
 import { FIRST_CONNECTION_ID, IDS } from './connection-id.ts';
@@ -58,13 +59,19 @@ export class Gateway {
     if (this.#version() !== undefined) void shard.readVersion();
   }
 
-  async listen(host: string, port: number, isReadOnly: boolean): Promise<void> {
+  /** Accepts clients until the signal aborts, or the gateway stops. */
+  async listen(address: Endpoint, isReadOnly: boolean, signal: AbortSignal): Promise<void> {
     const server = createServer((socket) => {
       this.#clients += 1;
       void this.#serve(socket, isReadOnly).finally(() => (this.#clients -= 1));
     });
     server.maxConnections = MAX_CONNECTIONS;
-    await listenTogether(server, { host, port }, this.#stopping.signal);
+    await listenTogether(server, address, AbortSignal.any([signal, this.#stopping.signal]));
+  }
+
+  /** Closes the connections that are idle between transactions. */
+  closeIdleClients(): void {
+    for (const session of this.#sessions.values()) session.drainIfIdle(RECENT_MS);
   }
 
   /**

@@ -13,6 +13,7 @@
 
 import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
+import { passwordVariable } from '../common/deployment/gateway-settings.ts';
 import { createLog } from '../common/log.ts';
 import type { Variables } from '../config/environment.ts';
 import { readShards } from '../config/shard-access.ts';
@@ -22,7 +23,9 @@ import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
 import { createMetrics } from './metrics.ts';
+import { SqlPorts } from './ports.ts';
 import { POOL_SIZE } from './primary.ts';
+import { selfTestRoutes } from './self-test.ts';
 import { LiveSettings } from './settings.ts';
 import { statusServer } from './status-server.ts';
 import { Topologies } from './topologies.ts';
@@ -67,9 +70,15 @@ async function main(): Promise<void> {
   apply(settings.variables);
   settings.follow(apply, log);
 
-  await gateway.listen(host, config.port, false);
-  await gateway.listen(host, config.readPort, true);
-  const status = statusServer(metrics.registry, settings);
+  const ports = new SqlPorts(gateway, config, log);
+  await ports.open();
+  const selfTest = selfTestRoutes({
+    topologies: () => topologies.all,
+    password: () => settings.variables[passwordVariable(0)] ?? '',
+    setInService: (isInService) => ports.setInService(isInService),
+    closeIdleClients: () => gateway.closeIdleClients(),
+  });
+  const status = statusServer(metrics.registry, settings, selfTest);
   await once(status.listen(config.metricsPort, host), 'listening');
   log.info({ port: config.port, readPort: config.readPort }, 'The gateway is listening');
 

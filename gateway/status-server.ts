@@ -1,15 +1,22 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
 import { APPLIED_PATH, digestsOf, type Applied } from '../common/deployment/gateway-settings.ts';
+import type { SelfTestRoutes } from '../common/health/self-test-routes.ts';
 import { LOOPBACK } from '../common/names.ts';
 import { shardsIn, type LiveSettings } from './settings.ts';
 
 /** Only loopback clients may read the settings, which include password digests. */
 const LOCAL_ADDRESSES: ReadonlySet<unknown> = new Set([LOOPBACK, `::ffff:${LOOPBACK}`]);
 
-/** Serves the health check, the metrics, and which settings are in effect. */
-export const statusServer = (registry: Registry, settings: LiveSettings): Server =>
-  createServer(({ url, socket }, response) => {
+/** Serves the health checks, the metrics, and which settings are in effect. */
+export const statusServer = (
+  registry: Registry,
+  settings: LiveSettings,
+  selfTest: SelfTestRoutes,
+): Server =>
+  createServer((request, response) => {
+    if (selfTest.handle(request, response)) return;
+    const { url, socket } = request;
     const { files } = settings;
     const send = (type: string, body: string): void =>
       void response.writeHead(200, { 'content-type': type }).end(body);
@@ -18,5 +25,6 @@ export const statusServer = (registry: Registry, settings: LiveSettings): Server
     else if (url === APPLIED_PATH && files && LOCAL_ADDRESSES.has(socket.remoteAddress)) {
       const applied: Applied = { shards: shardsIn(files), digests: digestsOf(files) };
       send('application/json', JSON.stringify(applied));
-    } else response.writeHead(url === '/healthz' ? 200 : 404).end();
+    } else if (url === '/readyz') response.writeHead(selfTest.isWithdrawn ? 503 : 200).end();
+    else response.writeHead(url === '/healthz' ? 200 : 404).end();
   });

@@ -20,6 +20,11 @@ export class Topologies {
     this.#log = log;
   }
 
+  /** The topology of each shard. */
+  get all(): readonly WatchedTopology[] {
+    return this.#shards.map(({ topology }) => topology);
+  }
+
   /**
    * Updates the password and log level of known shards, and starts watching new shards. Changes to
    * a known shard's members or CA are ignored, so that an open session can never move to a

@@ -1,3 +1,5 @@
+import { HEALTH_EVENTS } from '../common/health/events.ts';
+
 const info = (description: string) => ({ level: 'info', description }) as const;
 /** Defines an event at warning level, which may need an administrator's attention. */
 const warning = (description: string) => ({ level: 'warning', description }) as const;
@@ -72,6 +74,10 @@ export const EVENT_CODES = {
   OPERATOR_PAUSED: info('An administrator ran `holdfast pause`.'),
   OPERATOR_RESUMED: info('An administrator ran `holdfast resume`.'),
   OPERATOR_STALLED: warning('The operator was starved of CPU, which delays failure detection.'),
+  PROCESS_IMPAIRED: warning(`Kubernetes: ${HEALTH_EVENTS.PROCESS_IMPAIRED}`),
+  PROCESS_RECOVERED: info(`Kubernetes: ${HEALTH_EVENTS.PROCESS_RECOVERED}`),
+  PROCESS_WITHDRAWN: warning(`Kubernetes: ${HEALTH_EVENTS.PROCESS_WITHDRAWN}`),
+  PROCESS_RETURNED: info(`Kubernetes: ${HEALTH_EVENTS.PROCESS_RETURNED}`),
   SECRET_RESTORED: warning('Kubernetes: the deleted Secret with the passwords was recreated.'),
   CERTIFICATES_ISSUED: info('Kubernetes: new server certificates were issued.'),
   VOLUME_EXPANSION_REQUESTED: info('Kubernetes: a claim was raised to `storage.growTo`.'),

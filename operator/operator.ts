@@ -20,6 +20,7 @@ import { ordersOf } from './orders.ts';
 import type { Clock, Platform } from './ports.ts';
 import { keepEventsRunning } from './scheduler/scheduler.ts';
 import { statusOf } from './status.ts';
+import type { OperatorView } from './view.ts';
 
 /** A running operator. */
 export interface Operator {
@@ -45,6 +46,8 @@ export interface Host {
   readonly allowPlaintext?: boolean;
   /** Publishes an event on the platform, such as a Kubernetes Event, if possible. Never throws. */
   readonly report: (event: OperatorEvent) => void;
+  /** The platform's own fields in the operator's status. */
+  readonly status?: () => Pick<OperatorView, 'impairedPods'>;
   /** Called once the operator has started. */
   readonly attend: (operator: Operator) => void;
   /** Called when the operator has stopped. */
@@ -93,7 +96,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   });
   const diagnostics = new Diagnostics(context);
   const server = statusServer({
-    pages: pagesOf(name, metrics, { context, loop, diagnostics }),
+    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics }),
     orders: {
       ...ordersOf(context, loop),
       [OPERATOR_API.kill]: killOrder(context, access),
@@ -148,12 +151,15 @@ function snapshotOf({ context, loop, diagnostics }: Dependencies): Snapshot {
 }
 
 function pagesOf(
-  name: string,
+  { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
   { context, loop, diagnostics }: Dependencies,
 ): Readonly<Record<string, Page>> {
   const status = (): string =>
-    JSON.stringify(statusOf(name, context, loop, (members) => diagnostics.diagnose(members)));
+    JSON.stringify({
+      ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
+      ...host.status?.(),
+    });
   return {
     '/healthz': { type: 'text/plain', body: () => 'ok\n' },
     '/status': { type: 'application/json', body: status },

@@ -1,3 +1,4 @@
+import type { ServiceState } from '../common/health/layer-health.ts';
 import type { Durability } from '../common/mysql/durability.ts';
 import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
@@ -74,7 +75,14 @@ export interface OperatorView {
   readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** On Kubernetes, the pods that fail their self-test. Operators up to 0.4.0 omit it. */
+  readonly impairedPods?: readonly PodHealth[];
   readonly events: readonly EventView[];
+}
+
+/** The self-test state of an edge, web or gateway pod. */
+export interface PodHealth extends ServiceState {
+  readonly name: string;
 }
 
 /** The operator's last decision. */

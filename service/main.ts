@@ -22,7 +22,8 @@ import { Pages } from './cache/pages.ts';
 import { createStore } from './cache/redis.ts';
 import { deprecationHint } from './compat.ts';
 import { WRONG_SETTINGS, orExit, readServiceConfig } from './config.ts';
-import { createApp } from './http/app.ts';
+import { createApp, startupQuery } from './http/app.ts';
+import { withSelfTest } from './http/self-test.ts';
 import { createApiServer, listen, stop } from './http/server.ts';
 import {
   createMetrics,
@@ -125,8 +126,16 @@ const dependencies = {
   startupCheck: () => check,
 };
 const isSharded = shards.length > 1 || all.some(({ resource }) => homeOf(resource) > 0);
+const app = isSharded ? createShardedApp(dependencies, shards) : createApp(dependencies);
 const api = createApiServer(
-  isSharded ? createShardedApp(dependencies, shards) : createApp(dependencies),
+  withSelfTest(app, {
+    shards: shards.map((shard, index) => ({
+      db: shard.db,
+      queries: resourcesOn(index, all).map((resource) => startupQuery(resource)),
+    })),
+    isCacheUsable: () => store.isUsable(),
+    password: config.servicePassword,
+  }),
 );
 const scraped = createServer(metricsHandler(metrics.registry));
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {

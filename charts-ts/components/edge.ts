@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
 import {
   LABELS,
@@ -7,7 +8,9 @@ import {
   serviceHost,
 } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
-import { LEAVING, nginxConf } from '../../servers/nginx/conf.ts';
+import { nginxConf } from '../../servers/nginx/conf.ts';
+import { LEAVING } from '../../servers/nginx/health.ts';
+import { WATCHDOG_SCRIPT } from '../../servers/nginx/watchdog.ts';
 import {
   checksum,
   disruptionBudget,
@@ -72,10 +75,11 @@ const conf = (settings: Settings): string =>
     },
   });
 
-/** The start script and the configuration file of nginx. */
+/** The start scripts and the configuration file of nginx. */
 export const edgeFiles = (settings: Settings): Record<string, string> => ({
   'edge.sh': script('edge.sh'),
   'nginx.conf': conf(settings),
+  'watchdog.sh': readFileSync(WATCHDOG_SCRIPT, 'utf8'),
 });
 
 const containerOf = (settings: Settings): V1Container => ({

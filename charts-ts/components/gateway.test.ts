@@ -77,7 +77,9 @@ test('with gateway.tls.secret, the gateway mounts that Secret instead of the ope
 
 test('any pod may connect to the gateway, unless gateway.clients restricts access', () => {
   const ruleOf = (clients: object) =>
-    (objectOf('NetworkPolicy', { clients }) as V1NetworkPolicy).spec?.ingress?.[0];
+    (objectOf('NetworkPolicy', { clients }) as V1NetworkPolicy).spec?.ingress?.find(
+      (rule) => rule.ports?.[0]?.port === 3306,
+    );
   const ports = [3306, 3307].map((port) => ({ port, protocol: 'TCP' }));
   assert.deepEqual(ruleOf({}), { from: [{ namespaceSelector: {} }], ports });
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['shop', 'blog'] };

@@ -130,11 +130,12 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'mysql-read', containerPort: PORTS.gatewayRead },
     { name: 'metrics', containerPort: PORTS.gatewayMetrics },
   ],
-  // Readiness does not depend on MySQL: during a failover, new clients must be held, not refused.
-  readinessProbe: httpProbe('/healthz', 'metrics', {
+  // During a failover, new clients must be held, not refused. So the probe fails only when the
+  // operator has withdrawn this gateway, which must take effect at once, or after a long silence.
+  readinessProbe: httpProbe('/readyz', 'metrics', {
     periodSeconds: 1,
-    timeoutSeconds: 3,
-    failureThreshold: 3,
+    timeoutSeconds: 9,
+    failureThreshold: 1,
   }),
   livenessProbe: liveness('metrics'),
   lifecycle: { preStop: { exec: { command: ['sleep', String(PRE_STOP_S)] } } },

@@ -35,4 +35,4 @@ while IFS= read -r line; do
   case ${POD_IP:-} in *:*) ;; *) continue ;; esac
   case $line in *'listen 0.0.0.0:'*) printf '    listen [::]:%s\n' "${line#*0.0.0.0:}" ;; esac
 done </etc/holdfast/nginx.conf >"$run/nginx.conf" || exit 1
-exec nginx -e stderr -p "$run" -c "$run/nginx.conf"
+exec sh /etc/holdfast/watchdog.sh "$run" nginx -e stderr -p "$run" -c "$run/nginx.conf"

@@ -334,7 +334,12 @@ data:
         default "$";
       }
       map $msec $second {
+        volatile;
         ~^(?<whole>\d+) $whole;
+      }
+      map $was_paused:$request_method $is_old_write {
+        volatile;
+        ~^yes:(?:POST|PUT|PATCH|DELETE)$ 1;
       }
       # HTTP/1.0 needs no Host header. Koa is asked with HTTP/1.1, which does.
       map $http_host $asked_host {
@@ -383,6 +388,20 @@ data:
         client_max_body_size 102400;
         large_client_header_buffers 4 8192;
         client_body_buffer_size 128k;
+        set $was_paused "";
+        if (-d "/run/nginx/lease") {
+          set $was_paused yes;
+        }
+        if (-e "/run/nginx/lease/$second") {
+          set $was_paused "";
+        }
+        set $cache_off "";
+        if (!-d "/run/nginx/cache") {
+          set $cache_off yes;
+        }
+        if ($is_old_write) {
+          return 503;
+        }
 
         proxy_http_version 1.1;
         proxy_set_header Connection "";
@@ -398,9 +417,13 @@ data:
         # hands the request back within a second, so one that is silent for two is frozen. With
         # max_fails=0 none is excluded: after a moment of trouble all would be.
         proxy_next_upstream error timeout invalid_header non_idempotent;
+        # These attempts repeat the first one's X-Waited, which would hide a pause of nginx.
+        proxy_next_upstream_timeout 8s;
         proxy_connect_timeout 500ms;
         proxy_send_timeout 2s;
         proxy_read_timeout 2s;
+        # A large response must not need the disk, which may be full.
+        proxy_max_temp_file_size 0;
         proxy_buffers 16 16k;
         proxy_busy_buffers_size 32k;
 
@@ -429,7 +452,7 @@ data:
           proxy_ignore_headers Cache-Control Expires;
           # A client that has just written must see its write. An answer that may be old is not cached.
           proxy_cache_bypass $has_written $wants_newest;
-          proxy_no_cache $upstream_http_x_freshness;
+          proxy_no_cache $upstream_http_x_freshness $cache_off;
           # Koa answers 304 for a page that has expired and is still the same.
           proxy_cache_revalidate on;
           # Old pages only when no Koa answers. Not "updating": after a quiet hour the first client would
@@ -480,14 +503,46 @@ data:
       server {
         listen 0.0.0.0:8081;
         default_type text/plain;
+        access_log off;
+        set $was_paused "";
+        if (-d "/run/nginx/lease") {
+          set $was_paused yes;
+        }
+        if (-e "/run/nginx/lease/$second") {
+          set $was_paused "";
+        }
+        set $cache_off "";
+        if (!-d "/run/nginx/cache") {
+          set $cache_off yes;
+        }
+        # Stay unresponsive until writes are accepted again, so that no new clients come.
+        if ($was_paused) {
+          return 444;
+        }
         location = /healthz {
           if (-f /run/nginx/leaving) {
             return 503;
           }
           return 200 "ok\n";
         }
+        proxy_connect_timeout 200ms;
+        location = /selftest {
+          proxy_pass http://web_unpooled/healthz;
+          proxy_read_timeout 200ms;
+          proxy_next_upstream_timeout 450ms;
+          error_log stderr crit;
+          add_header X-Connect-Times $upstream_connect_time always;
+          add_header X-Response-Times $upstream_response_time always;
+          add_header X-Cache-Off $cache_off always;
+        }
+        location = /selftest/read {
+          proxy_pass http://web_unpooled;
+          proxy_read_timeout 1200ms;
+          proxy_next_upstream error timeout http_503;
+        }
       }
     }
+  watchdog.sh: (charts-ts/scripts)
 kind: ConfigMap
 metadata:
   labels:

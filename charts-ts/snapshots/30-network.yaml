@@ -428,6 +428,14 @@ spec:
               app.kubernetes.io/component: edge
               app.kubernetes.io/name: holdfast
     - ports:
+        - port: 9090
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: gateway
+              app.kubernetes.io/name: holdfast
+    - ports:
         - port: 443
           protocol: TCP
         - port: 6443
@@ -550,6 +558,14 @@ spec:
               app.kubernetes.io/component: mysql
               app.kubernetes.io/name: holdfast
   ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: operator
+              app.kubernetes.io/name: holdfast
+      ports:
+        - port: 9090
+          protocol: TCP
     - from:
         - namespaceSelector: {}
       ports:

@@ -180,12 +180,12 @@ spec:
             - containerPort: 9090
               name: metrics
           readinessProbe:
-            failureThreshold: 3
+            failureThreshold: 1
             httpGet:
-              path: /healthz
+              path: /readyz
               port: metrics
             periodSeconds: 1
-            timeoutSeconds: 3
+            timeoutSeconds: 9
           resources:
             limits:
               memory: 384Mi

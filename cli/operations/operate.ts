@@ -10,6 +10,7 @@ import { EXIT, print, UsageError, type Where } from '../../common/terminal/comma
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { switchoverCommand } from '../../maintenance/switchover.ts';
+import { healthProblems } from '../../platform/status/health.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
 import { stackAt } from './running-stack.ts';
 
@@ -34,8 +35,10 @@ const DATA_MS = 3_600_000;
 /** `holdfast status`: prints the processes, replication state and recent events. */
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
   const found = await (await stackAt(where)).status();
-  if (where.json === true) print(JSON.stringify(found, undefined, 2));
-  else {
+  if (where.json === true) {
+    const problems = healthProblems(found);
+    print(JSON.stringify({ healthy: problems.length === 0, problems, ...found }, undefined, 2));
+  } else {
     const { shards: _all, ...own } = found;
     const shown = where.shard === undefined ? found : own;
     const lines = statusLines(shown, { events: EVENTS_SHOWN, members: 'shown' });

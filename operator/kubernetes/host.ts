@@ -8,6 +8,7 @@ import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
+import type { OperatorView } from '../view.ts';
 import { CertificateReconciler } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
@@ -163,6 +164,10 @@ class KubernetesHost implements Host {
     const { api, paths } = this.#parts;
     const about = this.#pods.get(event.member ?? '')?.metadata ?? this.#pod;
     void sendEvent(api, paths.events(), event, about);
+  }
+
+  status(): Pick<OperatorView, 'impairedPods'> {
+    return { impairedPods: this.#publisher?.impairedPods ?? [] };
   }
 
   attend(operator: Operator): void {

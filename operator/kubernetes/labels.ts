@@ -60,12 +60,17 @@ const inService = (is: boolean): Labels => ({ [LABELS.inService]: is ? 'yes' : '
  * Returns the labels that add each pod to its Service or remove it, for a workload that is probed
  * over HTTP.
  * @param leavers whether terminating pods get new requests
+ * @param unfit the pods that fail their self-test. They stay if no other pod would serve
  */
 export function layerLabels(
   layer: readonly ProbedPod[],
   leavers: 'are withdrawn' | 'stay',
+  unfit: ReadonlySet<string> = new Set(),
 ): ReadonlyMap<string, Labels> {
-  const withdrawn = withdrawnPods(layer);
+  const silent = withdrawnPods(layer);
+  const both = silent.union(unfit);
+  const isCovered = layer.some(({ name, ready, leaving }) => ready && !leaving && !both.has(name));
+  const withdrawn = isCovered ? both : silent;
   const serves = ({ name, leaving }: ProbedPod): boolean =>
     !withdrawn.has(name) && !(leaving && leavers === 'are withdrawn');
   return new Map(layer.map((pod) => [pod.name, inService(serves(pod))]));

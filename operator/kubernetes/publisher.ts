@@ -1,7 +1,11 @@
+import type { HealthEvent } from '../../common/health/layer-health.ts';
+import { USERS } from '../../common/names.ts';
 import { servingPrimary } from '../decide/roles.ts';
+import type { PodHealth } from '../view.ts';
 import { difference, layerLabels, memberLabels, type Labels, type ProbedPod } from './labels.ts';
 import { PROBED_LAYERS, Prober, viewOf } from './prober.ts';
 import { type ReconcilerOptions, Reconciler } from './reconciler.ts';
+import { PodSelfTests } from './self-tests.ts';
 
 /** Interval between label updates, ms. */
 const ROUND_MS = 250;
@@ -15,6 +19,7 @@ const MARK_MS = 1000;
 export class Publisher {
   readonly #options: ReconcilerOptions;
   readonly #prober: Prober;
+  readonly #selfTests: PodSelfTests;
   readonly #reconciler: Reconciler;
   /** Pods whose labels are being written, by uid. */
   readonly #writing = new Set<string>();
@@ -27,7 +32,17 @@ export class Publisher {
     this.#prober = new Prober(options.pods, options.clock, () =>
       options.lease.held ? 'withdraws' : 'standsBy',
     );
+    this.#selfTests = new PodSelfTests({
+      pods: options.pods,
+      isActive: () => options.lease.held,
+      servicePassword: options.passwords[USERS.service] ?? '',
+      onEvent: (event) => this.#report(event),
+    });
     this.#reconciler = new Reconciler(options);
+  }
+
+  get impairedPods(): readonly PodHealth[] {
+    return this.#selfTests.impaired;
   }
 
   /**
@@ -40,6 +55,7 @@ export class Publisher {
 
   stop(): void {
     this.#prober.stop();
+    this.#selfTests.stop();
     this.#cancel?.();
   }
 
@@ -47,12 +63,15 @@ export class Publisher {
   nudge(): void {
     const { lease, operator } = this.#options;
     if (!lease.held) return;
+    const unfit = new Set(
+      this.impairedPods.filter(({ inService }) => inService === false).map(({ name }) => name),
+    );
     // Take terminating web pods out of service by changing the label that the web Service selects
     // on. A failing readiness probe would not be enough, because that Service also routes to pods
     // that are not ready.
     for (const layer of PROBED_LAYERS)
       this.#label(
-        layerLabels(this.#prober.layer(layer), layer === 'web' ? 'are withdrawn' : 'stay'),
+        layerLabels(this.#prober.layer(layer), layer === 'web' ? 'are withdrawn' : 'stay', unfit),
       );
     const observation = operator.loop.observe();
     this.#label(
@@ -61,10 +80,19 @@ export class Publisher {
     );
   }
 
+  #report({ name, code, text }: HealthEvent): void {
+    const { journal } = this.#options.operator.context;
+    if (code === 'PROCESS_IMPAIRED' || code === 'PROCESS_WITHDRAWN')
+      journal.warn(code, `${name} ${text}`);
+    else journal.note(code, `${name} ${text}`);
+    this.nudge();
+  }
+
   #round(): void {
     const { clock, lease } = this.#options;
     this.#cancel = clock.after(ROUND_MS, () => this.#round());
     this.#readMark();
+    this.#selfTests.followPods();
     if (!lease.held) return;
     this.nudge();
     this.#reconciler.round();

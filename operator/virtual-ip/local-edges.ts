@@ -1,4 +1,4 @@
-import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { LABELS, PORTS } from '../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../common/kubernetes-client/api.ts';
 
 /** An edge (nginx) pod on this node. */
@@ -14,10 +14,16 @@ const isReady = ({ status }: Pod): boolean =>
 /** Tracks the edge (nginx) pods of this node, and chooses the pod that gets new connections. */
 export class LocalEdges {
   #edges: readonly Edge[] = [];
+  #withdrawn: ReadonlySet<string> = new Set();
   #target: Edge | undefined;
 
   get all(): readonly Edge[] {
     return this.#edges;
+  }
+
+  /** The pods that the operator has not withdrawn. It does that only while another pod can serve. */
+  get inService(): readonly Edge[] {
+    return this.#edges.filter(({ name }) => !this.#withdrawn.has(name));
   }
 
   /**
@@ -25,6 +31,8 @@ export class LocalEdges {
    * process probes the pod's health directly, which is faster than the Kubernetes readiness probe.
    */
   update(pods: readonly Pod[]): void {
+    const withdrawn = pods.filter(({ metadata }) => metadata.labels?.[LABELS.inService] === 'no');
+    this.#withdrawn = new Set(withdrawn.map(({ metadata }) => metadata.name));
     this.#edges = pods.flatMap((pod) => {
       const { name } = pod.metadata;
       const { podIP: ip, phase } = pod.status ?? {};
@@ -45,7 +53,9 @@ export class LocalEdges {
   choose(isHealthy: (url: string) => boolean): Edge | undefined {
     const previous = this.#edges.filter((edge) => edge === this.#target);
     const candidates = [...previous, ...this.#edges];
-    this.#target = candidates.find(({ healthUrl }) => isHealthy(healthUrl)) ?? candidates[0];
+    const serves = ({ name, healthUrl }: Edge): boolean =>
+      isHealthy(healthUrl) && !this.#withdrawn.has(name);
+    this.#target = candidates.find(serves) ?? candidates[0];
     return this.#target;
   }
 }

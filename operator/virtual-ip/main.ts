@@ -52,7 +52,9 @@ async function main(config: AgentConfig): Promise<void> {
       ports: config.ports.map(({ port }) => port),
       serve: false,
       realtime: true,
-      healthUrls: forwarder.isForwarding ? discovery.edges.all.map((one) => one.healthUrl) : [],
+      healthUrls: forwarder.isForwarding
+        ? discovery.edges.inService.map((one) => one.healthUrl)
+        : [],
       // Probe each peer node's keepalived agent, because network policies block access to the
       // peer's nginx pods. `outlivesServer` says that client connections can outlive the probed
       // process: restarting the agent does not close connections to nginx.

@@ -1,7 +1,9 @@
 import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import { BACKUP_CUT_OFF, processProblem } from '../status/health.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
+import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
 import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
@@ -54,6 +56,7 @@ function judgeBackup({ backup }: StatusView): readonly Finding[] {
   if (backup === undefined) return [];
   const guide = 'See "Failures" in docs/guides/backup.md.';
   if (backup === null) return [error('backup', 'The backup process does not respond.', guide)];
+  if (backup.reachesMysql === false) return [error('backup', sentence(BACKUP_CUT_OFF), guide)];
   if (backup.problem !== null) return [error('backup', sentence(backup.problem), guide)];
   return backup.provenAt === null
     ? [warning('backup', 'There is no verified full backup yet.', 'Run npx holdfast backup.')]
@@ -105,19 +108,18 @@ export const checkProcesses = ({ processes }: StatusView): readonly Finding[] =>
     `All ${processes.length} processes run.`,
   );
 
+/** Reports a member that cannot start, or another process that fails its self-test. */
+function checkProblem(row: TableRow): readonly Finding[] {
+  const { name, kind, problem, inService } = row;
+  if (problem === undefined && inService !== false) return [];
+  const cause = sentence(processProblem(row) ?? name);
+  const [check, guide] = kind === 'mysql' ? ['mysql', 'damaged-members'] : ['self-test', 'on-call'];
+  return [error(check, cause, `Read npx holdfast logs ${name}, and see docs/guides/${guide}.md.`)];
+}
+
 export const checkStatus = (status: StatusView): readonly Finding[] => [
   ...checkOperator(status.operator),
-  ...status.processes.flatMap(({ name, problem }) =>
-    problem === undefined
-      ? []
-      : [
-          error(
-            'mysql',
-            sentence(`${name} ${problem}`),
-            `Read npx holdfast logs ${name}, and see docs/guides/damaged-members.md.`,
-          ),
-        ],
-  ),
+  ...status.processes.flatMap(checkProblem),
   ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
   ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
     warning('tables', reason, remedy),

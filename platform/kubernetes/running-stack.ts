@@ -9,6 +9,7 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { furtherShards, shardNamespace } from '../../common/deployment/shards.ts';
 import { Problem } from '../../common/errors/problem.ts';
+import { UNRESPONSIVE } from '../../common/health/layer-health.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { attached } from '../../common/system/run.ts';
@@ -34,6 +35,7 @@ import {
 import { loginStore, recordStore } from './installation/stores.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
+import { READ_INFO, withRedisInfo } from './redis-status.ts';
 import { shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
 
@@ -137,7 +139,6 @@ async function backupStatus(
  * writes this file.
  */
 const READ_PROBLEM = 'cat /run/mysqld/problem';
-const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
 /**
  * Builds a bash script that sends an HTTP GET. It avoids Node.js, because a second Node.js process
  * would count against the container's memory limit.
@@ -147,7 +148,6 @@ const httpGet = (
   path: string,
 ): string => `timeout 2 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${port} &&
   printf "GET ${path} HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3'`;
-const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave: 'replica' };
 
 /**
  * Runs a script in each pod of a workload. Returns the outputs by pod name, with an empty string
@@ -156,7 +156,7 @@ const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave:
 async function outputs(
   kube: Kube,
   pods: readonly Pod[],
-  container: 'mysql' | 'redis' | 'gateway' | 'maintenance',
+  container: 'mysql' | 'redis' | 'sentinel' | 'gateway' | 'maintenance',
   script: string,
 ): Promise<ReadonlyMap<string, string>> {
   const own = pods.filter((pod) => componentOf(pod) === container);
@@ -222,20 +222,22 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
 }
 
 async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
-  const [problems, redisRoles, zones, backup, operator, leader, virtualIp] = await Promise.all([
-    outputs(kube, pods, WORKLOADS.mysql, READ_PROBLEM),
-    outputs(kube, pods, WORKLOADS.redis, READ_REDIS_ROLE),
-    zonesIn(kube),
-    backupStatus(kube, pods),
-    queryOperator<OperatorView>(kube, {
-      path: '/status',
-      timeoutMs: STATUS_TIMEOUT.timeoutMs,
-    }).catch(() => null),
-    leaderIn(kube),
-    // The status omits the virtual IP on an error, because the user may lack access to keepalived's
-    // namespace.
-    observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
-  ]);
+  const [problems, redis, sentinels, zones, backup, operator, leader, virtualIp] =
+    await Promise.all([
+      outputs(kube, pods, WORKLOADS.mysql, READ_PROBLEM),
+      outputs(kube, pods, WORKLOADS.redis, READ_INFO.redis),
+      outputs(kube, pods, WORKLOADS.sentinel, READ_INFO.sentinel),
+      zonesIn(kube),
+      backupStatus(kube, pods),
+      queryOperator<OperatorView>(kube, {
+        path: '/status',
+        timeoutMs: STATUS_TIMEOUT.timeoutMs,
+      }).catch(() => null),
+      leaderIn(kube),
+      // The status omits the virtual IP on an error, because the user may lack access to keepalived's
+      // namespace.
+      observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
+    ]);
   const started = pods
     .flatMap(({ status: { startTime } }) => startTime?.toString() ?? [])
     .toSorted();
@@ -246,8 +248,9 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
       .flatMap((pod) => rowOf(pod, operator, leader))
       .map((row) => {
         const problem = problems.get(row.name) ?? '';
-        const role = REDIS_ROLES[redisRoles.get(row.name) ?? ''] ?? row.role;
-        return { ...row, role, ...(problem === '' ? {} : { problem }) };
+        const info = redis.get(row.name) ?? sentinels.get(row.name);
+        if (info !== undefined) return withRedisInfo(row, info, sentinels.size > 0);
+        return { ...row, ...(problem === '' ? {} : { problem }) };
       }),
     warnings: placementWarnings(pods, zones),
     operator,
@@ -269,6 +272,11 @@ function rowOf(pod: Pod, operator: OperatorView | null, leader: string): readonl
   const member = operator?.members.find((one) => one.name === name);
   const isBehind = member !== undefined && !['primary', 'unreachable'].includes(member.role);
   const restarts = (pod.status.containerStatuses ?? []).map(({ restartCount }) => restartCount);
+  const impaired = operator?.impairedPods?.find((one) => one.name === name);
+  const responds =
+    impaired === undefined
+      ? labels?.[LABELS.inService] !== 'no'
+      : impaired.problem !== UNRESPONSIVE;
   return [
     {
       name,
@@ -276,9 +284,10 @@ function rowOf(pod: Pod, operator: OperatorView | null, leader: string): readonl
       state: stateOf(pod),
       node: pod.spec.nodeName ?? '-',
       role: name === leader ? leading : (member?.role ?? labels?.[LABELS.role] ?? role),
-      health: labels?.[LABELS.inService] === 'no' ? 'silent' : 'ok',
+      health: responds ? 'ok' : 'silent',
       restarts: restarts.reduce((sum, count) => sum + count, 0),
       lagSeconds: isBehind ? (member.lagSeconds ?? null) : null,
+      ...impaired,
     },
   ];
 }

@@ -7,6 +7,7 @@ import { signalProcess } from '../../common/system/processes.ts';
 import { argvOf, type Program } from '../../common/system/run.ts';
 import { nginxConf } from '../../servers/nginx/conf.ts';
 import type { NginxSettings } from '../../servers/nginx/settings.ts';
+import { WATCHDOG_SCRIPT } from '../../servers/nginx/watchdog.ts';
 
 /**
  * Makes the nginx worker run as root if this process does, because another user might be unable to
@@ -46,7 +47,8 @@ export function prepareNginx(nginx: Program, settings: NginxSettings): readonly 
   } catch (error) {
     throw diskProblem(error, 'Writing the nginx configuration', directory);
   }
-  return argvOf(nginx, ['-e', 'stderr', '-p', directory, '-c', file]);
+  const argv = argvOf(nginx, ['-e', 'stderr', '-p', directory, '-c', file]);
+  return ['/bin/sh', WATCHDOG_SCRIPT, directory, ...argv];
 }
 
 /**
@@ -80,7 +82,15 @@ export async function reloadNginx(
   pid: number,
 ): Promise<void> {
   await drainNginx(settings.directory);
+  reconfigureNginx(nginx, settings, pid);
+  await sleep(RELOAD_MS);
+}
+
+/**
+ * Applies settings to a running nginx at once, which closes its idle connections.
+ * @throws Problem when the directory cannot be written
+ */
+export function reconfigureNginx(nginx: Program, settings: NginxSettings, pid: number): void {
   prepareNginx(nginx, settings);
   signalProcess(pid, 'SIGHUP');
-  await sleep(RELOAD_MS);
 }

@@ -36,6 +36,8 @@ export interface ProcessStatus {
    * has damaged data: …".
    */
   readonly problem?: string;
+  /** False while the process is withdrawn from service. Otherwise omitted. */
+  readonly inService?: false;
 }
 
 /** A process with its role. */

@@ -11,6 +11,7 @@ import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
+import { BACKUP_CUT_OFF, healthProblems, processProblem } from './health.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
 import type { TableRow } from './process.ts';
 import { shardLines } from './shard-lines.ts';
@@ -34,7 +35,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   const paragraphs = [
     [
       headLine(status),
-      ...decisionLines(operator),
+      ...healthLines(status),
       ...durabilityLines(operator),
       ...(operator?.members ?? []).flatMap(syncLines),
       ...backupLines(status),
@@ -43,7 +44,10 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
       ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
     ],
-    problemsOf(processes).map((line) => styleText('red', line)),
+    [
+      ...problemsOf(processes),
+      ...(status.backup?.reachesMysql === false ? [BACKUP_CUT_OFF] : []),
+    ].map((line) => styleText('red', line)),
     [...(status.warnings ?? []), ...keylessWarnings(operator, status.shards)].map(
       ({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`),
     ),
@@ -61,7 +65,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
 
 /** One line for each failing process, with the cause and the suggested fix. */
 const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
-  processes.flatMap(({ name, problem }) => (problem === undefined ? [] : [`${name} ${problem}`]));
+  processes.flatMap((row) => (row.problem === undefined ? [] : (processProblem(row) ?? [])));
 
 function addressOf({ url, namespace = '', databaseOnly, gateway }: StatusView): string {
   if (url === undefined) return `namespace ${namespace}`;
@@ -85,6 +89,18 @@ function clusterText(operator: OperatorView | null): string {
   const { epoch, primary } = operator;
   const who = primary === null ? 'no primary' : `primary ${primary}`;
   return epoch === null ? who : `epoch ${epoch}, ${who}`;
+}
+
+/** The operator's decision. It is shown as `healthy` only if the other layers are healthy too. */
+function healthLines(status: StatusView): readonly string[] {
+  const { operator } = status;
+  const subjects = new Set(healthProblems(status).map(({ subject }) => subject));
+  const situation = operator?.decision?.situation ?? operator?.situation;
+  if (subjects.size === 0 || situation !== 'healthy' || operator?.paused === true)
+    return decisionLines(operator);
+  return [
+    styleText('yellow', `degraded: check ${[...subjects].join(', ')}. MySQL replicates normally`),
+  ];
 }
 
 /** The operator's last decision with its reason. */

@@ -1,6 +1,7 @@
 import { styleText } from 'node:util';
 import { count, parseGtidSet } from '../../common/gtid/set.ts';
 import type { MemberView, OperatorView } from '../../operator/view.ts';
+import { processProblem } from './health.ts';
 import type { TableRow } from './process.ts';
 
 const HEADINGS = [
@@ -64,7 +65,8 @@ function cellsOf(row: TableRow, member: MemberView | undefined): readonly string
   const lag = lagSeconds === null ? null : `${lagSeconds.toFixed(1)} s`;
   const isKnown = member !== undefined && pid !== null && member.role !== 'unreachable';
   const differences = isKnown ? [member.missingCount, errantCell(member)] : [null, null];
-  const shownState = health === 'silent' ? 'unresponsive' : state;
+  const shownState =
+    health === 'silent' ? 'unresponsive' : row.inService === false ? 'withdrawn' : state;
   const shownRole = role === null ? null : (ROLE_NAMES[role] ?? role);
   const cells = [name, shownRole, shownState, pid, port, node, lag, ...differences, restarts];
   return cells.map((cell) => String(cell ?? '-'));
@@ -99,7 +101,7 @@ export function processLines(
     styleText('dim', headings),
     ...lines.map((line, index) => {
       const process = ordered[index];
-      const isHealthy = process?.state === 'running' && process.health !== 'silent';
+      const isHealthy = process?.state === 'running' && processProblem(process) === undefined;
       return isHealthy ? line : styleText('red', line);
     }),
   ];

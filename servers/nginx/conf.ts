@@ -1,11 +1,13 @@
 import { HTTP } from '../../common/names.ts';
 import { accessMaps, corsHeaders, rateLimitLines } from './access.ts';
+import { healthServer } from './health.ts';
 import { LIMITS } from './limits.ts';
 import { MAPS, PROBLEM_STATUSES, PROBLEM_PATH } from './problems.ts';
 import type { NginxSettings } from './settings.ts';
 import { DOLLAR, literal, quoted } from './syntax.ts';
 import { TLS_MAP, tlsLines } from './tls.ts';
 import { upstreams } from './upstreams.ts';
+import { REFUSE_OLD_WRITES, WATCHDOG_MAP, watchdogVariables } from './watchdog.ts';
 
 export { KEPT_UPSTREAM } from './upstreams.ts';
 
@@ -48,7 +50,7 @@ function cacheLines({ cacheSeconds }: NginxSettings): string {
       proxy_ignore_headers Cache-Control Expires${ignored};
       # A client that has just written must see its write. An answer that may be old is not cached.
       proxy_cache_bypass $has_written $wants_newest;
-      proxy_no_cache ${upstreamFreshness};
+      proxy_no_cache ${upstreamFreshness} $cache_off;
       # Koa answers 304 for a page that has expired and is still the same.
       proxy_cache_revalidate on;
       # Old pages only when no Koa answers. Not "updating": after a quiet hour the first client would
@@ -77,9 +79,13 @@ const proxying = ({ cacheSeconds, cluster }: NginxSettings): string => `
     # hands the request back within a second, so one that is silent for two is frozen. With
     # max_fails=0 none is excluded: after a moment of trouble all would be.
     proxy_next_upstream error timeout invalid_header non_idempotent;
+    # These attempts repeat the first one's X-Waited, which would hide a pause of nginx.
+    proxy_next_upstream_timeout 8s;
     proxy_connect_timeout ${cluster === undefined ? '1s' : '500ms'};
     proxy_send_timeout 2s;
     proxy_read_timeout 2s;
+    # A large response must not need the disk, which may be full.
+    proxy_max_temp_file_size 0;
     proxy_buffers 16 16k;
     proxy_busy_buffers_size 32k;`;
 
@@ -171,7 +177,7 @@ ${settings.tls === undefined ? '' : tlsLines(settings.tls, addressOf(settings))}
 ${rateLimitLines(settings.access)}
     client_max_body_size ${LIMITS.body};
     large_client_header_buffers 4 ${LIMITS.line};
-    client_body_buffer_size 128k;
+    client_body_buffer_size 128k;${watchdogVariables(settings)}${REFUSE_OLD_WRITES}
 ${proxying(settings)}
 ${responding}${corsHeaders(settings.access, '    ')}
 ${retryIn(RETRIES[0])}
@@ -202,27 +208,6 @@ ${retryIn(RETRIES[0])}
     }
   }`;
 
-/** The marker file in nginx's directory that signals an imminent shutdown. */
-export const LEAVING = 'leaving';
-
-/** Fails the health check before nginx closes its socket, so that no new connections arrive. */
-const leaving = ({ cluster, directory }: NginxSettings): string =>
-  cluster === undefined
-    ? ''
-    : `\
-      if (-f ${directory}/${LEAVING}) {
-        return 503;
-      }
-`;
-
-const health = (settings: NginxSettings): string => `  server {
-    listen ${addressOf(settings)}:${settings.healthPort};
-    default_type text/plain;
-    location = /healthz {
-${leaving(settings)}      return 200 "ok\\n";
-    }
-  }`;
-
 /**
  * `worker_connections`, sized so that one nginx can serve all clients. Each client needs two
  * connections: its own and one to Koa. At the limit, nginx closes idle client connections, which
@@ -241,8 +226,9 @@ const LOG_FORMAT =
 const maps = (settings: NginxSettings): string => `${MAPS}
 ${DOLLAR}${settings.tls === undefined ? '' : TLS_MAP}${accessMaps(settings.access)}
   map $msec $second {
+    volatile;
     ~^(?<whole>\\d+) $whole;
-  }
+  }${WATCHDOG_MAP}
   # HTTP/1.0 needs no Host header. Koa is asked with HTTP/1.1, which does.
   map $http_host $asked_host {
     "" localhost;
@@ -297,8 +283,8 @@ ${cachePath(settings)}
   access_log /dev/stdout trouble if=$trouble;
 ${maps(settings)}
 ${upstreams(settings)}
-${edge(settings)}
-${health(settings)}
+${settings.isWithdrawn === true ? '' : edge(settings)}
+${healthServer(settings, addressOf(settings))}
 }
 `;
 

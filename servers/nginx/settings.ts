@@ -15,6 +15,8 @@ export interface NginxSettings {
   readonly webPorts: readonly (number | string)[];
   /** While this file exists, each HTTP/1.1 response closes its connection. */
   readonly drainFile?: string;
+  /** Closes the port for clients, and fails the health check. Not used on Kubernetes. */
+  readonly isWithdrawn?: boolean;
   /** The port of the dashboard on this machine: browsers that open `/` are sent there. */
   readonly pagePort?: number;
   /** The maximum age of a cached response. 0 disables the cache. */

@@ -81,7 +81,7 @@ export async function startNginx(
   });
   const reload = (changed: Partial<NginxSettings>): Promise<void> =>
     reloadNginx(nginx, { ...settings, ...changed }, server.pid);
-  return { port: settings.httpPort, server, reload };
+  return { port: settings.httpPort, healthPort, directory, server, reload };
 }
 
 export type TrafficRequest = Ask & { readonly path?: string };

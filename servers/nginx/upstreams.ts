@@ -39,15 +39,19 @@ ${servers(settings)}
   }`;
 
 /**
- * An upstream without connection reuse, for requests that a Koa pod hands back to nginx for a
- * retry. A reused connection to the ClusterIP would send the retry to the same pod.
+ * An upstream without connection reuse, for the self-test, and for requests that a Koa pod hands
+ * back to nginx for a retry. A reused connection to the ClusterIP would send the retry to the same
+ * pod.
  */
-const unpooledUpstream = ({ cluster }: NginxSettings): string =>
-  cluster === undefined
-    ? ''
+const unpooledUpstream = (settings: NginxSettings): string =>
+  settings.cluster === undefined
+    ? `
+  upstream web_unpooled {
+${servers(settings)}
+  }`
     : `
   upstream web_unpooled {
-${clusterServers('web_unpooled', cluster)}
+${clusterServers('web_unpooled', settings.cluster)}
     keepalive 1;
     keepalive_requests 1;
   }`;

@@ -13,6 +13,7 @@ import {
 } from '../../doctor/finding.ts';
 import { checkKindHost } from '../../doctor/kind-host.ts';
 import type { Report } from '../../doctor/report.ts';
+import { checkTestReads } from '../../doctor/test-reads.ts';
 import { checkCapacity } from './check-capacity.ts';
 import { checkNodes, checkZones } from './check-nodes.ts';
 import {
@@ -108,6 +109,7 @@ function checkInstallation(installation: Installation, { denied }: Cluster): rea
           ),
         ]
       : judged('operator', status, checkStatus)),
+    ...judged('reads', installation.reads, checkTestReads),
   ];
 }
 

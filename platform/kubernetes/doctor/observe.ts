@@ -14,6 +14,7 @@ import type { Resource } from '../../../common/kubernetes-client/resources.ts';
 import type { Settings } from '../../../config/settings.ts';
 import { observe, valueOr, type Observed } from '../../doctor/finding.ts';
 import { observeKindHost, type KindHost } from '../../doctor/kind-host.ts';
+import type { TestRead } from '../../doctor/test-reads.ts';
 import type { StatusView } from '../../status/view.ts';
 import { isOver, type Pod } from '../objects.ts';
 import { kubernetesStack } from '../running-stack.ts';
@@ -21,6 +22,7 @@ import { failingContainers } from './check-pods.ts';
 import { nameOf, workloadsIn, type KubernetesObject, type Tenant } from './objects.ts';
 import { neededPermissions, type Permission, type Permissions } from './permissions.ts';
 import { prerequisitesOf, type Prerequisite } from './prerequisites.ts';
+import { testReadsIn } from './test-reads.ts';
 
 /* Reads a cluster with the user's permissions. It stores nothing there, and reads no Secret's values. */
 
@@ -34,6 +36,7 @@ export interface Installation {
   /** The last lines of containers that keep failing, by `POD/CONTAINER`. */
   readonly logs: ReadonlyMap<string, string>;
   readonly status: Observed<StatusView>;
+  readonly reads: Observed<readonly TestRead[]>;
 }
 
 export interface Cluster {
@@ -195,11 +198,12 @@ async function installationIn(kube: Kube): Promise<Installation | undefined> {
     observe(() => kube.list('claims', OURS)),
     observe(() => kube.list('events', '', { query: { fieldSelector: 'type=Warning' } })),
   ]);
-  const [logs, status] = await Promise.all([
+  const [logs, status, reads] = await Promise.all([
     logsOf(kube, valueOr(pods, [])),
     observe(() => kubernetesStack(kube.namespace).status()),
+    observe(() => testReadsIn(kube, valueOr(pods, []))),
   ]);
-  return { objects, pods, claims, events, logs, status };
+  return { objects, pods, claims, events, logs, status, reads };
 }
 
 async function clusterOf(

@@ -5,6 +5,7 @@ import { checkProcesses, checkStatus } from '../../doctor/check-status.ts';
 import { error, errorFrom, judged, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { checkKindHost } from '../../doctor/kind-host.ts';
 import type { Report } from '../../doctor/report.ts';
+import { checkTestReads } from '../../doctor/test-reads.ts';
 import { howToInstall } from '../programs/programs.ts';
 import type { Machine } from './observe-machine.ts';
 
@@ -88,7 +89,11 @@ function judgeStack({ stack }: Machine): readonly Finding[] {
     return [error('processes', cause, remedy)];
   }
   if ('failure' in stack.status) return [errorFrom('processes', stack.status.failure)];
-  return [...checkProcesses(stack.status.value), ...checkStatus(stack.status.value)];
+  return [
+    ...checkProcesses(stack.status.value),
+    ...checkStatus(stack.status.value),
+    ...checkTestReads(stack.reads ?? []),
+  ];
 }
 
 /** Turns an observation of the machine into the doctor's report. It does no I/O. */

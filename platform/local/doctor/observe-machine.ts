@@ -1,6 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { freeBytes } from '../../../common/system/directories.ts';
 import { run } from '../../../common/system/run.ts';
@@ -8,7 +9,8 @@ import { findInstalled } from '../../../servers/programs/installed.ts';
 import type { Product } from '../../../servers/programs/version.ts';
 import { observe, valueOr, type Observed } from '../../doctor/finding.ts';
 import { observeKindHost, type KindHost } from '../../doctor/kind-host.ts';
-import type { StatusView } from '../../status/view.ts';
+import { testRead, type TestRead } from '../../doctor/test-reads.ts';
+import type { StackStatus, StatusView } from '../../status/view.ts';
 import { leftoversOn, requireStatus } from '../commands/running.ts';
 import { checkGateway } from '../gateway.ts';
 import { canFetch } from '../programs/fetch.ts';
@@ -16,7 +18,7 @@ import { checkShards } from '../shards/config.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { checkContents, isDataDirectory } from '../stack/data-directory.ts';
 import { claimPorts, requireFree } from '../stack/free-ports.ts';
-import { pathsIn } from '../stack/layout.ts';
+import { pathsIn, portsFrom } from '../stack/layout.ts';
 import { runningRecord } from '../supervisor/record.ts';
 
 /** The error messages with which `holdfast start` would fail. */
@@ -42,7 +44,11 @@ export interface Machine {
   readonly stack:
     | { readonly state: 'stopped'; readonly ports: Refusals }
     | { readonly state: 'orphaned'; readonly processes: readonly string[] }
-    | { readonly state: 'running'; readonly status: Observed<StatusView> };
+    | {
+        readonly state: 'running';
+        readonly status: Observed<StatusView>;
+        readonly reads?: readonly TestRead[];
+      };
 }
 
 function productsFor({ settings, backupRepository }: LocalConfig): readonly Product[] {
@@ -106,11 +112,29 @@ function portRefusals(config: LocalConfig): Promise<Refusals> {
   );
 }
 
+/** Reads through each running nginx and gateway. Their shared ports would reach only one of them. */
+const testReads = ({ processes, basePort }: StackStatus): Promise<readonly TestRead[]> =>
+  Promise.all(
+    processes
+      .filter(({ kind, state }) => ['nginx', 'gateway'].includes(kind) && state === 'running')
+      .map(({ name, kind, port }) => {
+        const index = Number(name.split('-').at(-1));
+        const own = kind === 'nginx' ? portsFrom(basePort).nginxHealth(index) : port;
+        return testRead(name, { host: LOOPBACK, port: own });
+      }),
+  );
+
 async function stackOn(dataDir: string, config: LocalConfig): Promise<Machine['stack']> {
   // Errors are ignored here, because an unreadable directory is reported by another check.
   const record = valueOr(await observe(() => runningRecord(pathsIn(dataDir).record)), undefined);
-  if (record !== undefined)
-    return { state: 'running', status: await observe(() => requireStatus(dataDir)) };
+  if (record !== undefined) {
+    const status = await observe(() => requireStatus(dataDir));
+    return {
+      state: 'running',
+      status,
+      reads: 'value' in status ? await testReads(status.value) : [],
+    };
+  }
   const processes = valueOr(await observe(() => leftoversOn(dataDir)), []);
   if (processes.length > 0) return { state: 'orphaned', processes };
   return { state: 'stopped', ports: await portRefusals(config) };

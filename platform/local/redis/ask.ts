@@ -16,15 +16,11 @@ export interface RedisRequest {
   readonly via?: 'tls';
 }
 
-/**
- * Runs commands on a new connection.
- * @returns the reply to the last command
- * @throws Error if a command is rejected or times out
- */
-export async function askRedis(
+/** Creates a client that is not connected yet, and never reconnects. */
+export function redisClient(
   { host, port }: Endpoint,
-  { commands, password, timeoutMs = 500, via }: RedisRequest,
-): Promise<unknown> {
+  { password, timeoutMs = 500, via }: Omit<RedisRequest, 'commands'>,
+): Redis {
   const redis = new Redis({
     host,
     port,
@@ -37,7 +33,19 @@ export async function askRedis(
     disconnectTimeout: 1,
     ...(via === 'tls' && { tls: { rejectUnauthorized: false } }),
   });
-  redis.on('error', () => undefined);
+  return redis.on('error', () => undefined);
+}
+
+/**
+ * Runs commands on a new connection.
+ * @returns the reply to the last command
+ * @throws Error if a command is rejected or times out
+ */
+export async function askRedis(
+  endpoint: Endpoint,
+  { commands, ...options }: RedisRequest,
+): Promise<unknown> {
+  const redis = redisClient(endpoint, options);
   try {
     await redis.connect();
     let response: unknown;

@@ -19,11 +19,20 @@ function withPasswordsOfNow(
 ): ProcessSpec {
   const now = (): ProcessSpec =>
     make({ ...parts, secrets: readSecrets(pathsIn(parts.dataDir).secrets) });
-  const { askToStop, ...spec } = make(parts);
+  const { askToStop, health, ...spec } = make(parts);
   return {
     ...spec,
-    launch: (signal) => now().launch(signal),
+    launch: (...args) => now().launch(...args),
     ...(askToStop !== undefined && { askToStop: async (pid) => now().askToStop?.(pid) }),
+    ...(health && {
+      health: {
+        ...health,
+        // This also fails if the whole data directory is deleted, which must not be recreated.
+        ...(health.restoreFiles && {
+          restoreFiles: (...args) => now().health?.restoreFiles?.(...args),
+        }),
+      },
+    }),
     ...(spec.beforeRestart !== undefined && { beforeRestart: async () => now().beforeRestart?.() }),
   };
 }

@@ -355,6 +355,7 @@ export class Stack {
   ready(): string {
     const seconds = (Date.now() - this.#startedAt.getTime()) / 1000;
     this.#readySeconds = seconds;
+    this.#supervisor?.enableSelfTests();
     const text = `ready in ${seconds.toFixed(1)} s`;
     this.say('STACK_READY', text);
     return text;

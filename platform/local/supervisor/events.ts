@@ -1,3 +1,5 @@
+import { HEALTH_EVENTS } from '../../../common/health/events.ts';
+
 /** The stable codes of the local supervisor's events. A code never changes its meaning. */
 export const SUPERVISOR_EVENTS = {
   PROCESS_EXITED: 'A process exited or was killed. It is restarted, with exponential backoff.',
@@ -6,6 +8,10 @@ export const SUPERVISOR_EVENTS = {
   PROCESS_START_FAILED: 'A process could not be started.',
   PROCESS_UNRESPONSIVE: 'A process stopped responding to health checks and is killed.',
   PROCESS_STOP_TIMEOUT: 'A process did not shut down cleanly and was killed.',
+  ...HEALTH_EVENTS,
+  PROCESS_REPAIRED:
+    "A running process's deleted files were recreated, or its Redis role was corrected.",
+  PROCESS_REPAIR_FAILED: 'A running process could not be repaired or withdrawn. That is retried.',
   DATA_PREPARED: "A member's data directory was initialized or cleaned up before a start.",
   MEMBER_REPAIR: 'A member that cannot start is being diagnosed or repaired.',
   FILE_WRITE_FAILED: 'The supervisor cannot write a log or its state file.',

@@ -1,4 +1,13 @@
-import { appendFileSync, copyFileSync, openSync, statSync, truncateSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  statSync,
+  truncateSync,
+} from 'node:fs';
+import { dirname } from 'node:path';
 
 /** The size above which a log is rotated. One rotated file is kept. */
 export const LOG_LIMIT_BYTES = 10 * 1024 * 1024;
@@ -8,7 +17,11 @@ export const LOG_LIMIT_BYTES = 10 * 1024 * 1024;
  * directly to the file instead of a pipe to the supervisor. With a pipe, they would block if the
  * supervisor froze, and die if the supervisor was killed.
  */
-export const openLog = (path: string): number => openSync(path, 'a', 0o640);
+export function openLog(path: string): number {
+  // Someone may have deleted the logs to free disk space.
+  if (!existsSync(dirname(path))) mkdirSync(dirname(path), { mode: 0o750 });
+  return openSync(path, 'a', 0o640);
+}
 
 /** The path of a log's rotated file. */
 export const olderPart = (path: string): string => `${path}.1`;

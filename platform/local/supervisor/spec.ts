@@ -1,3 +1,4 @@
+import type { SelfTest, Verdict } from '../../../common/health/self-test.ts';
 import type { ProcessKind } from '../../status/process.ts';
 
 /** The order in which process kinds are stopped: clients before the servers that they use. */
@@ -83,6 +84,26 @@ export interface Recovery {
   readonly failed: (ending: Ending, signal: AbortSignal) => Promise<readonly string[]>;
 }
 
+/** Detects and repairs the partial failures of a running process. */
+export interface HealthSpec {
+  /**
+   * Creates the self-test for one run. The test rejects if the process does not respond in time.
+   * @param signal aborted when the run ends
+   */
+  readonly createTest: (signal: AbortSignal) => (verdict: Verdict | undefined) => Promise<SelfTest>;
+  /** Withdraws or returns a process that does not act on the verdict of its self-test. */
+  readonly setInService?: (pid: number, isInService: boolean) => void;
+  /**
+   * Called repeatedly while the self-test reports a problem.
+   * @returns a description of the repair, if there was one
+   */
+  readonly repair?: () => Promise<string | undefined>;
+  /** Working files that the process needs, and that `launch` creates. */
+  readonly files?: readonly string[];
+  /** Recreates the files. Without this hook, the process is restarted. */
+  readonly restoreFiles?: (pid: number, isInService: boolean) => void;
+}
+
 /**
  * How the supervisor runs a process. The supervisor is unaware of roles such as primary and
  * replica.
@@ -99,8 +120,11 @@ export interface ProcessSpec {
   readonly logFile: string;
   /** Logs that the process opens itself, in append mode. They are rotated like `logFile`. */
   readonly otherLogs?: readonly string[];
-  /** Prepares each start, including restarts. An error counts as a failed start. */
-  readonly launch: (signal: AbortSignal) => Launch | Promise<Launch>;
+  /**
+   * Prepares each start, including restarts. An error counts as a failed start.
+   * @param isWithdrawn true if the process must stay out of service, as its previous run was
+   */
+  readonly launch: (signal: AbortSignal, isWithdrawn?: boolean) => Launch | Promise<Launch>;
   /**
    * A fingerprint of the process's settings. If the fingerprint has changed, `holdfast reload`
    * restarts or reloads the process.
@@ -134,6 +158,7 @@ export interface ProcessSpec {
    */
   readonly restartCodes?: readonly number[];
   readonly recovery?: Recovery;
+  readonly health?: HealthSpec;
   /**
    * A background task that runs alongside the process. Its signal aborts when the process exits.
    */

@@ -23,11 +23,15 @@ export interface Listener {
   readonly onChange: () => void;
   /** Called for each event, such as `ended by SIGKILL`. */
   readonly onEvent: (code: SupervisorEventCode, text: string) => void;
+  /** Called before each start. */
+  readonly isWithdrawn: () => boolean;
+  /** Called when a run is ready. The signal aborts when that run exits or is asked to stop. */
+  readonly onReady: (pid: number, signal: AbortSignal) => void;
 }
 
 /** One execution of the process, from its start to its exit. */
 interface Run extends Identity {
-  readonly program: string;
+  program: string;
   /** Unix time in milliseconds. */
   readonly startedAt: number;
   health: Health;
@@ -117,7 +121,7 @@ export class Supervised {
   async #runOnce(signal: AbortSignal): Promise<Outcome> {
     try {
       this.spec.recovery?.starting();
-      const launch = await this.spec.launch(signal);
+      const launch = await this.spec.launch(signal, this.#listener.isWithdrawn());
       return signal.aborted ? NOT_STARTED : await this.#spawn(launch);
     } catch (error) {
       const { message } = error as Error;
@@ -221,7 +225,10 @@ export class Supervised {
     const onReady = (): void => {
       if (this.#state !== 'starting') return;
       this.#respondedAt = performance.now();
+      // A start script has replaced itself with the server by now.
+      run.program = programOf(run.pid);
       this.#enter('running');
+      this.#listener.onReady(run.pid, AbortSignal.any([signal, this.#preparing.signal]));
       if (this.restarts > 0)
         this.#listener.onEvent('PROCESS_RESTARTED', `is running again, pid ${run.pid}`);
     };

@@ -3,6 +3,7 @@ import type { ProcessKind, ProcessStatus } from '../../status/process.ts';
 import type { SupervisorEventCode } from './events.ts';
 import { appendLine, rotateLog } from './log-file.ts';
 import { removeRecord, writeRecord, type RecordedProcess } from './record.ts';
+import { SelfTests } from './self-tests.ts';
 import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 import { Supervised } from './supervised.ts';
 
@@ -34,7 +35,8 @@ export class Supervisor {
   readonly #leaving = new Set<Supervised>();
   readonly #events: SupervisorEvent[] = [];
   readonly #files: NodeJS.Timeout;
-  /** The PIDs last written to `supervisor.json`, used to skip redundant writes. */
+  readonly #selfTests = new SelfTests();
+  /** The processes last written to `supervisor.json`, used to skip redundant writes. */
   #recordedPids = '';
   /** The last write error of each file, so that it is reported only once. */
   readonly #problems = new Map<string, string>();
@@ -50,13 +52,22 @@ export class Supervisor {
   /** Starts a process and keeps it running. Does nothing once {@link stop} was called. */
   start(spec: ProcessSpec): void {
     if (this.#stopping !== undefined) return;
-    const process = new Supervised(spec, {
+    const say = (code: SupervisorEventCode, text: string): void => this.say(spec.name, code, text);
+    const process: Supervised = new Supervised(spec, {
       onChange: () => this.#record(),
-      onEvent: (code, text) => this.say(spec.name, code, text),
+      onEvent: say,
+      isWithdrawn: () => this.#selfTests.stateOf(spec).inService === false,
+      onReady: (pid, signal) =>
+        void this.#selfTests.follow({ spec: () => process.spec, pid, signal, say }),
     });
     const last = this.#processes.findLastIndex((other) => other.spec.kind === spec.kind);
     this.#processes.splice(last < 0 ? this.#processes.length : last + 1, 0, process);
     process.start();
+  }
+
+  /** Starts the self-tests of all processes. Call it when the stack is ready. */
+  enableSelfTests(): void {
+    this.#selfTests.enable();
   }
 
   /** Gives a process a new spec, and reloads or restarts it. Does not wait until it is ready. */
@@ -135,6 +146,7 @@ export class Supervisor {
       restarts,
       startedAt: run === undefined ? null : new Date(run.startedAt).toISOString(),
       health: run?.health ?? 'unknown',
+      ...this.#selfTests.stateOf(spec),
       ...(spec.recovery?.problem === undefined ? {} : { problem: spec.recovery.problem }),
     }));
   }
@@ -168,7 +180,7 @@ export class Supervisor {
     const processes = this.#processes.flatMap(({ spec: { name, kind }, run }) =>
       run === undefined ? [] : [{ name, kind, pid: run.pid, born: run.born, program: run.program }],
     );
-    const pids = processes.map(({ pid }) => pid).join();
+    const pids = processes.map(({ pid, program }) => `${pid} ${program}`).join();
     if (pids === this.#recordedPids) return;
     this.#try(this.#options.recordPath, () => {
       this.#writeRecord(processes);

@@ -162,9 +162,9 @@ function nginxInNamespace(
   };
   return {
     ...spec,
-    launch: async (signal) => {
+    launch: async (...args) => {
       rmSync(leaving, { force: true });
-      const launch = await spec.launch(signal);
+      const launch = await spec.launch(...args);
       return { ...launch, argv: namespace.enter(unprivileged(launch.argv)) };
     },
     drain: async () => {

@@ -13,6 +13,9 @@ export function problemsOf({ readySeconds, processes, operator }: StackStatus): 
     ...processes
       .filter(({ state, health }) => state !== 'running' || health === 'silent')
       .map(({ name, state }) => `${name} is ${state === 'running' ? 'not responding' : state}`),
+    ...processes
+      .filter(({ inService }) => inService === false)
+      .map(({ name }) => `${name} is withdrawn`),
     ...(operator === null
       ? ['the operator is not responding']
       : problemsOfMembers(operator, members)),

@@ -1,8 +1,17 @@
+import { join } from 'node:path';
+import { LOOPBACK } from '../../../../common/names.ts';
 import { signalProcess } from '../../../../common/system/processes.ts';
+import { testNginx } from '../../../../servers/nginx/health.ts';
 import type { NginxSettings } from '../../../../servers/nginx/settings.ts';
 import { certificateDirectory } from '../../edge.ts';
 import { portsOfWeb } from '../../links/addresses.ts';
-import { drainNginx, prepareNginx, reloadNginx, workerUser } from '../../nginx.ts';
+import {
+  drainNginx,
+  prepareNginx,
+  reconfigureNginx,
+  reloadNginx,
+  workerUser,
+} from '../../nginx.ts';
 import type { ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, pathsIn, portsFrom } from '../layout.ts';
 import { apiPrograms, PATIENCE, type StackDependencies } from './parts.ts';
@@ -41,6 +50,8 @@ export function nginxSpec(
     ...overrides,
   };
   const probe = { port: healthPort, path: '/healthz' };
+  const setInService = (pid: number, isInService: boolean): void =>
+    reconfigureNginx(nginx, { ...settings, isWithdrawn: !isInService }, pid);
   return {
     name,
     kind: 'nginx',
@@ -48,7 +59,10 @@ export function nginxSpec(
     port: config.httpPort,
     version: `nginx ${nginx.version}`,
     logFile: pathsIn(dataDir).log(name),
-    launch: () => ({ argv: prepareNginx(nginx, settings), env: { ...inherited(), ...nginx.env } }),
+    launch: (_signal, isWithdrawn = false) => ({
+      argv: prepareNginx(nginx, { ...settings, isWithdrawn }),
+      env: { ...inherited(), ...nginx.env },
+    }),
     revision: JSON.stringify(settings),
     // nginx is reloaded in place, because a restart would reset the connections in its listen
     // queue.
@@ -59,5 +73,11 @@ export function nginxSpec(
     stopTimeoutMs: 7000,
     ready: probe,
     alive: { ...probe, ...PATIENCE },
+    health: {
+      createTest: () => () => testNginx({ host: LOOPBACK, port: healthPort }),
+      setInService,
+      files: [join(settings.directory, 'nginx.conf')],
+      restoreFiles: setInService,
+    },
   };
 }

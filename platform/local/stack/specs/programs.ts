@@ -1,7 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SETTINGS_VARIABLE } from '../../../../common/deployment/gateway-settings.ts';
+import {
+  passwordVariable,
+  SETTINGS_VARIABLE,
+} from '../../../../common/deployment/gateway-settings.ts';
 import { Problem } from '../../../../common/errors/problem.ts';
+import { requestSelfTest, signedVerdict } from '../../../../common/health/self-test.ts';
 import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
@@ -18,9 +22,10 @@ import { gatewayAddress, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
 import { gatewayVariables, reloadable } from '../../gateway/variables.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
+import { publishRedisAddresses } from '../../redis/addresses.ts';
 import { shardVariables } from '../../shards/config.ts';
 import { shardDirectory } from '../../shards/paths.ts';
-import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
+import type { HealthSpec, Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-directory.ts';
 import {
@@ -36,7 +41,10 @@ import {
 import { PATIENCE, type StackDependencies } from './parts.ts';
 
 /** One of holdfast's own programs that serves HTTP. */
-interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopTimeoutMs'> {
+interface OwnProgram extends Pick<
+  ProcessSpec,
+  'name' | 'kind' | 'port' | 'stopTimeoutMs' | 'health'
+> {
   readonly file: string;
   readonly env: Readonly<Record<string, string>>;
   /**
@@ -84,6 +92,15 @@ function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
     alive: { ...probe, ...patience },
   };
 }
+
+/** The self-test of a Node.js program, which also delivers the verdict. */
+const selfTestOn =
+  (dataDir: string, port: number): HealthSpec['createTest'] =>
+  () =>
+  async (verdict) => {
+    const password = (): string => readSecrets(pathsIn(dataDir).secrets).mysql.service;
+    return requestSelfTest({ host: LOOPBACK, port }, verdict && signedVerdict(verdict, password()));
+  };
 
 /** The process spec for a program that needs the addresses and passwords of every shard. */
 function specForAllShards(parts: StackDependencies, { env, ...program }: OwnProgram): ProcessSpec {
@@ -170,6 +187,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     // Leaves the backup process time to upload its last binary log events.
     stopTimeoutMs: 15_000,
     patience: { silentMs: 10_000, busyMs: 60_000 },
+    health: { createTest: selfTestOn(dataDir, port), files: [join(env.BACKUP_FOLDER, 'archive')] },
   });
 }
 
@@ -209,6 +227,11 @@ export function webSpec(parts: StackDependencies, index: number): ProcessSpec {
     port,
     file: 'service/main.ts',
     env,
+    health: {
+      createTest: selfTestOn(dataDir, port),
+      files: [pathsIn(dataDir).redisAddresses(false)],
+      restoreFiles: () => publishRedisAddresses(config, dataDir),
+    },
     stopTimeoutMs: 12_000,
   });
 }
@@ -222,6 +245,7 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
     GATEWAY_INDEX: String(index),
     GATEWAY_PORT: String(gatewayPort(config.settings, 'port')),
     GATEWAY_READ_PORT: String(gatewayPort(config.settings, 'readPort')),
+    GATEWAY_SHARES_PORTS: 'yes',
     METRICS_PORT: String(port),
     MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
     [SETTINGS_VARIABLE]: directory,
@@ -246,6 +270,11 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
     },
     reload: () => configureGateway({ name, port, directory }, () => gatewayVariables(parts)),
     askToStop: interruptGateway,
+    health: {
+      createTest: selfTestOn(dataDir, port),
+      files: [join(directory, passwordVariable(0))],
+      restoreFiles: () => writeVariables(directory, gatewayVariables(parts), 'keep'),
+    },
   };
 }
 

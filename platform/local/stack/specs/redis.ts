@@ -1,9 +1,12 @@
 import { type Endpoint } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
+import { redisProblem, sentinelProblem } from '../../../../servers/redis/self-test.ts';
 import { currentMaster } from '../../redis/ask.ts';
+import { correctRole, redisSelfTest, type RedisTest } from '../../redis/health.ts';
 import { prepareRedis, prepareSentinel } from '../../redis/start.ts';
-import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
+import type { HealthSpec, Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import type { LocalConfig } from '../config.ts';
+import { readSecrets } from '../data-directory.ts';
 import { inherited, numbered, pathsIn, portsFrom } from '../layout.ts';
 import { apiPrograms, type StackDependencies } from './parts.ts';
 
@@ -24,6 +27,19 @@ function redisBase(
     ready: { port },
   };
 }
+
+const currentPassword = ({ dataDir }: StackDependencies): string =>
+  readSecrets(pathsIn(dataDir).secrets).redis.password;
+
+const healthOf = (
+  parts: StackDependencies,
+  self: Named,
+  test: Pick<RedisTest, 'section' | 'problemIn'>,
+): HealthSpec => ({
+  createTest: (signal) =>
+    redisSelfTest({ ...test, endpoint: self, password: () => currentPassword(parts) }, signal),
+  files: [pathsIn(parts.dataDir).process(self.name)],
+});
 
 type Named = Endpoint & { readonly name: string };
 
@@ -56,6 +72,13 @@ export function redisSpec(parts: StackDependencies, self: Named): ProcessSpec {
     kind: 'redis',
     launch,
     revision: JSON.stringify(settings),
+    health: {
+      ...healthOf(parts, self, {
+        section: 'replication',
+        problemIn: (info) => (roles.sentinels.length === 0 ? undefined : redisProblem(info)),
+      }),
+      repair: () => correctRole(self, roles.sentinels, currentPassword(parts)),
+    },
   };
 }
 
@@ -73,5 +96,6 @@ export function sentinelSpec(parts: StackDependencies, self: Named): ProcessSpec
     const settings = { ...self, ...secrets.redis, master, replicas, others };
     return { argv: prepareSentinel({ redisServer, directory, settings }), env };
   };
-  return { ...redisBase(parts, self.name, self.port), kind: 'sentinel', launch };
+  const health = healthOf(parts, self, { section: 'sentinel', problemIn: sentinelProblem });
+  return { ...redisBase(parts, self.name, self.port), kind: 'sentinel', launch, health };
 }

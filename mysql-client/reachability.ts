@@ -1,0 +1,15 @@
+import type { Topology } from './topology.ts';
+
+/**
+ * Explains why a process cannot write, worded to follow the process's name.
+ * @param shards the topology of each shard
+ * @returns undefined if every shard's primary is reachable
+ */
+export function unreachablePrimary(
+  shards: readonly Pick<Topology, 'primary'>[],
+): string | undefined {
+  const missing = shards.flatMap((topology, shard) => (topology.primary() ? [] : [shard]));
+  if (missing.length === 0) return undefined;
+  const which = shards.length === 1 ? '' : ` of shard ${missing.join(', ')}`;
+  return `cannot reach the MySQL primary${which}`;
+}

@@ -1,0 +1,63 @@
+import type { TableRow } from './process.ts';
+import type { StatusView } from './view.ts';
+
+/** A reason why an installation is not healthy. */
+export interface HealthProblem {
+  /** The process or pod, or else `mysql`, `operator`, `backup`, `virtual IP` or `shard N`. */
+  readonly subject: string;
+  /** The problem as a sentence that begins with its subject, without the final period. */
+  readonly text: string;
+}
+
+/** Describes a process that does not work fully; undefined if it does. */
+export function processProblem(row: TableRow): string | undefined {
+  const { name, state, health, problem, inService } = row;
+  if (problem !== undefined)
+    return inService === false
+      ? `${name} is withdrawn from service, because it ${problem}`
+      : `${name} ${problem}`;
+  if (state === 'stopping') return undefined;
+  if (state !== 'running') return `${name} is not running: ${state}`;
+  if (health === 'silent') return `${name} does not respond`;
+  return inService === false ? `${name} is withdrawn from service, and about to return` : undefined;
+}
+
+function mysqlProblem({ operator }: StatusView): readonly [string, string | undefined] {
+  if (operator === null) return ['operator', 'the operator is not responding'];
+  const { situation = operator.situation ?? 'starting', reason } = operator.decision ?? {};
+  if (situation === 'healthy')
+    return ['operator', operator.paused ? 'the operator is paused' : undefined];
+  return ['mysql', `MySQL is ${situation}${reason === undefined ? '' : `: ${reason}`}`];
+}
+
+export const BACKUP_CUT_OFF = 'backup cannot reach any MySQL member';
+
+function backupProblem({ backup }: StatusView): string | undefined {
+  if (backup === undefined) return undefined;
+  if (backup === null) return 'backup does not respond';
+  if (backup.reachesMysql === false) return BACKUP_CUT_OFF;
+  return backup.problem === null ? undefined : `backup fails: ${backup.problem.replace(/\.$/, '')}`;
+}
+
+/** Lists the problems of all layers. An installation is healthy only if there are none. */
+export function healthProblems(status: StatusView): readonly HealthProblem[] {
+  const { processes, virtualIp, shards = [] } = status;
+  const all: readonly (readonly [string, string | undefined])[] = [
+    mysqlProblem(status),
+    ...processes.map((row) => [row.name, processProblem(row)] as const),
+    ['backup', backupProblem(status)],
+    ['virtual IP', virtualIp?.holder === null ? 'the virtual IP has no holder' : undefined],
+    ...shards.slice(1).map(({ shard, situation, problems }) => {
+      const faults = [
+        ...(situation === 'healthy' ? [] : [situation ?? 'no operator']),
+        ...problems,
+      ];
+      const subject = `shard ${shard}`;
+      return [
+        subject,
+        faults.length === 0 ? undefined : `${subject}: ${faults.join('; ')}`,
+      ] as const;
+    }),
+  ];
+  return all.flatMap(([subject, text]) => (text === undefined ? [] : [{ subject, text }]));
+}

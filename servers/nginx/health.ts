@@ -1,0 +1,72 @@
+import {
+  SELF_TEST_PATH,
+  TEST_READ_PATH,
+  timedGet,
+  type SelfTest,
+} from '../../common/health/self-test.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
+import type { NginxSettings } from './settings.ts';
+import { watchdogVariables } from './watchdog.ts';
+
+/** The marker file in nginx's directory that signals an imminent shutdown. */
+export const LEAVING = 'leaving';
+
+/** Fails the health check before nginx closes its socket, so that no new connections arrive. */
+function whenLeaving({ cluster, directory, isWithdrawn }: NginxSettings): string {
+  if (isWithdrawn === true) return '\n      return 503;';
+  return cluster === undefined
+    ? ''
+    : `
+      if (-f ${directory}/${LEAVING}) {
+        return 503;
+      }`;
+}
+
+/**
+ * Renders the `server` block of the health port. The self-test opens a new connection to Koa, since
+ * only that tells a broken route from a slow Koa. Its attempts fit in the self-test's timeout.
+ */
+export const healthServer = (settings: NginxSettings, address: string): string => `  server {
+    listen ${address}:${settings.healthPort};
+    default_type text/plain;
+    access_log off;${watchdogVariables(settings)}
+    # Stay unresponsive until writes are accepted again, so that no new clients come.
+    if ($was_paused) {
+      return 444;
+    }
+    location = /healthz {${whenLeaving(settings)}
+      return 200 "ok\\n";
+    }
+    proxy_connect_timeout 200ms;
+    location = ${SELF_TEST_PATH} {
+      proxy_pass http://web_unpooled/healthz;
+      proxy_read_timeout 200ms;
+      proxy_next_upstream_timeout 450ms;
+      error_log stderr crit;
+      add_header X-Connect-Times $upstream_connect_time always;
+      add_header X-Response-Times $upstream_response_time always;${settings.cacheSeconds === 0 ? '' : '\n      add_header X-Cache-Off $cache_off always;'}
+    }
+    location = ${TEST_READ_PATH} {
+      proxy_pass http://web_unpooled;
+      proxy_read_timeout 1200ms;
+      proxy_next_upstream error timeout http_503;
+    }
+  }`;
+
+/** Parses nginx's list of seconds for each attempt, in which `-` stands for none. */
+const millisecondsIn = (header: unknown): readonly number[] =>
+  (String(header).match(/\d+\.\d+/g) ?? []).map((seconds) => Number(seconds) * 1000);
+
+/**
+ * Runs the self-test of an nginx. Releases up to 0.4.0 have none, and always pass.
+ * @throws Error if nginx does not respond in time
+ */
+export async function testNginx(healthPort: Endpoint): Promise<SelfTest> {
+  const { status, headers, ...response } = await timedGet({ ...healthPort, path: SELF_TEST_PATH });
+  const upstreamMs = millisecondsIn(headers['x-response-times']).reduce((a, b) => a + b, 0);
+  const ms = response.ms - upstreamMs;
+  if (status >= 500 && millisecondsIn(headers['x-connect-times']).length === 0)
+    return { canServe: false, ms, problem: 'cannot connect to any API process' };
+  if (headers['x-cache-off'] === undefined) return { canServe: true, ms };
+  return { canServe: true, ms, problem: 'serves without its cache, which it cannot write to disk' };
+}

@@ -1,0 +1,78 @@
+# Runs nginx with a watchdog beside it. Usage: sh watchdog.sh DIRECTORY NGINX [ARGUMENT…]
+#
+# The watchdog tells nginx two things through DIRECTORY, as servers/nginx/watchdog.ts describes:
+# whether nginx has just been paused, and whether it can write its cache.
+set -u
+directory=$1
+shift
+# The shell becomes nginx, and keeps its PID.
+nginx=$$
+
+# Whether nginx or a worker is stopped by a signal. If the watchdog is paused too, it need not know.
+is_stopped() {
+  children=
+  { read -r children <"/proc/$nginx/task/$nginx/children"; } 2>/dev/null
+  for pid in $nginx $children; do
+    stat=
+    { read -r stat <"/proc/$pid/stat"; } 2>/dev/null
+    case ${stat##*) } in T*) return 0 ;; esac
+  done
+  return 1
+}
+
+# grant DIRECTORY FIRST: creates a file for each second from FIRST seconds from now up to eight.
+grant() {
+  second=$((now + $2))
+  while [ "$second" -le $((now + 8)) ]; do
+    [ -e "$1/$second" ] || true >"$1/$second" || return 1
+    second=$((second + 1))
+  done
+}
+
+# After a pause, the current second and the next one have no file. Meanwhile, nginx refuses the
+# writes that have waited for it. If no file can be created, the whole check is turned off.
+renew_lease() {
+  if [ -d "$directory/lease" ]; then
+    is_stopped || grant "$directory/lease" 2 || rm -rf "$directory/lease"
+  else
+    mkdir -p "$directory/lease.new" && grant "$directory/lease.new" 0 &&
+      mv "$directory/lease.new" "$directory/lease"
+  fi
+}
+
+# nginx aborts a response that it cannot store, so it caches only while the directory exists.
+check_disk() {
+  if printf '%262144s' '' >"$directory/write-test"; then
+    for name in cache proxy client_body; do
+      [ -d "$directory/$name" ] || mkdir "$directory/$name"
+    done
+  else
+    rm -rf "$directory/cache"
+  fi
+}
+
+remove_old_files() {
+  set -- "$directory/write-test"
+  for file in "$directory"/lease/*; do
+    second=${file##*/}
+    if [ "$second" -lt $((now - 1)) ] || [ "$second" -gt $((now + 8)) ]; then set -- "$@" "$file"; fi
+  done
+  rm -f "$@"
+}
+
+watch_over() {
+  while sleep 2; kill -0 "$nginx"; do
+    [ -d "$directory" ] || continue
+    now=$(date +%s) || continue
+    renew_lease
+    check_disk
+    remove_old_files
+  done
+}
+
+{
+  rm -rf "$directory/lease"
+  now=$(date +%s) && renew_lease
+} 2>/dev/null
+watch_over >/dev/null 2>&1 &
+exec "$@"
