@@ -141,8 +141,14 @@ function addOperator(program: Command): void {
     .option('-y, --yes', 'do not prompt for confirmation')
     .action(does(async () => (await import('./operations/operate.ts')).discardData));
   program
+    .command('sessions')
+    .description('List clients, lock waits, and the sessions that a failover would end')
+    .option('--all', 'list every session, with its whole statement')
+    .option('--json', 'print the result as JSON')
+    .action(does(async () => (await import('./operations/sessions.ts')).sessions));
+  program
     .command('kill')
-    .description('Kill a MySQL session that status reports as blocking')
+    .description('Kill a MySQL session that status or sessions reports')
     .addArgument(
       new Argument('<member>', 'member that the session is connected to').choices(
         podNames('mysql'),

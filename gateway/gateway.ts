@@ -59,6 +59,10 @@ export class Gateway {
     if (this.#version() !== undefined) void shard.readVersion();
   }
 
+  get sessions(): readonly GatewaySession[] {
+    return [...this.#sessions.values()];
+  }
+
   /** Accepts clients until the signal aborts, or the gateway stops. */
   async listen(address: Endpoint, isReadOnly: boolean, signal: AbortSignal): Promise<void> {
     const server = createServer((socket) => {

@@ -22,6 +22,7 @@ import type { PemFiles } from '../servers/certificate.ts';
 import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
+import { sessionsEndpoint } from './listing/endpoint.ts';
 import { createMetrics } from './metrics.ts';
 import { SqlPorts } from './ports.ts';
 import { POOL_SIZE } from './primary.ts';
@@ -78,7 +79,8 @@ async function main(): Promise<void> {
     setInService: (isInService) => ports.setInService(isInService),
     closeIdleClients: () => gateway.closeIdleClients(),
   });
-  const status = statusServer(metrics.registry, settings, selfTest);
+  const sessions = sessionsEndpoint(gateway, settings, log);
+  const status = statusServer(metrics.registry, settings, selfTest, sessions);
   await once(status.listen(config.metricsPort, host), 'listening');
   log.info({ port: config.port, readPort: config.readPort }, 'The gateway is listening');
 

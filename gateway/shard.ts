@@ -36,6 +36,7 @@ export interface ShardClient {
 
 /** One MySQL cluster behind a gateway. A failover affects only the sessions of its own shard. */
 export class Shard {
+  readonly number: number;
   readonly context: Context;
   /** The members' MySQL version, once {@link readVersion} has resolved. */
   version: string | undefined;
@@ -46,6 +47,7 @@ export class Shard {
 
   /** @param count returns the number of shards, which share the memory for replay logs */
   constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
+    this.number = shard;
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
     const detached = new DetachedSessions(topology, () => this.context.switchover.isReleasing);

@@ -1,6 +1,7 @@
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
 import { APPLIED_PATH, digestsOf, type Applied } from '../common/deployment/gateway-settings.ts';
+import { SESSIONS_PATH } from '../common/deployment/sessions-api.ts';
 import type { SelfTestRoutes } from '../common/health/self-test-routes.ts';
 import { LOOPBACK } from '../common/names.ts';
 import { shardsIn, type LiveSettings } from './settings.ts';
@@ -8,11 +9,12 @@ import { shardsIn, type LiveSettings } from './settings.ts';
 /** Only loopback clients may read the settings, which include password digests. */
 const LOCAL_ADDRESSES: ReadonlySet<unknown> = new Set([LOOPBACK, `::ffff:${LOOPBACK}`]);
 
-/** Serves the health checks, the metrics, and which settings are in effect. */
+/** Serves the health checks, the metrics, the sessions, and which settings are in effect. */
 export const statusServer = (
   registry: Registry,
   settings: LiveSettings,
   selfTest: SelfTestRoutes,
+  sessions: RequestListener,
 ): Server =>
   createServer((request, response) => {
     if (selfTest.handle(request, response)) return;
@@ -22,6 +24,7 @@ export const statusServer = (
       void response.writeHead(200, { 'content-type': type }).end(body);
     if (url === '/metrics')
       void registry.metrics().then((page) => send(registry.contentType, page));
+    else if (url === SESSIONS_PATH) sessions(request, response);
     else if (url === APPLIED_PATH && files && LOCAL_ADDRESSES.has(socket.remoteAddress)) {
       const applied: Applied = { shards: shardsIn(files), digests: digestsOf(files) };
       send('application/json', JSON.stringify(applied));

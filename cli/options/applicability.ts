@@ -40,6 +40,7 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
     ],
   ],
   logs: ({ operands }) => [[operands.length === 0, ['--follow'], 'without a process name']],
+  sessions: ({ given }) => [[given.has('--json'), ['--all'], 'with --json, which lists all']],
   import: ({ given }) => [
     [
       given.has('--check'),

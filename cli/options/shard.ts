@@ -25,6 +25,7 @@ export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'failover',
   'data keep',
   'data discard',
+  'sessions',
   'kill',
   'backup',
   'backup list',

@@ -40,6 +40,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'pause',
     'resume',
     'failover',
+    'sessions',
     'kill',
     'passwords change',
     'backup',

@@ -82,7 +82,7 @@ async function runCommand(
 }
 
 /** Compares two strings in constant time. */
-function isSame(a: string, b: string): boolean {
+export function isSame(a: string, b: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));
 }

@@ -29,6 +29,10 @@ export class Replication {
     this.#query = query;
   }
 
+  get isStreaming(): boolean {
+    return this.#relay !== undefined;
+  }
+
   /** Serves `SHOW BINARY LOG STATUS`, and remembers which member reported the position. */
   async showPosition(packet: Buffer): Promise<Packets> {
     const packets = await this.#query(packet);

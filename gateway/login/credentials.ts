@@ -78,6 +78,8 @@ export class Credential {
   #fingerprint: string | undefined;
   #canBeLocked = true;
   #refreshedAt = -Infinity;
+  /** The last known result of a login, and the account's fingerprints at that time. */
+  #known: { readonly fingerprints: string; readonly isRefused: boolean } | undefined;
 
   constructor(topology: Topology, account: Account) {
     this.#topology = topology;
@@ -93,6 +95,7 @@ export class Credential {
     if (!this.#canBeLocked && performance.now() - this.#refreshedAt < REFRESH_MS) return;
     this.#refreshedAt = performance.now();
     const fingerprints = (await this.#read(member))?.fingerprints;
+    this.#known = fingerprints && { fingerprints: fingerprints.join(), isRefused: false };
     if (fingerprints?.includes(this.#fingerprint ?? '') === false)
       [this.#fingerprint] = fingerprints;
   }
@@ -107,14 +110,38 @@ export class Credential {
   async guard(member: Member, logIn: () => Promise<void>): Promise<void> {
     const fingerprints = (await this.#read(member))?.fingerprints;
     if (!this.#canBeLocked) return logIn();
-    if (this.#fingerprint !== undefined && fingerprints?.includes(this.#fingerprint) === false)
-      throw accessDenied(this.account.user);
+    if (this.#isReplacedIn(fingerprints)) throw accessDenied(this.account.user);
     const key = [member.name, ...(fingerprints ?? [])].join();
     while (this.#trials.has(member.name)) await this.#trials.get(member.name);
     const isAccepted = this.#verdicts.get(key);
     if (isAccepted === false) throw accessDenied(this.account.user);
     if (isAccepted === true && fingerprints !== undefined) return logIn();
     return this.#try(member, key, logIn);
+  }
+
+  /**
+   * Whether a login with this password would be refused now. It logs in only if the account's
+   * passwords have changed since the last login, and never if a failure could lock the account.
+   * @param tryLogin logs in, and returns the same as this method
+   * @returns undefined if that is unknown. Never rejects.
+   */
+  async isRefused(
+    member: Member,
+    tryLogin: () => Promise<boolean | undefined>,
+  ): Promise<boolean | undefined> {
+    const passwords = await this.#read(member);
+    if (this.#canBeLocked) return passwords && this.#isReplacedIn(passwords.fingerprints);
+    const fingerprints = passwords?.fingerprints.join();
+    if (fingerprints !== undefined && this.#known?.fingerprints === fingerprints)
+      return this.#known.isRefused;
+    const isRefused = await tryLogin();
+    if (fingerprints !== undefined && isRefused !== undefined)
+      this.#known = { fingerprints, isRefused };
+    return isRefused;
+  }
+
+  #isReplacedIn(fingerprints: readonly string[] | undefined): boolean {
+    return this.#fingerprint !== undefined && fingerprints?.includes(this.#fingerprint) === false;
   }
 
   async #try({ name }: Member, key: string, logIn: () => Promise<void>): Promise<void> {

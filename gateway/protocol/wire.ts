@@ -70,6 +70,13 @@ export class Wire {
     return this.#hasEnded || this.#socket.destroyed;
   }
 
+  /** The peer's address and port. */
+  get peer(): string {
+    const { remoteAddress = '', remotePort } = this.#socket;
+    const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+    return `${host.includes(':') ? `[${host}]` : host}:${remotePort}`;
+  }
+
   get hasUnread(): boolean {
     return this.#has(1) || this.#isReadingLarge || this.#compression?.hasUnread === true;
   }

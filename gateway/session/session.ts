@@ -29,6 +29,18 @@ export interface Arrival extends Omit<Identity, 'account'> {
   readonly version: string;
 }
 
+/** A session at one moment, as `listing/` reads it. */
+export interface Observed {
+  readonly client: Wire;
+  readonly shard: number;
+  readonly connector: Connector;
+  /** Undefined while the login waits for a member. */
+  readonly commands: Commands | undefined;
+  readonly isIdle: boolean;
+  /** The `performance.now()` at which the session became idle, or its command or login began. */
+  readonly since: number;
+}
+
 /** One client connection, from its greeting to its end. */
 export class GatewaySession {
   readonly #gatewayContext: GatewayContext;
@@ -40,6 +52,7 @@ export class GatewaySession {
   #commands: Commands | undefined;
   /** The `performance.now()` at which the session began to wait for a command. */
   #idleSince: number | undefined;
+  #busySince = performance.now();
   #capabilities = 0;
   #isDraining = false;
 
@@ -60,8 +73,10 @@ export class GatewaySession {
       client.compress(handshake.request.capabilities);
       while (!this.#isDrained() && !commands.isReleased) {
         this.#idleSince = performance.now();
+        commands.sqlPacket = undefined;
         const packet = await client.readCommand(commands.coordinator.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
+        this.#busySince = performance.now();
         if (packet[0] === COM.quit) break;
         let delay: Promise<void> | undefined;
         if (packet[0] === COM.resetConnection) commands = await this.#reset(commands);
@@ -85,6 +100,20 @@ export class GatewaySession {
    */
   get isQuiet(): boolean {
     return this.#commands?.coordinator.isQuiet ?? true;
+  }
+
+  /** Undefined until the client has named its account, and after it has disconnected. */
+  observe(): Observed | undefined {
+    if (this.#shard === undefined || this.#connector === undefined || this.#client.isClosed)
+      return undefined;
+    return {
+      client: this.#client,
+      shard: this.#shard.number,
+      connector: this.#connector,
+      commands: this.#commands,
+      isIdle: this.#idleSince !== undefined,
+      since: this.#idleSince ?? this.#busySince,
+    };
   }
 
   mustReplayIn(epoch: number): boolean {

@@ -77,6 +77,8 @@ export class Commands {
    * `ROLLBACK RELEASE`, or requested the binary log.
    */
   isReleased = false;
+  /** The COM_QUERY or COM_STMT_PREPARE with the text of the command that is being served. */
+  sqlPacket: Buffer | undefined;
   readonly #client: Wire;
   readonly #prepared = new Map<number, Prepared>();
   readonly #memoryTables: MemoryTables;
@@ -96,15 +98,28 @@ export class Commands {
    * @returns the response packets that have not been streamed to the client yet, if any
    * @throws SessionEnded if the session cannot continue, or ProtocolError if a packet is invalid
    */
-  serve(packet: Buffer): Reply {
+  serve(sent: Buffer): Reply {
+    const [type] = sent;
+    const packet = type === COM.query && this.#hasAttributes ? queryWithoutAttributes(sent) : sent;
+    if (type === COM.query || type === COM.prepare) this.sqlPacket = packet;
+    else if (type === COM.execute && packet.length > 4)
+      this.sqlPacket = this.#prepared.get(packet.readUInt32LE(1))?.packet;
+    return this.#serve(packet);
+  }
+
+  get prepared(): IteratorObject<Prepared> {
+    return this.#prepared.values();
+  }
+
+  #serve(packet: Buffer): Reply {
     // Reconnect first, because the meaning of a statement can depend on the member's version.
     if (this.coordinator.isDetached)
-      return this.coordinator.attach().then(() => this.serve(packet));
+      return this.coordinator.attach().then(() => this.#serve(packet));
     switch (packet[0] ?? 0) {
-      case COM.query: {
-        const query = this.#hasAttributes ? queryWithoutAttributes(packet) : packet;
-        return asksForPosition(query) ? this.replication.showPosition(query) : this.#query(query);
-      }
+      case COM.query:
+        return asksForPosition(packet)
+          ? this.replication.showPosition(packet)
+          : this.#query(packet);
       case COM.prepare:
         return this.#prepare(packet);
       case COM.execute:

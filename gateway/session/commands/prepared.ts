@@ -40,7 +40,8 @@ export class Prepared {
   /** The cursor of the most recent execution. */
   cursor: Cursor | undefined;
   readonly parameters: number;
-  readonly #packet: Buffer;
+  /** The COM_STMT_PREPARE command. */
+  readonly packet: Buffer;
   readonly #statement: Statement;
   readonly #parsing: string;
   #backend: Backend | undefined;
@@ -50,7 +51,7 @@ export class Prepared {
   #longDataBytes = 0;
 
   constructor({ packet, statement, parsing, backend, header }: Preparation) {
-    this.#packet = packet;
+    this.packet = packet;
     this.#statement = statement;
     this.#parsing = parsing;
     this.#backend = backend;
@@ -59,7 +60,7 @@ export class Prepared {
   }
 
   get bytes(): number {
-    return this.#packet.length;
+    return this.packet.length;
   }
 
   /**
@@ -108,6 +109,16 @@ export class Prepared {
     };
   }
 
+  /** Why the statement would have another meaning if it were prepared again, if it would. */
+  obstacleIn(state: SessionState): SessionEnded | undefined {
+    if (state.parsingOf(this.#statement) !== this.#parsing)
+      return new SessionEnded(
+        'a statement was prepared with another schema, sql_mode, character set or type of a user variable',
+      );
+    if (this.#statement.bindsResults !== true) return undefined;
+    return new SessionEnded('a statement was prepared with an earlier result', 'result_lost');
+  }
+
   /** The statement's ID on a connection, if it is already prepared there. */
   knownIdOn(backend: Backend): number | undefined {
     return backend === this.#backend ? this.#id : undefined;
@@ -120,13 +131,9 @@ export class Prepared {
    */
   async idOn(backend: Backend, state: SessionState): Promise<number> {
     if (backend === this.#backend) return this.#id;
-    if (state.parsingOf(this.#statement) !== this.#parsing)
-      throw new SessionEnded(
-        'a statement was prepared with another schema, sql_mode, character set or type of a user variable',
-      );
-    if (this.#statement.bindsResults === true)
-      throw new SessionEnded('a statement was prepared with an earlier result', 'result_lost');
-    backend.send([this.#packet]);
+    const obstacle = this.obstacleIn(state);
+    if (obstacle !== undefined) throw obstacle;
+    backend.send([this.packet]);
     const { error, packets } = await readResponse(backend, { type: COM.prepare, status: 0 });
     if (error !== undefined) throw new SessionEnded('a statement cannot be prepared again');
     const [header = Buffer.of()] = packets.payloads();

@@ -81,6 +81,25 @@ export class Connector {
     this.#setup = new ConnectionSetup(context, identity);
   }
 
+  /** Shared by the sessions with the same account and password. Undefined before the login. */
+  get credential(): Credential | undefined {
+    return this.#credential;
+  }
+
+  /**
+   * Whether the primary would refuse the client's password now. See {@link Credential.isRefused}.
+   */
+  async isPasswordRefused(): Promise<boolean | undefined> {
+    const member = this.context.topology.primary()?.pool.member;
+    if (member === undefined) return undefined;
+    // The error varies: for a dropped account, MySQL 8.4 can report a missing plugin.
+    return this.#credential?.isRefused(member, () =>
+      this.visit(member, () => Promise.resolve(false), { timeoutMs: PROBE_MS }).catch(
+        (error: unknown) => (this.#mayRetry(error) ? undefined : true),
+      ),
+    );
+  }
+
   /** The session's initial collation. */
   get collation(): number {
     return this.#wasReset ? DEFAULT_COLLATION : this.identity.account.collation;
@@ -228,7 +247,12 @@ export class Connector {
   async #beforeRetry(error: unknown, primary: Primary): Promise<void> {
     const errno = error instanceof ServerError ? error.errno : 0;
     if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
-    else if (!isTransient(error) && !(this.#hasConnected && FULL.has(errno))) throw error;
+    else if (!this.#mayRetry(error)) throw error;
+  }
+
+  #mayRetry(error: unknown): boolean {
+    const isFull = error instanceof ServerError && FULL.has(error.errno);
+    return isTransient(error) || (this.#hasConnected && isFull);
   }
 
   /**

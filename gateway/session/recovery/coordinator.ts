@@ -1,3 +1,4 @@
+import type { Forecast } from '../../../common/deployment/sessions-api.ts';
 import type { Detached } from '../../detached.ts';
 import { SessionEnded } from '../../errors.ts';
 import { PRIORITY } from '../../login/queue.ts';
@@ -12,8 +13,11 @@ import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
 import { Recorder } from '../transaction/recorder.ts';
+import { forecastOf } from './forecast.ts';
 import { changeMember } from './read-member.ts';
 import { isLoss, SessionTransfer } from './transfer.ts';
+
+const SENDS_FILE = 'the client sends the file of LOAD DATA LOCAL only once';
 
 /**
  * Keeps a session connected to a live member. Decides when a command may run, and when the session
@@ -83,6 +87,20 @@ export class RecoveryCoordinator {
     // cannot move to the new primary, but sessions often release it soon.
     const mayRelease = pin !== undefined && !isPinnedForGood;
     return this.#runner.inFlight === 'nothing' && !isOpen && !mayRelease;
+  }
+
+  /** Whether a member is running a command of the client. */
+  get isRunning(): boolean {
+    return this.#runner.inFlight !== 'nothing' && !this.#recovery && !this.link.backend.isClosed;
+  }
+
+  /** What a failover would do to the session now. */
+  forecast(): Forecast {
+    return forecastOf(
+      this.#transfer,
+      this.recorder,
+      this.#hasRequestedFile ? SENDS_FILE : undefined,
+    );
   }
 
   mustReplayIn(epoch: number): boolean {
@@ -259,7 +277,7 @@ export class RecoveryCoordinator {
         // Mark the transaction as not replayable, because the client sends a LOAD DATA LOCAL file
         // only once. If the LOAD DATA did not commit, the client then gets the retryable deadlock
         // error 1213, even in autocommit mode.
-        if (this.#hasRequestedFile) this.recorder.log.abandon();
+        if (this.#hasRequestedFile) this.recorder.log.abandon(SENDS_FILE);
       } finally {
         this.#hasRequestedFile = false;
       }

@@ -1,4 +1,4 @@
-import { decideRecovery, type Recovery } from '../../decide/recovery.ts';
+import { decideRecovery, type Recovery, type Situation } from '../../decide/recovery.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import type { Priority } from '../../login/queue.ts';
 import type { AbortReason } from '../../metrics.ts';
@@ -15,7 +15,12 @@ import { haveSameVariables } from '../state/inventory.ts';
 import { AbortedTransaction } from '../transaction/aborted.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import { isOrdered, Replay } from './replay.ts';
-import { checkUntagged } from './untagged.ts';
+import {
+  checkUntagged,
+  checkUntaggedCommand,
+  mayHaveCommitted,
+  type Interrupted,
+} from './untagged.ts';
 
 const ABORTS: Readonly<Record<AbortReason, string>> = {
   replay_differed: 'a statement had another result in the replay',
@@ -80,6 +85,37 @@ export class SessionTransfer {
     }
   }
 
+  /**
+   * Makes the decisions of {@link move} that need no new primary, and moves nothing. A check that
+   * is added to the recovery belongs here too, if it can be made in advance.
+   * @param extraCommits the number of commits that the new primary would have, and whose responses
+   * the gateway would lack
+   * @throws SessionEnded if a failover would close the session now
+   */
+  rehearse(extraCommits: number, transaction: Situation['transaction']): Recovery['kind'] {
+    const kind = this.#decide(this.link, extraCommits, transaction);
+    this.#checkPrograms();
+    checkUntaggedCommand(this.link, this.#interrupted);
+    return kind;
+  }
+
+  /** Whether a new primary could have a commit of the command in flight. */
+  get mayBeCommitting(): boolean {
+    return this.link.entry.isWriter && mayHaveCommitted(this.link.started, this.#interrupted);
+  }
+
+  get #interrupted(): Interrupted {
+    const { catalog } = this.#connector.context.programs;
+    return { runner: this.#runner, recorder: this.#recorder, catalog };
+  }
+
+  /** @throws SessionEnded if a stored program may have changed the session unnoticed */
+  #checkPrograms(): void {
+    const program = this.#recorder.usedNames.statefulProgram();
+    if (program !== undefined)
+      throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
+  }
+
   #takePlace(): Place | undefined {
     const { state, log } = this.#recorder;
     if (log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
@@ -99,7 +135,7 @@ export class SessionTransfer {
     const runner = this.#runner;
     const old = this.link;
     const { topology, programs, barrier } = connector.context;
-    const { state, previous, usedNames, clock } = this.#recorder;
+    const { state, previous, clock } = this.#recorder;
     old.backend.onClose = undefined;
     old.backend.destroy();
     // Throw before reconnecting if the session must be closed whether or not its last commit
@@ -120,14 +156,8 @@ export class SessionTransfer {
         await (old.releasedAt === undefined
           ? programs.listAfter(old.entry.epoch, link.primary)
           : programs.listSince(old.releasedAt));
-        const program = usedNames.statefulProgram();
-        if (program !== undefined)
-          throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
-        checkUntagged(old, link, {
-          runner,
-          recorder: this.#recorder,
-          catalog: programs.catalog,
-        });
+        this.#checkPrograms();
+        checkUntagged(old, link, this.#interrupted);
         this.link = link;
         return kind;
       },
@@ -209,14 +239,17 @@ export class SessionTransfer {
    * Decides how the session recovers on another member, for example by replaying its transaction.
    * @throws SessionEnded if the session must be closed instead
    */
-  #decide({ commits }: Link, extraCommits: number): Recovery['kind'] {
-    const { state, log } = this.#recorder;
+  #decide(
+    { commits }: Link,
+    extraCommits: number,
+    transaction = this.#recorder.log.state,
+  ): Recovery['kind'] {
     const recovery = decideRecovery({
-      pin: state.pin,
+      pin: this.#recorder.state.pin,
       extraCommits,
       isCountExact: commits.isExact,
       inFlight: this.#runner.inFlight,
-      transaction: log.state,
+      transaction,
     });
     if (recovery.kind === 'close') throw new SessionEnded(recovery.reason, recovery.label);
     return recovery.kind;

@@ -14,7 +14,7 @@ import type { Recorder } from '../transaction/recorder.ts';
  */
 
 /** A session at the moment when its connection to the MySQL member was lost. */
-interface Interrupted {
+export interface Interrupted {
   readonly runner: Pick<Runner, 'inFlight' | 'isWrapping'>;
   readonly recorder: Pick<Recorder, 'state' | 'log'>;
   /** The stored programs, as listed after the member was lost. */
@@ -32,7 +32,8 @@ function hasChanges(session: Interrupted): boolean {
   return log.entries.some(({ statement }) => mayWrite(statement, session));
 }
 
-function mayHaveCommitted(statement: Statement | undefined, session: Interrupted): boolean {
+/** Whether the command in flight can commit before the gateway has its response. */
+export function mayHaveCommitted(statement: Statement | undefined, session: Interrupted): boolean {
   const { inFlight, isWrapping } = session.runner;
   if (isWrapping) return inFlight !== 'statement';
   if (inFlight === 'nothing' || statement === undefined) return false;
@@ -46,6 +47,17 @@ function mayHaveCommitted(statement: Statement | undefined, session: Interrupted
   return !isInTransaction && (status & STATUS.autocommit) !== 0 && mayWrite(statement, session);
 }
 
+const isUntagged = ({ entry }: Link): boolean => entry.isWriter && entry.tag === '';
+
+/** @throws SessionEnded if the session has no GTID tag, and its command may have committed */
+export function checkUntaggedCommand(link: Link, session: Interrupted): void {
+  if (isUntagged(link) && mayHaveCommitted(link.started, session))
+    throw new SessionEnded(
+      'a statement may have committed, which cannot be checked with mysql.binlogCompatibility',
+      'response_lost',
+    );
+}
+
 /**
  * Checks whether a read-write session can continue after a failover, when no GTID tag identifies
  * the session's commits. There are two conditions: the interrupted command cannot have committed,
@@ -53,12 +65,8 @@ function mayHaveCommitted(statement: Statement | undefined, session: Interrupted
  * @throws SessionEnded if either condition fails
  */
 export function checkUntagged(old: Link, next: Link, session: Interrupted): void {
-  if (!old.entry.isWriter || old.entry.tag !== '' || old.entry.epoch === next.entry.epoch) return;
-  if (mayHaveCommitted(old.started, session))
-    throw new SessionEnded(
-      'a statement may have committed, which cannot be checked with mysql.binlogCompatibility',
-      'response_lost',
-    );
+  if (!isUntagged(old) || old.entry.epoch === next.entry.epoch) return;
+  checkUntaggedCommand(old, session);
   const { lastUntagged } = old.commits;
   if (lastUntagged === undefined) return;
   if (!contains(next.entry.tagPool?.survey.executed ?? EMPTY_GTID_SET, parseGtidSet(lastUntagged)))

@@ -116,6 +116,8 @@ const bytesOf = ({ command: { packet, prepared, longData = [] }, statement }: Ex
 
 /** Records the commands of the open transaction, so that they can be replayed after a failover. */
 export class TransactionLog {
+  /** Why the transaction is unreplayable, while it is. Never quotes a statement. */
+  obstacle = '';
   readonly #memory: LogMemory;
   #entries: LoggedCommand[] = [];
   #bytes = 0;
@@ -153,11 +155,13 @@ export class TransactionLog {
     const isShared = before === (this.#entries.at(-1) ?? execution).before;
     const bytes = bytesOf(execution) + (isShared ? 0 : sizeOf(before));
     const { error, packets, insertId, affectedRows, warnings, info } = response;
-    const isSafe = REPLAYABLE.has(statement.kind) && !TIMEOUTS.has(error?.errno ?? 0);
-    if (!isSafe || this.#bytes + bytes > LOG_BYTES || !this.#memory.reserve(bytes)) {
-      this.abandon();
-      return;
-    }
+    if (!REPLAYABLE.has(statement.kind))
+      return this.abandon('it has a statement such as CALL or WITH CONSISTENT SNAPSHOT');
+    if (TIMEOUTS.has(error?.errno ?? 0))
+      return this.abandon('one of its statements timed out or was interrupted');
+    if (this.#bytes + bytes > LOG_BYTES) return this.abandon('its statements are too large');
+    if (!this.#memory.reserve(bytes))
+      return this.abandon("the gateway's memory for open transactions was full");
     this.#bytes += bytes;
     this.#state = 'replayable';
     // List the fields explicitly for speed: an object spread here would take longer than computing
@@ -181,7 +185,8 @@ export class TransactionLog {
   }
 
   /** Discards the log, and marks the open transaction as unreplayable. */
-  abandon(): void {
+  abandon(obstacle: string): void {
+    if (this.#state !== 'unreplayable') this.obstacle = obstacle;
     this.clear();
     this.#state = 'unreplayable';
   }

@@ -88,11 +88,14 @@ export class Recorder {
     const hasEndedAnother =
       response.tracked.gtids.length > 0 || (wasOpen && statement.kind === 'begin');
     if (!state.isInTransaction) this.#recordOutside(execution, response, digest);
-    else if (hasEndedAnother) log.abandon();
+    else if (hasEndedAnother) log.abandon('it began in a command that ended another transaction');
     else log.add(execution, response, digest);
     if (log.state !== 'replayable') return;
-    const canRestore = (pin ?? state.pin) === undefined && schema === state.schema;
-    if (!canRestore || !this.#isRepeatable(statement, response)) log.abandon();
+    const held = pin ?? state.pin;
+    if (held !== undefined) return log.abandon(`it has depended on ${held}`);
+    if (schema !== state.schema) return log.abandon('it has changed the default database');
+    const obstacle = this.#obstacleIn(statement, response);
+    if (obstacle !== undefined) log.abandon(obstacle);
   }
 
   /**
@@ -159,14 +162,18 @@ export class Recorder {
     return [...clock.slice(0, -1), last ? together(last, this.#report) : this.#report];
   }
 
-  #isRepeatable(
+  /** Why a statement cannot be replayed, or undefined if it can. */
+  #obstacleIn(
     { choosesRows, usesNamedLock, readsTracking }: Statement,
     { tracked }: Response,
-  ): boolean {
-    if (readsTracking === true) return false;
+  ): string | undefined {
+    if (readsTracking === true) return 'it has read a session_track variable';
     // Without gap locks, a replayed write with a LIMIT or a subquery could choose different rows.
-    if (choosesRows === true && this.state.mayLackGapLocks) return false;
-    return usesNamedLock !== true && !tracked.variables.some(([name]) => name === 'autocommit');
+    if (choosesRows === true && this.state.mayLackGapLocks)
+      return 'it has a write with a LIMIT or a subquery, and may run below REPEATABLE READ';
+    if (usesNamedLock === true) return 'it has used a named lock';
+    const setsAutocommit = tracked.variables.some(([name]) => name === 'autocommit');
+    return setsAutocommit ? 'it has set autocommit' : undefined;
   }
 
   #mayUseTemporaryTable(statement: Statement, before: Snapshot): boolean {
@@ -207,12 +214,13 @@ export class Recorder {
     const isAfterSavepoint =
       this.log.state !== 'none' && !mayHaveEnded && execution.before !== this.state.snapshot;
     if (isManual && this.#programs.catalog.may('savepoint', statement, this.state.schema))
-      this.log.abandon();
+      this.log.abandon('a stored program may have set a savepoint before it began');
     else if (isManual && (isSavepoint === true || isAfterSavepoint))
       this.log.add(execution, response, digest);
     else if (!isManual || (mayHaveEnded && kind !== 'other' && response.error === undefined))
       this.log.clear();
-    else if (mayHaveEnded && this.log.state !== 'none') this.log.abandon();
+    else if (mayHaveEnded && this.log.state !== 'none')
+      this.log.abandon('its savepoints are unknown');
     const isSmall = command.packet.length < LARGE_BYTES;
     const isPure = response.error === undefined && execution.before === this.state.snapshot;
     if (calculatesFoundRows === true && isPure && isSmall && !response.hasCursor)

@@ -19,6 +19,7 @@ import { Application } from './testing/application.ts';
 import { checkReadOnlyDashboard } from './testing/dashboard.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';
 import { Installation, URLS } from './testing/installation.ts';
+import { checkSessions } from './testing/sessions.ts';
 import { killSyncProxy, untilProxied } from './testing/sync-proxy.ts';
 import { asRoot } from './testing/tls.ts';
 
@@ -84,6 +85,7 @@ test(
     await untilProxied(installation);
     const deleted = await installation.primary();
     const failures = await application.writeDuring(t, async () => {
+      await checkSessions(installation, application);
       await killSyncProxy(installation);
       await installation.run(['delete', 'pod', deleted], { timeoutMs: 300_000 });
     });
