@@ -142,7 +142,7 @@ function addOperator(program: Command): void {
     .action(does(async () => (await import('./operations/operate.ts')).discardData));
   program
     .command('sessions')
-    .description('List clients, lock waits, and the sessions that a failover would end')
+    .description('List clients, lock waits, and what a failover would end')
     .option('--all', 'list every session, with its whole statement')
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./operations/sessions.ts')).sessions));

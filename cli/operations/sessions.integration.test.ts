@@ -6,8 +6,9 @@ import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { until } from '../../common/async/wait.ts';
 import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
 import { run as runProgram } from '../../common/system/run.ts';
+import { BinlogClient, CDC } from '../../gateway/testing/binlog-client.ts';
 import { outcomeOf, run } from '../../gateway/testing/queries.ts';
-import { RawClient } from '../../gateway/testing/raw-client.ts';
+import { openCursor, prepare, RawClient } from '../../gateway/testing/raw-client.ts';
 import { requestCommand, responseIn } from '../../platform/kubernetes/sessions.ts';
 import { localSessions } from '../../platform/local/sessions.ts';
 import type { SessionsView, SessionView } from '../../platform/sessions/view.ts';
@@ -165,6 +166,41 @@ async function keepsTextPrivate({ stack, port, listUntil }: Bed): Promise<void> 
 
   await stack.output('kill', member ?? '', String(thread));
   assert.deepEqual(await ended, ['closed']);
+}
+
+async function namesRisks({ stack, port, session, listUntil }: Bed): Promise<void> {
+  using root = await stack.connect();
+  await run(
+    root,
+    'SET ROLE ALL',
+    `CREATE USER ${CDC.user} IDENTIFIED BY '${CDC.password}'`,
+    `GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO ${CDC.user}`,
+  );
+  const stream = await BinlogClient.connect(port);
+  stream.from(await stream.status());
+  using cursor = await RawClient.connect(port);
+  await cursor.run(prepare('SELECT * FROM stock'), openCursor());
+  const caller = await session('CREATE PROCEDURE slow() DO SLEEP(600)');
+  const called = outcomeOf(caller.query('CALL slow()'));
+  const { sessions } = await listUntil(
+    'the stream and the call',
+    (view) =>
+      find(view, caller).state === 'running' &&
+      view.sessions.some(({ state }) => state === 'binlog'),
+  );
+  assert.deepEqual(
+    sessions
+      .map(({ state, failover }) => `${state} ${failover?.outcome}: ${failover?.risks.join()}`)
+      .toSorted(),
+    [
+      'binlog continue: ',
+      'idle continue: closed at the next fetch from its cursor',
+      'running continue: closed if its running statement has committed something by then',
+    ],
+  );
+  stream.destroy();
+  await root.query(`KILL ${sessions.find(({ state }) => state === 'running')?.thread}`);
+  assert.equal(await called, 'closed');
 }
 
 interface Case {
@@ -338,6 +374,7 @@ test('holdfast sessions', OPTIONS, async (t) => {
     showsBlockers(bed, step),
   );
   await t.test('shows statements as text, and only to administrators', () => keepsTextPrivate(bed));
+  await t.test('names the risks that only a failover can decide', () => namesRisks(bed));
   await t.test('names exactly the sessions that a failover then closes or aborts', (step) =>
     predictsFailover(bed, step, 20),
   );

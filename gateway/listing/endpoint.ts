@@ -25,7 +25,10 @@ export const sessionsEndpoint =
       socket.remoteAddress?.replace(/^::ffff:/, '') === LOOPBACK &&
       password !== '' &&
       isSame(headers.authorization ?? '', `Bearer ${sessionsToken(password)}`);
-    if (!isAllowed) return void response.writeHead(401).end();
+    if (!isAllowed) {
+      response.writeHead(401).end();
+      return;
+    }
     listSessions(gateway.sessions).then(
       (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(body),
       (error: unknown) => {
