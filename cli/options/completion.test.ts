@@ -10,7 +10,9 @@ const complete = (...words: readonly string[]): Promise<readonly string[]> =>
   candidates(createProgram(), words);
 
 test('completes the first word with command names', async () => {
-  const commands = 'start stop status seed scale synth switchover simulate site'.split(' ');
+  const commands = 'start stop status seed scale synth switchover sessions simulate site'.split(
+    ' ',
+  );
   assert.deepEqual(await complete('s'), commands);
   assert.deepEqual(await complete('--target', 'kubernetes', 'sta'), ['start', 'status']);
 });
