@@ -10,6 +10,7 @@ import type { Duplex } from 'node:stream';
 import { LIMITS } from '../../servers/nginx/limits.ts';
 import { HTTP_PROBLEMS } from '../../servers/nginx/problems.ts';
 import { skipAbandoned } from './abandoned.ts';
+import { canonicalizeUrl } from './canonical-url.ts';
 import { PROBLEM_TYPE, Problem } from './errors.ts';
 
 /** The phases of a graceful shutdown, in milliseconds from its start. */
@@ -48,7 +49,10 @@ export function createApiServer(handler: RequestListener): Server {
     requestTimeout: 30_000,
     connectionsCheckingInterval: 1000,
   };
-  const handle = skipAbandoned(handler);
+  const handle = skipAbandoned((request, response) => {
+    canonicalizeUrl(request);
+    handler(request, response);
+  });
   return createServer(options, (request, response) => {
     const { method = '', url = '' } = request;
     if (`${method} ${url} HTTP/1.1\r\n`.length > LIMITS.line)

@@ -302,8 +302,8 @@ test(
 const NOTHING = [
   '/',
   '/api',
-  '/api/property/',
-  '/api/property/1/',
+  '/api/',
+  '/api/property//',
   '/API/property',
   '/api/property/1/x',
   '/metrics',

@@ -193,3 +193,28 @@ test(
     await Promise.all(Array.from({ length: 20 }, race));
   },
 );
+
+test(
+  'a trailing slash and the parameter _ do not make a request a different one',
+  LIMIT,
+  async () => {
+    const headers = { 'idempotency-key': 'spellings' };
+    const send = async (method: string, path: string, body?: object): Promise<ApiResponse> => {
+      const request = { method, headers, ...(body && { body }) };
+      const first = await ask(webs[0].url, `${path}/`, request);
+      for (const suffix of ['', '?_=123', '/?_=124']) {
+        const again = await ask(webs[1].url, path + suffix, request);
+        assert.deepEqual(sameResponse(again), sameResponse(first), `${method} ${suffix}`);
+      }
+      return first;
+    };
+    const created = await send('POST', PATH, { address: 'spellings' });
+    assert.equal(await count('spellings'), 1);
+    const path = pathOf(created);
+    const replaced = await send('PUT', path, { address: 'spellings', price: 1 });
+    Object.assign(headers, { 'cache-control': 'no-cache' });
+    const reads = [await send('GET', path), await send('GET', PATH), await send('HEAD', path)];
+    const responses = [created, replaced, ...reads, await send('DELETE', path)];
+    assert.deepEqual(statusesOf(responses), [201, 200, 200, 200, 200, 204]);
+  },
+);
