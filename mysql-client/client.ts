@@ -4,6 +4,7 @@
  *
  * - topology.ts, status.ts, roles.ts: poll the members to find the primary
  * - retry.ts, once.ts: retry writes under an idempotency key
+ * - admission.ts, watchdog.ts: start an attempt only if it is needed, and wait while it runs
  * - insert.ts, transaction.ts: batched inserts and interactive transactions
  * - read-routing.ts: chooses the member for a read
  * - connections.ts: sessions and connection pools
@@ -19,7 +20,7 @@ import { type MigrateOptions, type Migration, isMigrated, migrate } from './migr
 import { type Returning, type Written, claim, purgeKeys, toJsonObject } from './once.ts';
 import { LOWEST, comparePositions } from './position.ts';
 import { Reader } from './read-routing.ts';
-import { type WriteEvents, Writer } from './retry.ts';
+import { type Call, MAX_TIMER_MS, type WriteEvents, Writer } from './retry.ts';
 import { checkStatements } from './statements.ts';
 import { type Topology, WatchedTopology } from './topology.ts';
 import { type Transaction, runTransaction } from './transaction.ts';
@@ -65,6 +66,12 @@ export interface ReadOptions {
 }
 
 export interface WriteOptions extends ReadOptions {
+  /**
+   * The time after which the write is neither started nor committed, on the clock of
+   * `performance.now()`. Replaces `deadlineMs`. If `signal` aborts earlier, a `write` or `insert` that
+   * was already sent runs on until this time, and a retry with the same key waits for its result.
+   */
+  readonly deadline?: number;
   /**
    * The idempotency key, which must not be blank. A write with this key is applied once, even if
    * other processes retry the write. Every retry returns the first result.
@@ -119,6 +126,8 @@ const CHANGED = { affectedRows: 'ROW_COUNT()', insertId: 'LAST_INSERT_ID()' };
  */
 export const connect = (options: ClientOptions): Client => new Client(options);
 
+/** The default of `deadlineMs`. */
+const DEADLINE_MS = 10_000;
 /** Delay before a read is retried when no member has responded, in milliseconds. */
 const READ_PAUSE_MS = 50;
 
@@ -210,7 +219,7 @@ export class Client {
     values: readonly unknown[] = [],
     options: WriteOptions = {},
   ): Promise<Written<T>> {
-    const { once, request = [sql, values], returning = CHANGED, signal } = options;
+    const { once, request = [sql, values], returning = CHANGED } = options;
     checkStatements(sql, 'write');
     const write = {
       sql,
@@ -218,8 +227,8 @@ export class Client {
       result: toJsonObject(returning),
       claim: claim(once, request, options.alias),
     };
-    return this.#confirmed(signal, (limit) =>
-      this.#writer.untilDone((attempt) => this.#writer.execute<T>(write, attempt), limit),
+    return this.#confirmed(options, (call) =>
+      this.#writer.untilDone((attempt) => this.#writer.execute<T>(write, attempt), call),
     );
   }
 
@@ -234,7 +243,7 @@ export class Client {
     row: object,
     options: InsertOptions = {},
   ): Promise<Written<T>> {
-    const { once, request = [table, row], returning, signal, guard } = options;
+    const { once, request = [table, row], returning, guard } = options;
     if (guard !== undefined) checkStatements(guard, 'write');
     const insert = {
       table,
@@ -245,8 +254,8 @@ export class Client {
       claim: claim(once, request, options.alias),
     };
     return this.#confirmed(
-      signal,
-      (limit) => this.#inserts.insert(insert, limit) as Promise<Written<T>>,
+      options,
+      (call) => this.#inserts.insert(insert, call) as Promise<Written<T>>,
     );
   }
 
@@ -263,10 +272,10 @@ export class Client {
     work: (tx: Transaction) => Promise<T>,
     options: Omit<WriteOptions, 'returning'> = {},
   ): Promise<Written<T>> {
-    const { once, request = null, signal } = options;
+    const { once, request = null } = options;
     const named = { work, claim: claim(once, request, options.alias) };
-    return this.#confirmed(signal, (limit) =>
-      this.#writer.untilDone((attempt) => runTransaction(this.#writer, named, attempt), limit),
+    return this.#confirmed(options, (call) =>
+      this.#writer.untilDone((attempt) => runTransaction(this.#writer, named, attempt), call),
     );
   }
 
@@ -302,30 +311,36 @@ export class Client {
     await Promise.all([this.topology.stop(), this.#purge]);
   }
 
-  /**
-   * Runs a write with the caller's signal, or with the client's default timeout if there is none.
-   */
+  /** Runs a write within the caller's limits, or the client's default timeout if there are none. */
   async #confirmed<T>(
-    signal: AbortSignal | undefined,
-    work: (limit: AbortSignal) => Promise<Written<T>>,
+    { signal, deadline: given }: Pick<WriteOptions, 'signal' | 'deadline'>,
+    work: (call: Call) => Promise<Written<T>>,
   ): Promise<Written<T>> {
-    using deadline = this.#deadline(
-      (seconds) => new Unconfirmed(seconds, { cause: this.topology.lastError }),
-    );
-    const written = await work(signal ?? deadline.signal);
+    this.#closing.signal.throwIfAborted();
+    const now = performance.now();
+    if (given !== undefined && !(typeof given === 'number' && given - now <= MAX_TIMER_MS))
+      throw new InvalidInput(
+        `deadline: expected a time such as performance.now() + 5000, not ${String(given)}`,
+      );
+    const { deadlineMs = DEADLINE_MS } = this.#options;
+    const deadline = given ?? (signal === undefined ? now + deadlineMs : Infinity);
+    const timeoutMs = Math.min(deadline - now, MAX_TIMER_MS);
+    const toError = (): Error =>
+      new Unconfirmed(Math.max(0, Math.round(timeoutMs)) / 1000, {
+        cause: this.topology.lastError,
+      });
+    using limit = new Deadline(timeoutMs, toError, signal);
+    const written = await work({ signal: limit.signal, deadline });
     if (comparePositions(written.position, this.#seen) > 0) this.#seen = written.position;
     return written;
   }
 
   #deadline(toError: (seconds: number) => Error): Deadline {
     this.#closing.signal.throwIfAborted();
-    const { deadlineMs = 10_000 } = this.#options;
+    const { deadlineMs = DEADLINE_MS } = this.#options;
     return new Deadline(deadlineMs, () => toError(deadlineMs / 1000));
   }
 }
-
-/** The longest delay that a timer accepts. */
-const MAX_SETTING = 2 ** 31 - 1;
 
 function checkOptions(options: ClientOptions): void {
   const { members, poolSize, deadlineMs, keepKeysHours, allowPlaintext = false } = options;
@@ -337,9 +352,9 @@ function checkOptions(options: ClientOptions): void {
     );
   if (members.length === 0) throw new InvalidInput('members: expected at least one host:port');
   for (const [name, value] of Object.entries({ poolSize, deadlineMs, keepKeysHours })) {
-    if (value !== undefined && !(value > 0 && value <= MAX_SETTING))
+    if (value !== undefined && !(value > 0 && value <= MAX_TIMER_MS))
       throw new InvalidInput(
-        `${name}: expected a number above 0 and up to ${MAX_SETTING}, not ${value}`,
+        `${name}: expected a number above 0 and up to ${MAX_TIMER_MS}, not ${value}`,
       );
   }
 }

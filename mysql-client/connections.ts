@@ -66,6 +66,9 @@ export class Session {
   readonly #connection: Connection;
   #lost = false;
   #maxPacketBytes = Infinity;
+  #id = 0;
+  /** The server's Unix time in milliseconds, minus `performance.now()`. */
+  #clockOffsetMs = 0;
 
   private constructor(target: Target) {
     this.#connection = connectTo(target);
@@ -105,18 +108,36 @@ export class Session {
     try {
       const { selectMs = 0, readOnly = false } = target;
       const sql = `SET SESSION ${SETTINGS}, max_execution_time=${selectMs},
-        transaction_read_only=${Number(readOnly)}; SELECT @@max_allowed_packet AS bytes`;
+        transaction_read_only=${Number(readOnly)};
+        SELECT @@max_allowed_packet AS bytes, CONNECTION_ID() AS id,
+          UNIX_TIMESTAMP(SYSDATE(6)) AS seconds`;
       const sent = session.send(sql);
       const { sets } = await unlessAborted(sent, signal).catch((error: unknown) => {
         if (lateMs === 0 || !wasGreeted(session.#connection)) throw error;
         return unlessAborted(sent, AbortSignal.timeout(lateMs));
       });
-      session.#maxPacketBytes = Number(sets[0]?.[0]?.['bytes']);
+      const { bytes, id, seconds } = sets[0]?.[0] ?? {};
+      session.#maxPacketBytes = Number(bytes);
+      session.#id = Number(id);
+      session.#clockOffsetMs = Number(seconds) * 1000 - performance.now();
       return session;
     } catch (error) {
       session.destroy();
       throw error;
     }
+  }
+
+  /** The server's ID for this connection. */
+  get id(): number {
+    return this.#id;
+  }
+
+  /**
+   * Converts a time of `performance.now()` to the server's Unix time in seconds. The clocks were
+   * compared at login, so they need not agree. The result is early by that response's delay.
+   */
+  serverTime(ms: number): number {
+    return (ms + this.#clockOffsetMs) / 1000;
   }
 
   /** Whether the connection is lost or closed. */
@@ -245,6 +266,9 @@ export interface PoolOptions {
   readonly onLogin?: (ms: number) => void;
 }
 
+/** Timeout of a login, so that a dead connection does not use up a caller's long timeout. */
+const LOGIN_MS = 3000;
+
 /** A connection pool that reuses connections in LIFO order, so that surplus ones can time out. */
 export class Pool implements MemberPool {
   #target: Target;
@@ -303,7 +327,10 @@ export class Pool implements MemberPool {
    * Opens a connection. If the caller aborts, the login continues and the connection joins the
    * pool. This saves the next caller from starting another slow login.
    */
-  async #open(signal: AbortSignal): Promise<Session> {
+  async #open(caller: AbortSignal): Promise<Session> {
+    const graceMs = this.#options.latency?.graceMs ?? 0;
+    using deadline = statementDeadline(this.member, LOGIN_MS + graceMs, caller);
+    const { signal } = deadline;
     const startedAt = performance.now();
     const login = Session.open(this.#target, signal, (lost) => this.#onLost(lost), LATE_LOGIN_MS);
     const settled = login.catch(() => undefined);

@@ -136,6 +136,29 @@ export class DeadlineError extends Error {
   }
 }
 
+const ABANDONED = {
+  late: "The write's deadline passed before this attempt could commit",
+  expired: 'A statement was still running when its write timed out',
+  running: 'An earlier attempt with the same idempotency key is still running',
+  purged: 'The idempotency key expired during this attempt',
+  'slow batch': 'A batch of inserts was too slow, so they are sent one by one',
+} as const;
+
+/** An attempt was given up for a reason that casts no doubt on the member. */
+export class AttemptAbandoned extends Error {
+  override name = 'AttemptAbandoned';
+  readonly code = 'HOLDFAST_ATTEMPT_ABANDONED';
+  readonly reason: keyof typeof ABANDONED;
+  constructor(reason: keyof typeof ABANDONED, options?: ErrorOptions) {
+    super(ABANDONED[reason], options);
+    this.reason = reason;
+  }
+}
+
+/** Whether an attempt did not start because an earlier one is still running. */
+export const isDuplicate = (error: unknown): boolean =>
+  error instanceof AttemptAbandoned && error.reason === 'running';
+
 /** A newer primary was found while a statement hung on the old one. */
 export class Superseded extends Error {
   override name = 'Superseded';
@@ -181,6 +204,7 @@ const withRefusal = (message: string, { cause }: ErrorOptions): string =>
 export function classify(error: unknown): Failure {
   if (!(error instanceof Error)) return 'unexpected';
   if (error instanceof Superseded) return 'superseded';
+  if (error instanceof AttemptAbandoned) return 'contended';
   if (error instanceof InvalidInput) return 'refused';
   const { errno = 0, code = '', sqlState = '', fatal, message } = error as DriverError;
   if (errno === ER_SIGNAL_EXCEPTION) return message === KEY_DELETED ? 'contended' : 'refused';

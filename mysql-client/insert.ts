@@ -1,11 +1,11 @@
-import { escapeId } from 'mysql2';
+import { escapeId, raw } from 'mysql2';
 import { quoted } from '../common/sql/quote.ts';
+import { lockOf } from './admission.ts';
 import { unlessAborted } from './async.ts';
 import { type BatchPace, Batches } from './batches.ts';
-import { type DriverError, KEY_DELETED, classify, isRefusal } from './errors.ts';
+import { type DriverError, KEY_DELETED, AttemptAbandoned, classify, isRefusal } from './errors.ts';
 import { withKeylessResult } from './keyless.ts';
 import {
-  BEGIN,
   type Claim,
   type Returning,
   type Written,
@@ -13,7 +13,7 @@ import {
   keysOf,
   toJsonObject,
 } from './once.ts';
-import type { Attempt, Write, Writer } from './retry.ts';
+import type { Attempt, Call, Write, Writer } from './retry.ts';
 import {
   type Column,
   type TableKey,
@@ -27,6 +27,18 @@ import type { Primary } from './topology.ts';
 import { fromJson } from './values.ts';
 
 const PACE: BatchPace = { size: 64, slowMs: 200, gatherMs: 40 };
+
+/** How long inserts bypass batching after a slow batch, in which their delays would add up. */
+const UNBATCHED_MS = 2000;
+
+/** Timeout for reading a table's definition, which concurrent inserts share. */
+const DESCRIBE_MS = 10_000;
+
+/**
+ * The value of the AUTO_INCREMENT column in a batch. It is evaluated before each row, and makes a slow
+ * batch fail there. KILL would not do: it is refused while a trigger of another account runs.
+ */
+const NEXT_ID = raw("IF(SYSDATE(3) < NOW(3) + INTERVAL 1 SECOND, NULL, 'slow batch')");
 
 const ER_DUP_ENTRY = 1062;
 
@@ -49,6 +61,9 @@ type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard'> & {
   readonly isRetry?: boolean;
 };
 
+/** An insert that waits for a batch. */
+type Queued = Insert & Pick<Call, 'deadline'>;
+
 type InsertResult = Written<unknown>;
 
 /**
@@ -58,7 +73,9 @@ type InsertResult = Written<unknown>;
  */
 export class Inserts {
   readonly #writer: Writer;
-  readonly #batches = new WeakMap<Primary, Map<string, Batches<Insert, InsertResult>>>();
+  readonly #batches = new WeakMap<Primary, Map<string, Batches<Queued, InsertResult>>>();
+  /** When each table last had a slow batch. */
+  readonly #slowAt = new Map<string, number>();
   /**
    * Caches, for each table, the key that identifies its rows. An entry is dropped when an error
    * suggests a schema change.
@@ -69,7 +86,8 @@ export class Inserts {
     this.#writer = writer;
   }
 
-  async insert(requested: Requested, signal: AbortSignal): Promise<InsertResult> {
+  async insert(requested: Requested, call: Call): Promise<InsertResult> {
+    const { signal, deadline } = call;
     const { table, row, claim } = requested;
     let triedIn = 0;
     let misses = 0;
@@ -87,7 +105,12 @@ export class Inserts {
         this.#keys.delete(table);
         return this.#writer.confirmRefusal(rowNotFound(table), attempt, claim);
       }
-      const insert = { ...requested, returning: requested.returning ?? key.returning, where };
+      const insert = {
+        ...requested,
+        returning: requested.returning ?? key.returning,
+        where,
+        deadline,
+      };
       const generated = generatedColumn(key, row);
       try {
         if (key.keyless !== undefined) {
@@ -103,7 +126,8 @@ export class Inserts {
         const isAlone =
           isRetry ||
           generated === undefined ||
-          (await this.#isStored(requested, attempt.primary, signal));
+          performance.now() - (this.#slowAt.get(table) ?? -Infinity) < UNBATCHED_MS ||
+          (await this.#isKnown(requested, attempt));
         return await (isAlone
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
@@ -116,31 +140,26 @@ export class Inserts {
         if (isMiss || classify(error) === 'unready') this.#keys.delete(table);
         throw error;
       }
-    }, signal);
+    }, call);
   }
 
   /**
-   * Whether an earlier call has already stored the idempotency key of a retried insert. FOR SHARE
+   * Whether an earlier call is running a retried insert, or has stored its idempotency key. FOR SHARE
    * makes the lookup wait for a commit in flight.
    */
-  async #isStored(
-    { isRetry, claim }: Requested,
-    primary: Primary,
-    signal: AbortSignal,
-  ): Promise<boolean> {
+  async #isKnown({ isRetry, claim }: Requested, attempt: Attempt): Promise<boolean> {
     if (isRetry !== true) return false;
-    const sql = 'SELECT 1 FROM idempotency_key WHERE key_hash IN (?) FOR SHARE';
-    const lookup = this.#writer.onPrimary({ primary }, (session) =>
-      session.send(sql, [keysOf(claim)]),
-    );
-    return (await unlessAborted(lookup, signal)).sets.flat().length > 0;
+    const sql = `SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?);
+      SELECT 1 FROM idempotency_key WHERE key_hash IN (?) FOR SHARE`;
+    const { sets } = await this.#writer.query(attempt, sql, [lockOf(claim), keysOf(claim)]);
+    return sets.flat().length > 0;
   }
 
   #keyOf(table: string, primary: Primary): Promise<TableKey> {
     const known = this.#keys.get(table);
     if (known !== undefined) return known;
     const key = this.#writer
-      .onPrimary({ primary }, (session) => session.send(describeTable(table)))
+      .query({ primary, deadline: performance.now() + DESCRIBE_MS }, describeTable(table))
       .then(({ sets }) => toTableKey(sets));
     this.#keys.set(table, key);
     key.catch(() => this.#keys.delete(table));
@@ -152,17 +171,20 @@ export class Inserts {
     { table, row, returning, guard }: Insert,
     generated: string,
     primary: Primary,
-  ): Batches<Insert, InsertResult> {
+  ): Batches<Queued, InsertResult> {
     const shape = JSON.stringify([table, generated, Object.keys(row), returning, guard]);
-    const known = this.#batches.get(primary) ?? new Map<string, Batches<Insert, InsertResult>>();
+    const known = this.#batches.get(primary) ?? new Map<string, Batches<Queued, InsertResult>>();
     this.#batches.set(primary, known);
     const batches =
       known.get(shape) ??
-      new Batches<Insert, InsertResult>(
+      new Batches<Queued, InsertResult>(
         {
-          alone: (one, signal) => this.#alone(one, { primary, signal }),
-          together: (inserts) => this.#together(inserts, quoted(generated), { primary }),
-          onSplit: (error) => this.#writer.note(error, primary),
+          alone: (one, signal) => this.#alone(one, { primary, signal, deadline: one.deadline }),
+          together: (inserts) => this.#together(inserts, quoted(generated), primary),
+          onSplit: (error) => {
+            if (isSlowBatch(error)) this.#slowAt.set(table, performance.now());
+            this.#writer.note(error, primary);
+          },
         },
         PACE,
       );
@@ -180,10 +202,12 @@ export class Inserts {
    * and fetch their stored results individually.
    */
   async #together(
-    inserts: readonly Insert[],
+    inserts: readonly Queued[],
     id: string,
-    attempt: Attempt,
+    primary: Primary,
   ): Promise<readonly (InsertResult | Promise<InsertResult>)[]> {
+    // If the batch misses the earliest deadline, it is split, and the other inserts go on.
+    const attempt = { primary, deadline: Math.min(...inserts.map(({ deadline }) => deadline)) };
     try {
       return await this.#inOneTransaction(inserts, id, attempt);
     } catch (error) {
@@ -192,7 +216,9 @@ export class Inserts {
       if (fresh.length === inserts.length) throw error;
       const responses = await this.#inOneTransaction(fresh, id, attempt);
       return inserts.map(
-        (insert) => responses[fresh.indexOf(insert)] ?? this.#alone(insert, attempt),
+        (insert) =>
+          responses[fresh.indexOf(insert)] ??
+          this.#alone(insert, { primary, deadline: insert.deadline }),
       );
     }
   }
@@ -200,7 +226,7 @@ export class Inserts {
   async #withoutKnown(inserts: readonly Insert[], attempt: Attempt): Promise<readonly Insert[]> {
     const keys = inserts.flatMap(({ claim }) => keysOf(claim));
     const sql = 'SELECT HEX(key_hash) AS hex FROM idempotency_key WHERE key_hash IN (?)';
-    const { sets } = await this.#writer.onPrimary(attempt, (session) => session.send(sql, [keys]));
+    const { sets } = await this.#writer.query(attempt, sql, [keys]);
     const known = new Set(sets[0]?.map(({ hex }) => String(hex)));
     return inserts.filter(({ claim }) => {
       const hexes = keysOf(claim).map((key) => key.toString('hex').toUpperCase());
@@ -235,8 +261,10 @@ export class Inserts {
         keysOf(claim).map((key) => [key, claim.request, place] as const),
       )
       .toSorted(([a], [b]) => Buffer.compare(a, b));
-    const packet = `${BEGIN};
-      ${before(guard)}INSERT INTO ?? (${columnsOf(row)}) VALUES ?;
+    const names = Object.keys(row).filter(
+      (name) => quoted(name).toLowerCase() !== id.toLowerCase(),
+    );
+    const sql = `${before(guard)}INSERT INTO ?? (${[id, ...names.map(quoted)].join(', ')}) VALUES ?;
       INSERT INTO idempotency_key (key_hash, body_hash, result)
         SELECT once_key, once_request, IF(${id} IS NULL, NULL, ${result})
         FROM (VALUES ${keys.map(() => 'ROW(?)').join(', ')})
@@ -244,15 +272,11 @@ export class Inserts {
         LEFT JOIN ?? ON ${id} = LAST_INSERT_ID() + once_place * @@auto_increment_increment;
       SELECT ${result} AS result FROM ?? WHERE ${id} >= LAST_INSERT_ID() ORDER BY ${id} LIMIT ?;
       ${commitOnce(attempt.primary, 'NULL, NULL, NULL')}`;
-    const rows = inserts.map((insert) => Object.values(insert.row));
-    const { sets, position } = await this.#writer.commit(attempt, packet, [
-      table,
-      rows,
-      ...keys,
-      table,
-      table,
-      inserts.length,
-    ]);
+    const rows = inserts.map((insert) => [NEXT_ID, ...names.map((name) => insert.row[name])]);
+    const values = [table, rows, ...keys, table, table, inserts.length];
+    // A batch takes no lock for each key, because it is split before a retry could duplicate it.
+    const batch = { ...attempt, isBatch: true };
+    const { sets, position } = await this.#writer.commit(batch, { sql, values });
     const read = sets.at(-2) ?? [];
     return inserts.map((_, place) => ({
       result: fromJson(String(read[place]?.['result'])),
@@ -268,6 +292,12 @@ export class Inserts {
  */
 const before = (guard: string | undefined): string =>
   guard === undefined ? '' : `${guard.replace(/;\s*$/, '')}\n; `;
+
+/** Whether the watchdog or {@link NEXT_ID} has ended a batch. */
+const isSlowBatch = (error: unknown): boolean =>
+  error instanceof AttemptAbandoned
+    ? error.reason === 'slow batch'
+    : error instanceof Error && error.message.includes("'slow batch'");
 
 const columnsOf = (row: Insert['row']): string => Object.keys(row).map(quoted).join(', ');
 

@@ -93,7 +93,7 @@ export const migrate = (migrations: readonly Migration[], options: MigrateOption
       whilePrimary(primary, options, (superseded) =>
         migrateOn(primary, migrations, { ...options, superseded }),
       ),
-    options.signal,
+    { signal: options.signal, deadline: Infinity },
   );
 
 /**

@@ -70,25 +70,27 @@ export const SCHEMA: readonly string[] = [
 ];
 
 /**
- * Begins a transaction. If the client freezes, the server closes the connection after three idle
- * seconds, which releases the row locks.
+ * The session variables of a transaction. If the client freezes, the server closes the connection
+ * after three idle seconds, which releases the locks.
  */
-export const BEGIN = 'SET wait_timeout = 3, last_insert_id = 0; START TRANSACTION';
+export const IN_TRANSACTION = 'wait_timeout = 3, last_insert_id = 0';
 
 /**
  * The statement that follows the commit in the same packet. The write counts as confirmed only if
  * this statement succeeds too. During shutdown, MySQL can report success for a commit that no
  * replica has, but then executes no further statement.
  */
-const END = 'SET wait_timeout = 120';
+const END = 'SET wait_timeout = 120, @holdfast_locks = RELEASE_ALL_LOCKS()';
 
 /**
- * Builds the SQL that ends every write: it stores the idempotency key and commits.
+ * Builds the SQL that ends every write: it stores the idempotency key and commits. After the
+ * deadline that admission.ts has set, the procedure gets no epoch, and therefore rolls back.
  * @param values SQL for the key hash, the request fingerprint and the result
  */
 export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: string): string =>
   `CALL commit_once_v2(${values}, (
-    SELECT epoch FROM ${epochTable} WHERE id = 1 AND server_uuid = @@server_uuid)); ${END}`;
+    SELECT epoch FROM ${epochTable} WHERE id = 1 AND server_uuid = @@server_uuid
+      AND (UNIX_TIMESTAMP(SYSDATE(6)) > @holdfast_deadline) IS NOT TRUE)); ${END}`;
 
 /** The SHA-256 hashes of a write's idempotency key and of its request fingerprint. */
 export interface Claim {

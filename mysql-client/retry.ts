@@ -1,10 +1,20 @@
 import { randomBytes } from 'node:crypto';
+import { admit, denialOf } from './admission.ts';
 import { between, systemClock, unlessAborted } from './async.ts';
-import { type Session, statementDeadline } from './connections.ts';
-import { type Failure, KeyReused, Superseded, Unconfirmed, classify, isRefusal } from './errors.ts';
+import { type Results, type Session, statementDeadline } from './connections.ts';
+import {
+  type DriverError,
+  type Failure,
+  KeyReused,
+  AttemptAbandoned,
+  Superseded,
+  Unconfirmed,
+  classify,
+  isDuplicate,
+  isRefusal,
+} from './errors.ts';
 import { type Log, warnOfMissing } from './log.ts';
 import {
-  BEGIN,
   type Claim,
   type Commit,
   type Written,
@@ -16,9 +26,12 @@ import {
 } from './once.ts';
 import type { Primary, Topology } from './topology.ts';
 import { fromJson } from './values.ts';
+import { type Limits, type Packet, sendWatched } from './watchdog.ts';
 
-/** Timeout for one statement on the primary. */
-export const STATEMENT_MS = 3000;
+/** How long after a write's deadline its connection is closed, if the watchdog has not done so. */
+const CLEANUP_MS = 3000;
+/** The longest delay that a timer accepts. */
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 /** When a statement takes longer than this, all members are polled to detect a new primary. */
 const SLOW_MS = 200;
 /**
@@ -26,6 +39,10 @@ const SLOW_MS = 200;
  * often exists already.
  */
 const PAUSE_MS = [25, 50] as const;
+/** The delay between polls while an earlier attempt of the same write is running. */
+const POLL_MS = [75, 125] as const;
+
+const ER_READ_ONLY_MODE = 1836;
 
 /** Callbacks for write metrics. */
 export interface WriteEvents {
@@ -47,11 +64,12 @@ export interface WriterOptions {
 }
 
 /** One attempt at a write, on a specific primary. */
-export interface Attempt {
+export interface Attempt extends Limits {
   readonly primary: Primary;
-  /** Aborted when the caller gives up. */
-  readonly signal?: AbortSignal;
 }
+
+/** The limits of a whole call. */
+export type Call = Required<Pick<Limits, 'deadline' | 'signal'>>;
 
 /** Wraps an error that must not be retried. Its `cause` is thrown to the caller. */
 export class Final extends Error {
@@ -73,7 +91,10 @@ export class Writer {
    * @throws the cause of a {@link Final} error, or the signal's abort reason. If the write times
    * out with {@link Unconfirmed}, that error's `cause` is the last attempt's failure
    */
-  async untilDone<T>(work: (attempt: Attempt) => Promise<T>, signal: AbortSignal): Promise<T> {
+  async untilDone<T>(
+    work: (attempt: Attempt) => Promise<T>,
+    { signal, deadline }: Call,
+  ): Promise<T> {
     const { topology, events } = this.options;
     const startedAt = performance.now();
     let isHeld = topology.primary() === undefined;
@@ -82,8 +103,9 @@ export class Writer {
       for (let attempts = 0; ; attempts += 1) {
         // Retry the first failure without delay: it usually means that the primary died, and a new
         // primary may already exist.
-        if (attempts > 1) await systemClock.sleep(between(PAUSE_MS), signal);
-        const attempt = { primary: await topology.waitForPrimary(signal), signal };
+        if (isDuplicate(failure)) await systemClock.sleep(between(POLL_MS), signal);
+        else if (attempts > 1) await systemClock.sleep(between(PAUSE_MS), signal);
+        const attempt = { primary: await topology.waitForPrimary(signal), signal, deadline };
         const done = await work(attempt).then(
           (result) => ({ result }),
           (error: unknown) => {
@@ -109,23 +131,22 @@ export class Writer {
   #checkRetry(error: unknown, { primary, signal }: Attempt): void {
     if (error instanceof Final) throw error.cause;
     signal?.throwIfAborted();
-    this.note(error, primary);
+    if (!isDuplicate(error)) this.note(error, primary);
   }
 
   /**
    * Runs `work` on a connection to the primary, and aborts the work when a newer primary is found.
-   * The search for a newer primary continues while a statement hangs, so the client need not wait
-   * for the statement's timeout.
-   * @param deadlineMs timeout for the whole call
+   * The search for a newer primary continues while a statement hangs.
+   * @param work must send its statements with {@link send}, which enforces the limits
    */
   async onPrimary<T>(
-    { primary, signal }: Attempt,
+    { primary, signal, deadline: endsAt }: Attempt,
     work: (session: Session) => Promise<T>,
-    deadlineMs = STATEMENT_MS,
   ): Promise<T> {
     const { topology } = this.options;
     const { member } = primary.pool;
-    using deadline = statementDeadline(member, deadlineMs, signal);
+    const timeoutMs = Math.min(endsAt - performance.now() + CLEANUP_MS, MAX_TIMER_MS);
+    using deadline = statementDeadline(member, timeoutMs, signal);
     const stopWatching = topology.onChange(() => {
       if ((topology.primary()?.epoch ?? 0) > primary.epoch)
         deadline.end(new Superseded(`${member.name} is no longer the primary`));
@@ -139,25 +160,59 @@ export class Writer {
     }
   }
 
+  /** Sends one packet on a session from {@link onPrimary}, within the attempt's limits. */
+  async send(session: Session, attempt: Attempt, packet: Packet): Promise<Results> {
+    try {
+      return await sendWatched(session, attempt.primary.pool, packet, attempt);
+    } catch (cause) {
+      // The commit procedure reports a missed deadline as a lost epoch, although the member is fine.
+      const isLate =
+        (cause as DriverError).errno === ER_READ_ONLY_MODE && performance.now() >= attempt.deadline;
+      throw isLate || denialOf(cause) === 'late' ? new AttemptAbandoned('late', { cause }) : cause;
+    }
+  }
+
+  /** Runs a query on the primary. */
+  query(attempt: Attempt, sql: string, values: readonly unknown[] = []): Promise<Results> {
+    return this.#detached(attempt, (session) => this.send(session, attempt, { sql, values }));
+  }
+
   /**
-   * Sends a write as one packet of SQL that ends with {@link commitOnce}. Closes the connection if
-   * the write fails.
-   * If the caller aborts, the connection stays open, since closing it would not cancel SQL that was
-   * already sent. Closing would also force the caller's retry to log in again, which on a busy
-   * server would make the retry time out.
+   * Like {@link onPrimary}, but if the caller aborts, SQL that was already sent keeps its connection
+   * and runs on. A retry then finds its result instead of starting over, and need not log in again.
    */
-  async commit(
-    { primary, signal }: Attempt,
-    sql: string,
-    values: readonly unknown[],
-  ): Promise<Commit> {
+  async #detached<T extends object>(
+    { signal, ...attempt }: Attempt,
+    work: (session: Session) => Promise<T>,
+  ): Promise<T> {
     signal?.throwIfAborted();
-    const sent = this.onPrimary({ primary }, async (session) =>
-      signal?.aborted ? undefined : readCommit(await session.send(sql, values), primary),
+    const sent = this.onPrimary(attempt, async (session) =>
+      signal?.aborted ? undefined : work(session),
     );
-    const commit = await (signal === undefined ? sent : unlessAborted(sent, signal));
-    if (commit === undefined) throw signal?.reason;
-    return commit;
+    const result = await (signal === undefined ? sent : unlessAborted(sent, signal));
+    if (result === undefined) throw signal?.reason;
+    return result;
+  }
+
+  /**
+   * Sends a transaction as one packet. Closes the connection if the transaction fails.
+   * @param packet the statements, which must end with {@link commitOnce}
+   * @param claim if given, the statements run only if no earlier attempt is running or has committed
+   * @throws AttemptAbandoned, or the driver's error. {@link denialOf} tells if an attempt has committed
+   */
+  async commit(attempt: Attempt, { sql, values }: Packet, claim?: Claim): Promise<Commit> {
+    const outcome = await this.#detached(attempt, async (session) => {
+      const packet = { sql: `${admit(session, attempt.deadline, claim)};\n${sql}`, values };
+      try {
+        return readCommit(await this.send(session, attempt, packet), attempt.primary);
+      } catch (error) {
+        if (denialOf(error) === undefined) throw error;
+        // Nothing has run, so keep the connection.
+        return { denied: error };
+      }
+    });
+    if (!('denied' in outcome)) return outcome;
+    throw denialOf(outcome.denied) === 'running' ? new AttemptAbandoned('running') : outcome.denied;
   }
 
   /**
@@ -165,13 +220,16 @@ export class Writer {
    * @throws Final when MySQL refuses the statements, or the key was used for another write
    */
   async execute<T>(write: Write, attempt: Attempt): Promise<Written<T>> {
-    this.options.events.sent?.(1);
-    const { sql, values } = toPacket(write, attempt.primary);
+    let isPoll = false;
     try {
-      return readWritten<T>(await this.commit(attempt, sql, values));
+      const packet = toPacket(write, attempt.primary);
+      return readWritten<T>(await this.commit(attempt, packet, write.claim));
     } catch (error) {
+      isPoll = isDuplicate(error);
       if (!isRefusal(error)) throw error;
       return await this.confirmRefusal(error, attempt, write.claim);
+    } finally {
+      if (!isPoll) this.options.events.sent?.(1);
     }
   }
 
@@ -183,7 +241,12 @@ export class Writer {
    * until a replica has acknowledged a later commit on the same primary.
    * @throws Final with the error as its cause, if no earlier attempt committed
    */
-  async confirmRefusal<T>(error: unknown, attempt: Attempt, claim: Claim): Promise<Written<T>> {
+  async confirmRefusal<T>(
+    error: unknown,
+    attempt: Attempt,
+    claim: Claim,
+    parse = fromJson,
+  ): Promise<Written<T>> {
     // If an earlier attempt committed, the SQL below returns that attempt's result. Otherwise the
     // SQL commits a dummy idempotency key. A replica's acknowledgment of that commit proves that
     // the rows that caused the error are replicated too.
@@ -195,8 +258,9 @@ export class Writer {
       `COALESCE((${first}), ?), ?, IF(EXISTS (${first}), NULL, 'null')`,
     );
     const values = [randomBytes(32), claim.request];
-    const written = readWritten<T>(await this.commit(attempt, `${BEGIN}; ${sql}`, values));
+    const written = readWritten<T>(await this.commit(attempt, { sql, values }), parse);
     if (written.isReplay) return written;
+    if (denialOf(error) === 'stored') throw new AttemptAbandoned('purged');
     throw new Final('The write failed permanently', { cause: error });
   }
 
@@ -215,22 +279,20 @@ export class Writer {
 }
 
 /** Statements to be applied exactly once. */
-export interface Write {
-  readonly sql: string;
-  readonly values: readonly unknown[];
+export interface Write extends Packet {
   /** SQL expression for the result, evaluated after the statements. */
   readonly result: string;
   readonly claim: Claim;
 }
 
-/** Wraps a write in a transaction that also stores the write's idempotency key, and commits. */
+/** Appends the SQL that stores the write's idempotency key, and commits. */
 export const toPacket = (
   { sql, values, result, claim }: Write,
   primary: Pick<Primary, 'epochTable'>,
-): Pick<Write, 'sql' | 'values'> => {
+): Packet => {
   const end = commitClaim(primary, claim, result);
-  // The line breaks are needed because the caller's SQL may end with a comment.
-  return { sql: `${BEGIN};\n${sql.replace(/;\s*$/, '')}\n; ${end}`, values };
+  // The line break is needed because the caller's SQL may end with a comment.
+  return { sql: `${sql.replace(/;\s*$/, '')}\n; ${end}`, values };
 };
 
 /**

@@ -1,16 +1,11 @@
-import { unlessAborted } from './async.ts';
-import {
-  type Member,
-  type Results,
-  type Row,
-  type Session,
-  statementDeadline,
-} from './connections.ts';
-import { InvalidInput, isRefusal } from './errors.ts';
-import { BEGIN, type Claim, type Commit, type Written, commitClaim, readCommit } from './once.ts';
-import { type Attempt, STATEMENT_MS, type Writer, readWritten } from './retry.ts';
+import { admit, denialOf } from './admission.ts';
+import type { Results, Row, Session } from './connections.ts';
+import { InvalidInput, AttemptAbandoned, isRefusal } from './errors.ts';
+import { type Claim, type Commit, type Written, commitClaim, readCommit } from './once.ts';
+import { type Attempt, type Writer, readWritten } from './retry.ts';
 import { checkStatements } from './statements.ts';
 import { toJson, toParameters } from './values.ts';
+import type { Packet } from './watchdog.ts';
 
 /** The open transaction. */
 export interface Transaction {
@@ -43,49 +38,42 @@ export async function runTransaction<T>(
   { work, claim }: Work<T>,
   attempt: Attempt,
 ): Promise<Written<T>> {
-  writer.options.events.sent?.(1);
-  const execute = async (session: Session): Promise<Commit> => {
-    const statements = new Statements(session, attempt.primary.pool.member);
-    const isKnown = await statements.begin(claim);
-    // A stored idempotency key means that this transaction has already committed. In that case,
-    // skip `work` and pass NULL as the result, so that `commitOnce` returns the original result.
-    // Also omit the second key (`claim.alias`), so that the NULL is not stored under that key.
-    const result = isKnown ? null : await statements.during(work);
-    const { key, request } = claim;
-    const sql = commitClaim(attempt.primary, isKnown ? { key, request } : claim, '?');
-    const results = await statements.send(sql, [result]);
+  const deadline = Math.min(attempt.deadline, performance.now() + TRANSACTION_MS);
+  const limited = { ...attempt, deadline };
+  const execute = async (session: Session): Promise<Commit | { readonly denied: unknown }> => {
+    const statements = new Statements((packet) => writer.send(session, limited, packet));
+    try {
+      await statements.send(admit(session, deadline, claim), []);
+    } catch (error) {
+      if (denialOf(error) === undefined) throw error;
+      // Nothing has run, so keep the connection.
+      return { denied: error };
+    }
+    writer.options.events.sent?.(1);
+    const result = await statements.during(work);
+    const results = await statements.send(commitClaim(attempt.primary, claim, '?'), [result]);
     return readCommit(results, attempt.primary);
   };
   try {
-    return readWritten<T>(await writer.onPrimary(attempt, execute, TRANSACTION_MS), JSON.parse);
+    const outcome = await writer.onPrimary(limited, execute);
+    if (!('denied' in outcome)) return readWritten<T>(outcome, JSON.parse);
+    throw denialOf(outcome.denied) === 'running' ? new AttemptAbandoned('running') : outcome.denied;
   } catch (error) {
-    if (error instanceof Thrown) return writer.confirmRefusal(error.cause, attempt, claim);
-    if (isRefusal(error)) return writer.confirmRefusal(error, attempt, claim);
-    throw error;
+    if (!(error instanceof Thrown) && !isRefusal(error)) throw error;
+    const cause = error instanceof Thrown ? error.cause : error;
+    return writer.confirmRefusal(cause, attempt, claim, JSON.parse);
   }
 }
 
 /** Sends the statements of one transaction, and remembers the first error that aborts it. */
 class Statements {
-  readonly #session: Session;
-  readonly #member: Member;
+  readonly #send: (packet: Packet) => Promise<Results>;
   #broken: unknown;
   /** Settles when all statements that were sent so far have ended. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(session: Session, member: Member) {
-    this.#session = session;
-    this.#member = member;
-  }
-
-  /**
-   * Begins the transaction.
-   * @returns whether the idempotency key is already stored
-   */
-  async begin({ key }: Claim): Promise<boolean> {
-    const sql = `${BEGIN}; SELECT 1 FROM idempotency_key WHERE key_hash = ?`;
-    const { sets } = await this.send(sql, [key]);
-    return sets[0]?.length === 1;
+  constructor(send: (packet: Packet) => Promise<Results>) {
+    this.#send = send;
   }
 
   /**
@@ -133,9 +121,8 @@ class Statements {
     // Send nothing after an error that aborted the transaction, because a further statement would
     // autocommit.
     if (this.#broken !== undefined) throw this.#broken;
-    using deadline = statementDeadline(this.#member, STATEMENT_MS);
     try {
-      return await unlessAborted(this.#session.send(sql, values), deadline.signal);
+      return await this.#send({ sql, values });
     } catch (error) {
       if (!isRefusal(error)) this.#broken = error;
       throw error;

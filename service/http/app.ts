@@ -72,6 +72,8 @@ declare module 'koa' {
   /** `ctx.state`: per-request data that the middleware shares. */
   interface DefaultState {
     requestId: string;
+    /** When this process read the request's headers, on the clock of `performance.now()`. */
+    receivedAt: number;
     /** The name of the client whose token was verified. */
     client?: string;
     /** The consistency requirements of this read. */
@@ -104,7 +106,7 @@ export function createApp(dependencies: AppDependencies): RequestListener {
   app.use(together);
   app.use(forReads(responseCache({ cache, cookie, memorySize })));
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
-  // Match paths exactly: case-sensitive, and without a trailing slash.
+  // Match paths exactly. The server has already removed a trailing slash (canonical-url.ts).
   const router = new Router({ strict: true, sensitive: true });
   const write = createWrite({ ...dependencies, cookie });
   const api = {
@@ -133,6 +135,7 @@ function logged({ stopping, log, metrics, tuning }: AppDependencies): Middleware
     const requestId = requestIdOf(ctx.headers);
     ctx.set(commonHeaders(requestId));
     ctx.state.requestId = requestId;
+    ctx.state.receivedAt = startedAt;
     await next();
     // During shutdown, close each connection after its response, so that no request is cut off.
     if (stopping.aborted) ctx.set('connection', 'close');

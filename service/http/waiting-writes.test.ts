@@ -35,6 +35,10 @@ async function serve(
     stopping,
   });
   const app = new Koa();
+  app.use((ctx, next) => {
+    ctx.state.receivedAt = performance.now();
+    return next();
+  });
   app.use((ctx) =>
     write(ctx, async (_, { signal }) => {
       writes.emit('waiting', signal);
@@ -62,11 +66,9 @@ test(
   async (t) => {
     const post = await serve(t, new AbortController().signal);
     const early = await post('0.000');
-    const late = await post('9.900');
-    const over = await post('12.000');
+    const late = await post('9.001');
     t.mock.timers.tick(999);
-    for (const { response } of [late, over])
-      assert.deepEqual(outcomeOf(await response), [503, undefined]);
+    assert.deepEqual(outcomeOf(await late.response), [503, undefined]);
     assert.equal(early.signal.aborted, false);
     t.mock.timers.tick(1);
     assert.deepEqual(outcomeOf(await early.response), [503, '@again']);

@@ -4,21 +4,24 @@ import {
   type Client,
   Deadline,
   KeyReused,
+  Unconfirmed,
   type Written,
   unlessAborted,
 } from '../../mysql-client/index.ts';
 import type { Tuning } from '../compat.ts';
+import { isAbandoned } from './abandoned.ts';
 import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
 
 /**
- * While a write waits for a primary, Koa periodically asks nginx to resend the request. If no more
- * than this many milliseconds remain until the write's deadline, Koa keeps the request and waits
- * instead.
+ * While a write runs or waits for a primary, Koa periodically asks nginx to resend the request, since
+ * nginx takes a long silence for a frozen process. SQL that was already sent runs on, and the resent
+ * request waits for its result. If no more than this many milliseconds remain until the write's
+ * deadline, Koa keeps the request instead.
  */
 const LAST_MS = 1500;
 
-/** Options for the MySQL client: the request's idempotency keys and its abort signal. */
+/** Options for the MySQL client: the request's idempotency keys and its limits. */
 export interface WriteLimits {
   readonly once: string;
   readonly alias?: string;
@@ -26,7 +29,10 @@ export interface WriteLimits {
   readonly guard?: string;
   /** Whether this is a retry by nginx. */
   readonly isRetry?: boolean;
+  /** Aborted when this process stops waiting for the write. */
   readonly signal: AbortSignal;
+  /** The time after which the write must not commit, on the clock of `performance.now()`. */
+  readonly deadline: number;
 }
 
 /**
@@ -53,7 +59,11 @@ export const createWrite =
     const { writeDeadlineMs, writeAgainMs } = tuning;
     const keys = requestKeys(ctx);
     const nginx = readNginx(ctx.headers);
-    const leftMs = writeDeadlineMs - (nginx?.waitedMs ?? 0);
+    const deadline = ctx.state.receivedAt + writeDeadlineMs - (nginx?.waitedMs ?? 0);
+    const isGone = await isAbandoned(ctx.req.socket);
+    const leftMs = deadline - performance.now();
+    // An earlier attempt may have been applied, so the outcome is unknown even in this case.
+    if (isGone || leftMs <= 0) throw notNow(UNKNOWN, undefined, 'WRITE_UNCONFIRMED');
     const isRetry = (nginx?.waitedMs ?? 0) > writeAgainMs / 2 && writeAgainMs > 0;
     const goesBack =
       nginx !== undefined && writeAgainMs > 0 && leftMs > Math.max(LAST_MS, writeAgainMs);
@@ -62,18 +72,20 @@ export const createWrite =
     // nginx might then resend them to this process in a loop.
     const stop = nginx !== undefined && !stopping.aborted ? stopping : undefined;
     const timeoutError = (): Error => new Error('No primary confirmed the write in time');
-    using deadline = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);
+    using turn = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);
+    const { signal } = turn;
     try {
       const check = startupCheck?.();
-      if (check !== undefined) await unlessAborted(check, deadline.signal);
-      const { result, position } = await work(db, { ...keys, isRetry, signal: deadline.signal });
+      if (check !== undefined) await unlessAborted(check, signal);
+      const { result, position } = await work(db, { ...keys, isRetry, signal, deadline });
       ctx.set('set-cookie', cookie.write(position, ctx.get('x-forwarded-proto') === 'https'));
       return result;
     } catch (cause) {
       if (cause instanceof KeyReused) throw keyReused(cause);
-      if (!deadline.signal.aborted) throw cause;
+      if (!signal.aborted && !(cause instanceof Unconfirmed)) throw cause;
       // This header makes nginx resend the request, with the same body and ID, to the next process.
-      if (goesBack || stop?.aborted) ctx.set(HTTP.accelRedirect, HTTP.againLocation);
+      if ((goesBack || stop?.aborted) && performance.now() < deadline)
+        ctx.set(HTTP.accelRedirect, HTTP.againLocation);
       throw notNow(UNKNOWN, cause, 'WRITE_UNCONFIRMED');
     }
   };

@@ -1,4 +1,5 @@
 import './scenarios/batches.ts';
 import './scenarios/hung.ts';
+import './scenarios/deadlines.ts';
 import './scenarios/tuning.ts';
 import './scenarios/exactly-once.ts';

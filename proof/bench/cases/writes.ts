@@ -1,5 +1,6 @@
 import { API_PATH, EPOCH_TABLE } from '../../../common/names.ts';
 import { toWrite } from '../../../mysql-client/insert.ts';
+import { IN_TRANSACTION } from '../../../mysql-client/once.ts';
 import { toPacket } from '../../../mysql-client/retry.ts';
 import { resource } from '../../../service/property/fields-and-order.ts';
 import { statements, type Statement } from '../load/statements.ts';
@@ -30,14 +31,18 @@ export const POST: TrafficRequest = {
   body: JSON.stringify(PROPERTY),
 };
 
-/** Returns the SQL that the service sends for {@link POST}, with a random idempotency key. */
+/**
+ * Returns the SQL that the service sends for {@link POST}, with a random idempotency key, and without
+ * the checks for a deadline and for earlier attempts that precede it.
+ */
 function statementOfPost(): Statement {
   const claim = { key: Buffer.alloc(32), request: Buffer.alloc(32, 1) };
   const returning = { id: 'id', etag: resource.etag };
   const insert = { table: 'property', row: resource.validate(PROPERTY), returning, claim };
   const { sql, values } = toPacket(toWrite(insert), { epochTable: EPOCH_TABLE });
   const key = `X'${claim.key.toString('hex')}'`;
-  return { sql: sql.replace(key, 'RANDOM_BYTES(32)'), values };
+  const begin = `SET ${IN_TRANSACTION}; START TRANSACTION`;
+  return { sql: `${begin}; ${sql.replace(key, 'RANDOM_BYTES(32)')}`, values };
 }
 
 /** The total number of write connections of two Koa processes. */

@@ -12,24 +12,19 @@ async function askReplicas(sql: string): Promise<void> {
   for (const replica of stack.mysql.members.slice(1)) await replica.run(sql);
 }
 
-test(
-  'a write whose commit hangs past the statement timeout is retried, but applied only once',
-  LIMIT,
-  async () => {
-    const key = { 'idempotency-key': 'hung' };
-    await onReplicas('freeze');
-    const pending = post('hung at first', key);
-    await untilCommitHangs(operator);
-    // Wait past the statement timeout, so that the service's retry blocks on the idempotency key that
-    // the first attempt has locked.
-    await sleep(3500);
-    await onReplicas('thaw');
-    const response = await pending;
-    assert.equal(response.status, 201);
-    assert.equal((await post('hung at first', key)).body, response.body);
-    assert.equal(await count('hung at first'), 1);
-  },
-);
+test('a write whose commit hangs for seconds is applied once', LIMIT, async () => {
+  const key = { 'idempotency-key': 'hung' };
+  await onReplicas('freeze');
+  const pending = post('hung at first', key);
+  await untilCommitHangs(operator);
+  // Wait until the client has checked whether the server still works on the statement.
+  await sleep(3500);
+  await onReplicas('thaw');
+  const response = await pending;
+  assert.equal(response.status, 201);
+  assert.equal((await post('hung at first', key)).body, response.body);
+  assert.equal(await count('hung at first'), 1);
+});
 
 test(
   'a write with an unknown outcome gets 503, and a retry with the same idempotency key gets a definite result',

@@ -11,6 +11,7 @@ import { fillMergedList } from '../../shards/list.ts';
 import { idRange, shardOfId } from '../../shards/map.ts';
 import { type ApiResponse, type Ask, ask } from '../http.ts';
 import { only, second, single, sqlOn, stack, startWeb, third, primaries } from '../shards.ts';
+import { addSlowTriggers, slowRow } from '../slow-triggers.ts';
 
 // The API on three shards.
 
@@ -109,6 +110,40 @@ test(
     }
     const used = new Set((await byCursor(sharded, 1)).map(({ id }) => shardOfId(id)));
     assert.deepEqual(used, new Set([0, 1, 2]));
+  },
+);
+
+test(
+  'slow writes through nginx run once on each shard, also with a trailing slash',
+  LIMIT,
+  async (t) => {
+    const connections = await Promise.all(primaries.map(sqlOn));
+    const counters = await Promise.all(connections.map((one) => addSlowTriggers(t, one)));
+    t.after(() => connections.forEach((one) => one.destroy()));
+    const edge = await stack.startEdge(await Promise.all([startWeb(t, 3), startWeb(t, 3)]));
+    const created = await Promise.all(
+      Array.from({ length: 12 }, (_, index) =>
+        ask(edge, `${API_PATH}/`, {
+          method: 'POST',
+          body: slowRow('slow', 1200),
+          headers: { 'idempotency-key': `slow ${index}` },
+        }),
+      ),
+    );
+    assert.deepEqual(new Set(created.map(({ status }) => status)), new Set([201]));
+    const ids = created.map((response) => (response.json() as Property).id);
+    assert.deepEqual(new Set(ids.map(shardOfId)), new Set([0, 1, 2]));
+    const stored = "SELECT COUNT(*) FROM property WHERE address = 'slow'";
+    const sum = async (counts: readonly Promise<number>[]): Promise<number> =>
+      (await Promise.all(counts)).reduce((a, b) => a + b);
+    assert.equal(await sum(connections.map((one) => value<number>(one, stored))), 12);
+    // Do not count the rows of batches that were split.
+    await sum(counters.map((runs) => runs()));
+    const deleted = await Promise.all(
+      ids.map((id) => ask(edge, `${API_PATH}/${id}/?_=1`, { method: 'DELETE' })),
+    );
+    assert.deepEqual(new Set(deleted.map(({ status }) => status)), new Set([204]));
+    assert.equal(await sum(counters.map((runs) => runs())), 12);
   },
 );
 
