@@ -18,7 +18,7 @@ type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'applicati
  * Servers that are not holdfast workloads. Such a server might run outside any pod, so
  * NetworkPolicies match only its port.
  */
-type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider';
+type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider' | 'keepalived';
 
 /** The label of pods, and namespaces, that may use MySQL or the metrics. */
 const CLIENT_LABEL = 'holdfast/client';
@@ -127,6 +127,7 @@ export const BACKUP_CONNECTIONS: readonly Connection[] = [
     port: PORTS.mysql,
     why: 'binary logs, full backups and verification',
   },
+  { from: 'operator', to: 'backup', port: PORTS.backup, why: 'events' },
   { from: 'metrics-client', to: 'backup', port: PORTS.backup, why: 'metrics' },
   { from: 'node', to: 'backup', port: PORTS.backup, why: 'probe' },
 ];
@@ -164,6 +165,7 @@ export const connectionsFor = ({
   restore,
   edge,
   cluster,
+  databaseOnly,
 }: Settings): readonly Connection[] => [
   ...CONNECTIONS,
   ...cluster.apiServerPorts.flatMap((port): Connection[] => [
@@ -171,6 +173,16 @@ export const connectionsFor = ({
     { from: 'maintenance', to: 'api-server', port, why: 'Kubernetes API' },
   ]),
   ...(edge.tls.secret === '' ? [] : [HTTPS_CONNECTION]),
+  ...(edge.virtualIp.enabled && !databaseOnly
+    ? [
+        {
+          from: 'operator',
+          to: 'keepalived',
+          port: edge.virtualIp.statusPort,
+          why: 'events',
+        } as const,
+      ]
+    : []),
   ...(backup.repository === '' ? [] : [...names('backup'), ...BACKUP_CONNECTIONS]),
   ...toRepository('backup', backup),
   ...toRepository('mysql', restore),

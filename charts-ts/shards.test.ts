@@ -61,6 +61,18 @@ test('an additional shard has its own MySQL, operator and backups', () => {
   ]);
 });
 
+test("a shard's operator can find and query the gateways", () => {
+  const objects = objectsOf(three);
+  const env = variablesOf(named(objects, 'holdfast-shard-2/Deployment/operator'), 'operator');
+  assert.deepEqual(
+    [env['SHARD'], env['GATEWAY_SERVICE'], env['GATEWAY_COUNT']],
+    ['2', 'shard-2-gateways.holdfast.svc.cluster.local', '2'],
+  );
+  named(objects, 'holdfast/Service/shard-2-gateways');
+  named(objects, 'holdfast/NetworkPolicy/shard-2-gateways');
+  named(objects, 'holdfast-shard-2/NetworkPolicy/installation-gateways');
+});
+
 test('no Role can read all Secrets, and additional shards have no RBAC permissions in the namespace of shard 0', () => {
   const objects = objectsOf(three, { imagePullSecrets: ['registry'] });
   const rules = (objects as V1Role[]).flatMap(({ rules: own = [] }) => own);

@@ -1,8 +1,9 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
-import { CERTIFICATE_SECRET } from '../common/deployment/kubernetes.ts';
+import { CERTIFICATE_SECRET, serviceHost } from '../common/deployment/kubernetes.ts';
 import {
   SHARDS_VARIABLE,
   furtherShards,
+  shardGateways,
   shardNamespace,
   shardRepository,
   shardSecret,
@@ -34,6 +35,19 @@ export function shardSettings(settings: Settings, shard: number): Settings {
     },
   };
 }
+
+/** The environment variables by which an additional shard's operator finds the gateways. */
+export const gatewayVariables = (
+  { namespace, gateway, cluster }: Settings,
+  shard: number,
+): V1EnvVar[] =>
+  shard === 0 || gateway.replicas === 0
+    ? []
+    : [
+        variable('SHARD', shard),
+        variable('GATEWAY_SERVICE', serviceHost(shardGateways(shard), namespace, cluster.domain)),
+        variable('GATEWAY_COUNT', gateway.replicas),
+      ];
 
 /**
  * The environment variables that a container needs to connect to shards 1 and higher. The variables

@@ -129,7 +129,13 @@ test('scalable workloads omit spec.replicas, so that kubectl apply does not undo
 });
 
 test('the manifests do not define the Secrets, ConfigMap and Lease that the operator manages', () => {
-  const owned = ['holdfast-passwords', 'holdfast-tls', 'holdfast-state', 'holdfast-operator'];
+  const owned = [
+    'holdfast-passwords',
+    'holdfast-tls',
+    'holdfast-state',
+    'holdfast-history',
+    'holdfast-operator',
+  ];
   assert.deepEqual(
     all().filter(({ metadata }) => owned.includes(metadata.name)),
     [],

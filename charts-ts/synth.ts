@@ -22,7 +22,7 @@ import { configMap, type Manifest } from './objects.ts';
 import { account } from './rbac.ts';
 import { recordedSettings } from './recorded-settings.ts';
 import { priorityOf } from './scheduling.ts';
-import { shardSettings } from './shards.ts';
+import { gatewayVariables, shardSettings } from './shards.ts';
 
 /**
  * The possible names of the first manifest file. `holdfast synth` uses them to recognize a
@@ -41,8 +41,14 @@ export const shardFile = (shard: number): string => `35-shard-${shard}`;
  * The objects of one namespace, by file.
  * @param shard the shard number of the namespace's MySQL cluster
  * @param isSharded whether the API's rows are spread over several shards
+ * @param installation the settings of shard 0
  */
-const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files => ({
+const filesOf = (
+  settings: Settings,
+  shard: number,
+  isSharded: boolean,
+  installation = settings,
+): Files => ({
   '00-namespace': [namespace(settings, shard > 0), ...priorities(settings)],
   '10-accounts': [
     ...account('operator', settings.namespace, OPERATOR_RULES),
@@ -65,7 +71,7 @@ const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files =
   // workloads need to start. The Secrets are in no manifest, so `kubectl apply` can never overwrite
   // them.
   '40-operator': [
-    ...operator(settings, isSharded ? shard : undefined),
+    ...operator(settings, isSharded ? shard : undefined, gatewayVariables(installation, shard)),
     ...(shard > 0 ? [] : [maintenance(settings)]),
   ],
   '50-mysql': [...mysql(settings, shard > 0), ...backup(settings)],
@@ -119,7 +125,7 @@ function allFiles(settings: Settings): readonly (readonly [string, readonly Mani
   const further = furtherShards(shards).flatMap((shard) => {
     const own = shardSettings(settings, shard);
     const labels = { [SHARD_OF_LABEL]: settings.namespace };
-    const { '95-monitoring': monitors = [], ...files } = filesOf(own, shard, isSharded);
+    const { '95-monitoring': monitors = [], ...files } = filesOf(own, shard, isSharded, settings);
     const objects = [...Object.values(files).flat(), ...shardAccess(settings, shard)];
     return [
       [shardFile(shard), complete(own, objects, labels)],

@@ -50,7 +50,7 @@ test('lists all commands on one screen with --help or without a command', async 
   const [code, help] = await cli(['--help']);
   assert.equal(code, 0);
   const lines = help.split('\n');
-  assert.ok(lines.length <= 62 && lines.every((line) => line.length <= 100), help);
+  assert.ok(lines.length <= 63 && lines.every((line) => line.length <= 100), help);
   for (const word of [
     'start',
     'stop',

@@ -11,7 +11,7 @@ import { addMigrateCommands } from './migrate/commands.ts';
 import { addDoctorCommand } from './operations/doctor-command.ts';
 import { addUpgradeCommand } from './operations/upgrade-command.ts';
 import { checkOptions } from './options/applicability.ts';
-import { dataPath, does, MAX_SEED, time, whole } from './options/arguments.ts';
+import { dataPath, does, MAX_SEED, since, time, whole } from './options/arguments.ts';
 import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
 import { addConfigCommands, withSettings } from './settings/commands.ts';
@@ -21,6 +21,31 @@ import { addTestingCommands } from './testing-commands.ts';
  * Declares every command with its arguments and options. Handlers are imported on demand, to keep
  * startup fast.
  */
+
+function addHistory(program: Command): void {
+  program
+    .command('events')
+    .description('Show the recorded history of failovers, restarts and other events')
+    .option(
+      '--since <when>',
+      'a duration such as 12h, or a time such as 08:42 (default: all)',
+      since,
+    )
+    .option('--failovers', 'show only changes of the MySQL primary')
+    .option('--json', 'print the result as JSON')
+    .action(does(async () => (await import('./operations/events.ts')).events));
+  program
+    .command('logs')
+    .description("Show the last lines of a process's log")
+    .argument('[name]', 'process name, such as web-0; omit it to list the names')
+    .option(
+      '--since <when>',
+      'show all lines since a duration or a time, such as 12h or 08:42',
+      since,
+    )
+    .option('-f, --follow', 'keep printing new log lines')
+    .action(does(async () => (await import('./operations/operate.ts')).logs));
+}
 
 function addStack(program: Command): void {
   program.commandsGroup('Running holdfast:');
@@ -46,12 +71,7 @@ function addStack(program: Command): void {
     .option('--read-only', 'only observe: no test load and no faults')
     .option('--port <n>', 'local port of the dashboard (default: any free port)', whole(0, 65_535))
     .action(does(async () => (await import('./dashboard/dashboard.ts')).dashboard));
-  program
-    .command('logs')
-    .description("Show the last lines of a process's log")
-    .argument('[name]', 'process name, such as web-0; omit it to list the names')
-    .option('-f, --follow', 'keep printing new log lines')
-    .action(does(async () => (await import('./operations/operate.ts')).logs));
+  addHistory(program);
   program
     .command('mysql')
     .description('Open the mysql client on the current primary')

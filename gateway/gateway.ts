@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { GatewayReport } from '../common/history/gateway-report.ts';
 import type { Endpoint } from '../common/mysql/members.ts';
 import { unlessAborted } from '../mysql-client/async.ts';
 import type { ServedCertificate } from './certificate.ts';
@@ -61,6 +62,12 @@ export class Gateway {
 
   get sessions(): readonly GatewaySession[] {
     return [...this.#sessions.values()];
+  }
+
+  /** What the recent changes of each shard's primary did to the sessions. */
+  failovers(): GatewayReport {
+    const shards = this.#shards.map(({ context }) => context.failovers.report());
+    return { uptimeMs: Math.round(performance.now()), shards };
   }
 
   /** Accepts clients until the signal aborts, or the gateway stops. */

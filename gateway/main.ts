@@ -80,7 +80,10 @@ async function main(): Promise<void> {
     closeIdleClients: () => gateway.closeIdleClients(),
   });
   const sessions = sessionsEndpoint(gateway, settings, log);
-  const status = statusServer(metrics.registry, settings, selfTest, sessions);
+  const status = statusServer(metrics.registry, settings, selfTest, {
+    sessions,
+    failovers: () => gateway.failovers(),
+  });
   await once(status.listen(config.metricsPort, host), 'listening');
   log.info({ port: config.port, readPort: config.readPort }, 'The gateway is listening');
 

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
 import { DetachedSessions } from './detached.ts';
+import { FailoverCounts } from './failover-counts.ts';
 import { FlowControl } from './flow/control.ts';
 import { Lease } from './lease.ts';
 import { LogMemory } from './log-memory.ts';
@@ -76,6 +77,7 @@ export class Shard {
         targetMs: () => config().flowControlSeconds * 1000,
       }),
       detached,
+      failovers: new FailoverCounts(topology),
       lease,
       loginsOn: ({ name }) => this.#loginsOn(name),
       tags: new Tags(topology, lease),

@@ -3,6 +3,7 @@ import type { Registry } from 'prom-client';
 import { APPLIED_PATH, digestsOf, type Applied } from '../common/deployment/gateway-settings.ts';
 import { SESSIONS_PATH } from '../common/deployment/sessions-api.ts';
 import type { SelfTestRoutes } from '../common/health/self-test-routes.ts';
+import { FAILOVERS_PATH, type GatewayReport } from '../common/history/gateway-report.ts';
 import { LOOPBACK } from '../common/names.ts';
 import { shardsIn, type LiveSettings } from './settings.ts';
 
@@ -14,7 +15,10 @@ export const statusServer = (
   registry: Registry,
   settings: LiveSettings,
   selfTest: SelfTestRoutes,
-  sessions: RequestListener,
+  {
+    sessions,
+    failovers,
+  }: { readonly sessions: RequestListener; readonly failovers: () => GatewayReport },
 ): Server =>
   createServer((request, response) => {
     if (selfTest.handle(request, response)) return;
@@ -25,6 +29,7 @@ export const statusServer = (
     if (url === '/metrics')
       void registry.metrics().then((page) => send(registry.contentType, page));
     else if (url === SESSIONS_PATH) sessions(request, response);
+    else if (url === FAILOVERS_PATH) send('application/json', JSON.stringify(failovers()));
     else if (url === APPLIED_PATH && files && LOCAL_ADDRESSES.has(socket.remoteAddress)) {
       const applied: Applied = { shards: shardsIn(files), digests: digestsOf(files) };
       send('application/json', JSON.stringify(applied));

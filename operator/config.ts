@@ -1,6 +1,6 @@
-import { MEMBERS_SETTING } from '../common/mysql/members.ts';
+import { MEMBERS_SETTING, parseEndpoints, type Endpoint } from '../common/mysql/members.ts';
 import { SYNC_PROXIES_SETTING } from '../common/mysql/sync-proxy.ts';
-import { oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
+import { integer, oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
 import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
@@ -26,6 +26,12 @@ const COMMON = {
   },
   members: MEMBERS_SETTING,
   syncProxies: SYNC_PROXIES_SETTING,
+  shard: {
+    variable: 'SHARD',
+    parse: integer({ min: 0, max: 999 }),
+    meaning: 'number of the shard that this operator manages',
+    fallback: 0,
+  },
   logLevel: {
     variable: 'LOG_LEVEL',
     parse: oneOf(LOG_LEVELS),
@@ -64,6 +70,19 @@ const LOCAL = {
     parse: text,
     meaning: 'path of the marker file that records that the cluster was initialized',
   },
+  historyFile: {
+    variable: 'HISTORY_FILE',
+    parse: text,
+    meaning: 'path of the file in which events are recorded; without it, they are not',
+    fallback: '',
+  },
+  gateways: {
+    variable: 'GATEWAY_METRICS',
+    parse: parseEndpoints,
+    meaning:
+      'comma-separated HOST:PORT of the metrics of each gateway, in the order of their names',
+    fallback: [] as readonly Endpoint[],
+  },
   outdated: {
     variable: 'OUTDATED_MEMBERS',
     parse: text,
@@ -94,6 +113,24 @@ const KUBERNETES = {
     parse: oneOf(MAKERS),
     fallback: 'operator',
     meaning: `issuer of the members' TLS certificate: ${MAKERS.join(' or ')}`,
+  },
+  gatewayService: {
+    variable: 'GATEWAY_SERVICE',
+    parse: text,
+    meaning: 'host name of a headless Service of the gateways, if they are in another namespace',
+    fallback: '',
+  },
+  gatewayCount: {
+    variable: 'GATEWAY_COUNT',
+    parse: integer({ min: 0, max: 1000 }),
+    meaning: 'number of the gateways behind GATEWAY_SERVICE',
+    fallback: 0,
+  },
+  virtualIpPort: {
+    variable: 'VIRTUAL_IP_STATUS_PORT',
+    parse: port,
+    meaning: 'port of the keepalived agents on the edge nodes, if there is a virtual IP',
+    fallback: 0,
   },
   podName: { variable: 'POD_NAME', parse: text, meaning: 'name of this pod (metadata.name)' },
   podUid: { variable: 'POD_UID', parse: text, meaning: 'uid of this pod (metadata.uid)' },

@@ -9,6 +9,7 @@ import type { Decision, Failover } from './decide/decision.ts';
 import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';
 import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
+import { Outage } from './history/outage.ts';
 
 /** The timeout for polling the replicas again when the primary does not respond, in ms. */
 const REPOLL_TIMEOUT_MS = 50;
@@ -25,6 +26,7 @@ export type Decided = Decision & { readonly at: string };
  */
 export class ControlLoop {
   readonly repairs: Repairs;
+  readonly outage = new Outage();
   readonly #context: Context;
   readonly #rewinds: Rewinds;
   #decided: Decided | undefined;
@@ -76,6 +78,8 @@ export class ControlLoop {
     const observation = await this.#lookTwice(this.observe());
     const decision = decide(observation);
     this.#record(decision);
+    if (this.#changes === 0)
+      this.outage.observe(observation.members, decision.kind === 'failover', clock.now());
     if (platform.paused()) this.repairs.abort('an administrator paused the operator');
     const mayAct =
       locks.leads && !platform.paused() && this.#changes === 0 && clock.now() >= this.#notBefore;
@@ -136,13 +140,12 @@ export class ControlLoop {
     const { journal, tally, watch, clock } = this.#context;
     const { from, situation, reason } = plan;
     const request = this.#switchover;
-    const lastResponse =
-      watch.watchers.find(({ member }) => member.name === from)?.times.respondedAt ?? clock.now();
+    const lastResponse = this.#lastResponse(from);
     journal.note('PRIMARY_CHANGE_STARTED', `A new primary is needed: ${reason}`);
     try {
       let winner = '';
       await this.#change('the primary is changing', async (context) => {
-        winner = await failover(context, plan);
+        winner = await this.#promote(context, plan);
         tally.writeGap(clock.now() - lastResponse);
         // Refresh the new primary's status. The latest result may come from a slow poll that began
         // before the promotion, and the control loop would then conclude that the promotion was
@@ -158,6 +161,21 @@ export class ControlLoop {
       // Clear only this request: another switchover may have been requested in the meantime.
       if (situation === 'switchover' && this.#switchover === request) this.#switchover = undefined;
     }
+  }
+
+  /** Runs a failover, and reports it to the history. @returns the name of the new primary */
+  async #promote(context: Context, plan: Failover): Promise<string> {
+    const { watch, clock } = context;
+    this.outage.attempt(plan, watch.known(), this.#lastResponse(plan.from));
+    const winner = await failover(context, plan);
+    this.outage.end(winner, watch.lastEpoch, clock.now());
+    return winner;
+  }
+
+  #lastResponse(name: string | undefined): number {
+    const { watch, clock } = this.#context;
+    const watcher = watch.watchers.find(({ member }) => member.name === name);
+    return watcher?.times.respondedAt ?? clock.now();
   }
 
   /**
@@ -314,7 +332,7 @@ export class ControlLoop {
     );
     const forced = failoverWithLoss(plan, this.observe().members);
     await this.#change('an administrator forced a failover', (context) =>
-      failover(context, forced),
+      this.#promote(context, forced),
     );
     return plan;
   }

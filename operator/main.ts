@@ -5,6 +5,7 @@
  * - loop.ts: the control loop, which polls (observe/), chooses an action (decide/) and runs it (act/)
  * - mysql/: sessions, leader election locks and SQL statements
  * - diagnose/: blocked writes and replication lag, for the status and metrics
+ * - history/: the durable record of events and failovers, for `holdfast events`
  * - scheduler/: keeps MySQL's scheduled events running on the primary
  * - local/, kubernetes/: the platform adapters
  * - operator.ts: starts these parts and the HTTP API
@@ -39,7 +40,12 @@ async function main(config: OperatorConfig): Promise<void> {
   const signal = await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
   log.info({ signal: signal[0] as unknown }, 'operator shutting down');
   if (config.platform === 'kubernetes') await operator.settle(FINISH_MS);
-  await Promise.race([operator.stop().then(() => host.close()), sleep(STOP_MS)]);
+  // The history is written in parallel, so that it does not delay the other operator's takeover.
+  const stopped = Promise.all([
+    operator.stop().then(() => host.close()),
+    operator.history?.close(),
+  ]);
+  await Promise.race([stopped, sleep(STOP_MS)]);
 }
 
 /**

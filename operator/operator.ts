@@ -10,6 +10,7 @@ import { assemble } from './assemble.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killOrder } from './diagnose/kill.ts';
 import { locksOrder } from './diagnose/locks.ts';
+import { OperatorHistory, type HistoryAccess } from './history/history.ts';
 import type { OperatorEvent } from './journal.ts';
 import type { ControlLoop } from './loop.ts';
 import { LostGateways } from './lost-gateways.ts';
@@ -24,6 +25,7 @@ import type { OperatorView } from './view.ts';
 
 /** A running operator. */
 export interface Operator {
+  readonly history: OperatorHistory | undefined;
   /** The HTTP server for the status, metrics and commands. The caller must call `listen`. */
   readonly server: Server;
   readonly context: Context;
@@ -48,6 +50,8 @@ export interface Host {
   readonly report: (event: OperatorEvent) => void;
   /** The platform's own fields in the operator's status. */
   readonly status?: () => Pick<OperatorView, 'impairedPods'>;
+  /** Without it, the operator keeps its events only in memory. */
+  readonly history?: HistoryAccess | undefined;
   /** Called once the operator has started. */
   readonly attend: (operator: Operator) => void;
   /** Called when the operator has stopped. */
@@ -83,6 +87,8 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const { platform, passwords } = host;
   const access = accessOf(host);
   const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics }));
+  const isChanging = (): boolean => loop.isChangePending;
+  const history = host.history && new OperatorHistory(name, host.history, log, isChanging);
   const { context, loop } = assemble({
     ...access,
     platform,
@@ -92,8 +98,10 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
       const { code, text, member, durationMs, isWarning } = event;
       log[isWarning === true ? 'warn' : 'info']({ code, member, durationMs }, text);
       host.report(event);
+      history?.note(event);
     },
   });
+  loop.outage.onEnd = (entry) => history?.promoted(entry);
   const diagnostics = new Diagnostics(context);
   const server = statusServer({
     pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics }),
@@ -111,6 +119,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   context.watch.start();
   const operator: Operator = {
     server,
+    history,
     context,
     loop,
     access,

@@ -31,13 +31,13 @@ export interface RunningStack {
   /** @throws Problem with the operator's message if it refuses the command */
   readonly sendToOperator: (order: Order) => Promise<OperatorResponse>;
   /**
-   * Prints the last lines of a log.
+   * Prints the last lines of a log, or all lines since a Unix time in milliseconds.
    * @returns the exit code
    * @throws UsageError that lists the available logs, if none has this name
    */
   readonly logs: (
     name: string | undefined,
-    options: { readonly follow?: boolean },
+    options: { readonly follow?: boolean; readonly since?: number },
   ) => Promise<number>;
   /**
    * Runs an interactive mysql client against the primary.

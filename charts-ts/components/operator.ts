@@ -7,6 +7,7 @@ import type {
 } from '@kubernetes/client-node';
 import {
   CERTIFICATE_SECRET,
+  HISTORY_CONFIG_MAP,
   LEASE,
   PORTS,
   SECRET,
@@ -59,7 +60,7 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('', 'secrets', ['create']),
   rule('', 'secrets', ['get', 'patch'], [SECRET.name, CERTIFICATE_SECRET.name]),
   rule('', 'configmaps', ['create']),
-  rule('', 'configmaps', ['get', 'patch'], [STATE_CONFIG_MAP]),
+  rule('', 'configmaps', ['get', 'patch'], [STATE_CONFIG_MAP, HISTORY_CONFIG_MAP.name]),
   rule('coordination.k8s.io', 'leases', ['create']),
   rule('coordination.k8s.io', 'leases', ['get', 'update'], [LEASE]),
   rule('', 'events', ['create']),
@@ -100,12 +101,15 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
   PLAINTEXT_VARIABLE,
+  ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
+    ? [variable('VIRTUAL_IP_STATUS_PORT', settings.edge.virtualIp.statusPort)]
+    : []),
 ];
 
-const containerOf = (settings: Settings): V1Container => ({
+const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.resources),
   name: 'operator',
-  ...listening([...SMALL_NODE, 'operator/main.ts'], environmentOf(settings)),
+  ...listening([...SMALL_NODE, 'operator/main.ts'], [...environmentOf(settings), ...variables]),
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   livenessProbe: liveness('operator'),
@@ -141,7 +145,11 @@ const migrationsOf = (settings: Settings, shard?: number): V1Container => ({
   ],
 });
 
-const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
+const podOf = (
+  settings: Settings,
+  shard: number | undefined,
+  variables: readonly V1EnvVar[],
+): V1PodSpec => ({
   ...podBasics(settings, 'operator', USER),
   serviceAccountName: 'operator',
   automountServiceAccountToken: true,
@@ -149,7 +157,7 @@ const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
   // Leaves time to finish a switchover in progress.
   terminationGracePeriodSeconds: 45,
   containers: [
-    containerOf(settings),
+    containerOf(settings, variables),
     migrationsOf(settings, shard),
     ...procedureContainers(settings),
   ],
@@ -159,8 +167,13 @@ const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
 /**
  * The operator's Deployment and Service. Only the leader among the replicas acts.
  * @param shard the shard that these operators manage, if there are several shards
+ * @param variables additional environment variables of the operator
  */
-export const operator = (settings: Settings, shard?: number): readonly Manifest[] => [
+export const operator = (
+  settings: Settings,
+  shard?: number,
+  variables: readonly V1EnvVar[] = [],
+): readonly Manifest[] => [
   service('operator', [servicePort('operator', PORTS.operator)], HEADLESS),
   disruptionBudget('operator'),
   {
@@ -173,7 +186,7 @@ export const operator = (settings: Settings, shard?: number): readonly Manifest[
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
       template: {
         metadata: { labels: selectorOf('operator') },
-        spec: withMemberHosts(podOf(settings, shard)),
+        spec: withMemberHosts(podOf(settings, shard, variables)),
       },
     },
   } satisfies V1Deployment,

@@ -5,9 +5,14 @@ import {
   WORKLOADS,
   type Workload,
 } from '../../common/deployment/kubernetes.ts';
-import { SHARDS_CONFIG_MAP, shardNamespace, shardSecret } from '../../common/deployment/shards.ts';
+import {
+  SHARDS_CONFIG_MAP,
+  shardGateways,
+  shardNamespace,
+  shardSecret,
+} from '../../common/deployment/shards.ts';
 import type { Settings } from '../../config/settings.ts';
-import type { Manifest } from '../objects.ts';
+import { HEADLESS, selectorOf, type Manifest } from '../objects.ts';
 import { boundRole, onSecrets, rule } from '../rbac.ts';
 import { shardRules, sharedSecrets } from './maintenance.ts';
 
@@ -73,6 +78,38 @@ const policies = ({ namespace }: Settings, shard: number): readonly Manifest[] =
     ];
   });
 
+/** Lets a shard's operator query the gateways for the session counts of a failover. */
+function gatewayAccess({ namespace, gateway }: Settings, shard: number): readonly Manifest[] {
+  if (gateway.replicas === 0) return [];
+  const name = shardGateways(shard);
+  const header = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' };
+  const ports = [{ port: PORTS.gatewayMetrics, protocol: 'TCP' }];
+  const egress = [{ to: [peer(namespace, ['gateway'])], ports }];
+  const ingress = [{ from: [peer(shardNamespace(namespace, shard), ['operator'])], ports }];
+  return [
+    {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name, namespace },
+      spec: {
+        ...HEADLESS,
+        selector: selectorOf('gateway'),
+        ports,
+      },
+    },
+    {
+      ...header,
+      metadata: { name, namespace },
+      spec: { podSelector: pods(['gateway']), policyTypes: ['Ingress'], ingress },
+    },
+    {
+      ...header,
+      metadata: { name: 'installation-gateways' },
+      spec: { podSelector: pods(['operator']), policyTypes: ['Egress'], egress },
+    },
+  ];
+}
+
 /**
  * The Roles and NetworkPolicies that give the main namespace access to an additional shard. Objects
  * without an explicit namespace are created in the shard's namespace. No object is shared between
@@ -82,4 +119,5 @@ const policies = ({ namespace }: Settings, shard: number): readonly Manifest[] =
 export const shardAccess = (settings: Settings, shard: number): readonly Manifest[] => [
   ...roles(settings, shard),
   ...policies(settings, shard),
+  ...gatewayAccess(settings, shard),
 ];

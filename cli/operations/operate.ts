@@ -50,7 +50,7 @@ export async function status(where: Where & { readonly json?: boolean }): Promis
 
 /** `holdfast logs`: prints a process's log. */
 export const logs = async (
-  where: Where & { readonly follow?: boolean },
+  where: Where & { readonly follow?: boolean; readonly since?: number },
   name?: string,
 ): Promise<number> => await (await stackAt(where)).logs(name, where);
 

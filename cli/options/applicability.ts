@@ -39,7 +39,9 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
       'on a local installation, which serves its own dashboard',
     ],
   ],
-  logs: ({ operands }) => [[operands.length === 0, ['--follow'], 'without a process name']],
+  logs: ({ operands }) => [
+    [operands.length === 0, ['--follow', '--since'], 'without a process name'],
+  ],
   sessions: ({ given }) => [[given.has('--json'), ['--all'], 'with --json, which lists all']],
   import: ({ given }) => [
     [

@@ -4,6 +4,7 @@ import { withTarget } from '../../common/errors/hints.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { pathFrom, UsageError, type Where } from '../../common/terminal/command.ts';
 import { parseNumber } from '../../common/values/number.ts';
+import { parseSince } from '../../common/values/since.ts';
 import { parseTime } from '../../common/values/time.ts';
 
 /**
@@ -70,6 +71,15 @@ export const dataPath = (text: string): string =>
 export function time(text: string): number {
   try {
     return parseTime(text);
+  } catch (error) {
+    throw new InvalidArgumentError((error as RangeError).message);
+  }
+}
+
+/** Parses the start of a period that ends now: a duration or a time. */
+export function since(text: string): number {
+  try {
+    return parseSince(text);
   } catch (error) {
     throw new InvalidArgumentError((error as RangeError).message);
   }

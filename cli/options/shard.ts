@@ -6,6 +6,7 @@ import { platformAt } from '../operations/running-stack.ts';
 /** Commands that act on one MySQL cluster, and so accept `--shard`. */
 export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'status',
+  'events',
   'logs',
   'mysql',
   'import',

@@ -14,6 +14,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'config',
     'monitoring',
     'status',
+    'events',
     'doctor',
     'scale',
     'logs',

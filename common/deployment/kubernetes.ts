@@ -157,6 +157,8 @@ export const STATE_KEYS = {
    */
   reconciled: 'sentinels-reconciled',
 } as const;
+/** The ConfigMap in which the leading operator records events, one JSON object per line. */
+export const HISTORY_CONFIG_MAP = { name: 'holdfast-history', key: 'events' } as const;
 /** The Lease for the operator's leader election. The operator creates and owns it. */
 export const LEASE = 'holdfast-operator';
 

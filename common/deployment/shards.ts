@@ -27,6 +27,9 @@ export const SHARD_OF_LABEL = 'holdfast/shard-of';
 /** The Secret in the installation's namespace that holds an additional shard's passwords and CA. */
 export const shardSecret = (shard: number): string => `holdfast-shard-${shard}`;
 
+/** The headless Service in the installation's namespace by which a shard's operator finds the gateways. */
+export const shardGateways = (shard: number): string => `shard-${shard}-gateways`;
+
 /**
  * The ConfigMap in which the maintenance reconciler reports its progress in adding shards. Each key
  * ends with the requested shard count, as in `pending-3`, because old and new pods can expect

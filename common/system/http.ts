@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
+import type { Endpoint } from '../mysql/members.ts';
 import { LOOPBACK } from '../names.ts';
 
 /** A response from one of the stack's own HTTP servers. */
@@ -11,6 +12,8 @@ export interface HttpResponse {
 /** A request to one of the stack's own HTTP servers. */
 export interface HttpRequest {
   readonly method: 'GET' | 'DELETE' | 'POST';
+  /** Default: the loopback address. */
+  readonly host?: string;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
@@ -39,9 +42,26 @@ export async function ask(
  * @param timeoutMs the timeout for the whole request
  * @throws Error on timeout, or if the status is not 200
  */
-export async function fetchJson(port: number, path: string, timeoutMs: number): Promise<unknown> {
+export const fetchJson = (port: number, path: string, timeoutMs: number): Promise<unknown> =>
+  fetchJsonFrom({ host: LOOPBACK, port }, path, timeoutMs);
+
+/** A response had a status other than 200. */
+export class StatusError extends Error {
+  readonly status: number;
+  constructor(message: string, status: number) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Like {@link fetchJson}, for any host. @throws StatusError if the status is not 200 */
+export async function fetchJsonFrom(
+  { host, port }: Endpoint,
+  path: string,
+  timeoutMs: number,
+): Promise<unknown> {
   const limit = AbortSignal.timeout(timeoutMs);
-  const { status, body } = await ask(port, { method: 'GET', path }, limit);
+  const { status, body } = await ask(port, { method: 'GET', host, path }, limit);
   if (status === 200) return JSON.parse(body);
-  throw new Error(`GET ${path} on port ${port} returned HTTP ${status}`);
+  throw new StatusError(`GET ${path} on port ${port} returned HTTP ${status}`, status);
 }

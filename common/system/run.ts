@@ -90,25 +90,26 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
 
 /**
  * Runs a program attached to this terminal. Ctrl-C interrupts the program, not this process.
- * @param output whether control characters in its standard output are escaped
+ * @param format converts each line of its standard output, whose control characters are then escaped
  * @returns its exit code
  * @throws Problem when it cannot be started
  */
 export function attached(
   [program = '', ...args]: readonly string[],
   env: Readonly<Record<string, string>> = {},
-  output: 'raw' | 'escaped' = 'raw',
+  format?: (line: string) => string,
 ): Promise<number> {
   process.on('SIGINT', () => undefined);
   return new Promise((resolve, reject) => {
-    const stdout = output === 'raw' ? 'inherit' : 'pipe';
+    const stdout = format === undefined ? 'inherit' : 'pipe';
     const child = spawn(program, args, {
       stdio: ['inherit', stdout, 'inherit'],
       env: { ...process.env, ...env },
     });
-    child.stdout
-      ?.setEncoding('utf8')
-      .on('data', (text: string) => process.stdout.write(printableLines(text)));
+    if (child.stdout !== null && format !== undefined)
+      createInterface({ input: child.stdout, crlfDelay: Infinity }).on('line', (line) =>
+        process.stdout.write(`${printableLines(format(line))}\n`),
+      );
     child.once('error', (cause) => {
       reject(
         new Problem(`Starting ${program} failed: ${cause.message}.`, {

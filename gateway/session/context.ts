@@ -3,6 +3,7 @@ import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology.ts';
 import type { ReplayBarrier } from '../barrier.ts';
 import type { DetachedSessions } from '../detached.ts';
+import type { FailoverCounts } from '../failover-counts.ts';
 import type { FlowControl } from '../flow/control.ts';
 import type { Lease } from '../lease.ts';
 import type { LogMemory } from '../log-memory.ts';
@@ -34,6 +35,7 @@ export interface Context {
   readonly tags: Tags;
   readonly tickets: Tickets;
   readonly detached: DetachedSessions;
+  readonly failovers: FailoverCounts;
   readonly logMemory: LogMemory;
   readonly barrier: ReplayBarrier;
   readonly replayOrder: ReplayOrder;

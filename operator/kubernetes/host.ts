@@ -4,6 +4,7 @@ import { APP, LABELS, LEASE } from '../../common/deployment/kubernetes.ts';
 import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
 import type { KubernetesConfig } from '../config.ts';
+import type { HistoryAccess } from '../history/history.ts';
 import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
@@ -11,6 +12,9 @@ import { syncProxiesAt } from '../sync-proxies.ts';
 import type { OperatorView } from '../view.ts';
 import { CertificateReconciler } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
+import { gatewaysOf } from './gateways.ts';
+import { historyConfigMap } from './history-store.ts';
+import { LayerEvents } from './layer-events.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { ownSecrets } from './ownership.ts';
 import { decidePlaintext } from './plaintext.ts';
@@ -27,6 +31,8 @@ import { PodWatch } from './watch.ts';
 const AGAIN_MS = 250;
 /** The cached pods are considered stale after this long without data from the API server, ms. */
 const STALE_MS = 15_000;
+/** Each write of the history replaces the whole ConfigMap, so ordinary events wait this long, ms. */
+const HISTORY_INTERVAL_MS = 5000;
 
 /** The credentials and TLS settings that are read from Kubernetes at startup. */
 interface Found {
@@ -74,6 +80,8 @@ class KubernetesHost implements Host {
   readonly passwords: Host['passwords'];
   readonly ca: string;
   readonly allowPlaintext: boolean;
+  readonly history: HistoryAccess;
+  readonly #config: KubernetesConfig;
   readonly #parts: Dependencies;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
@@ -82,15 +90,21 @@ class KubernetesHost implements Host {
   readonly #pod: Subject;
   #operator: Operator | undefined;
   #publisher: Publisher | undefined;
+  #layerEvents: LayerEvents | undefined;
 
-  constructor(
-    { members, syncProxies, podName, podUid }: KubernetesConfig,
-    dependencies: Dependencies,
-  ) {
+  constructor(config: KubernetesConfig, dependencies: Dependencies) {
+    const { members, syncProxies, podName, podUid } = config;
     const { log, api, paths, state, passwords } = dependencies;
     const pods = this.#pods;
     this.#pod = { name: podName, uid: podUid };
+    this.#config = config;
     this.#parts = dependencies;
+    this.history = {
+      update: historyConfigMap(api, paths),
+      intervalMs: HISTORY_INTERVAL_MS,
+      gateways: gatewaysOf(config, pods),
+      isRecording: () => this.#leads,
+    };
     this.ca = dependencies.ca;
     this.allowPlaintext = dependencies.allowPlaintext;
     this.passwords = {
@@ -106,6 +120,7 @@ class KubernetesHost implements Host {
       changed: () => {
         this.#operator?.loop.nudge();
         this.#publisher?.nudge();
+        this.#layerEvents?.update();
       },
       trouble: onceEach(log, 'the API server is reachable again'),
     });
@@ -151,6 +166,10 @@ class KubernetesHost implements Host {
     return this.#operator?.context.locks.leads === true;
   }
 
+  get #leads(): boolean {
+    return this.lease.held || this.#acts;
+  }
+
   #notice(member: string): MemberNotice {
     return this.#watch.silentMs > STALE_MS ? NO_NOTICE : this.#pods.notice(member);
   }
@@ -160,7 +179,7 @@ class KubernetesHost implements Host {
    * the active operator's.
    */
   report(event: OperatorEvent): void {
-    if (!this.lease.held && !this.#acts) return;
+    if (!this.#leads) return;
     const { api, paths } = this.#parts;
     const about = this.#pods.get(event.member ?? '')?.metadata ?? this.#pod;
     void sendEvent(api, paths.events(), event, about);
@@ -180,6 +199,9 @@ class KubernetesHost implements Host {
       clock,
       trouble: onceEach(this.#parts.log, 'pod labels and annotations can be updated again'),
     });
+    const recorder = operator.history?.recorder;
+    const sources = { ...this.#parts, pods: this.#pods, leads: () => this.#leads };
+    this.#layerEvents = recorder && new LayerEvents(this.#config, { ...sources, recorder });
     this.#watch.start();
     this.lease.start();
     this.#publisher.start();
@@ -188,6 +210,7 @@ class KubernetesHost implements Host {
   async close(): Promise<void> {
     this.#watch.stop();
     this.#publisher?.stop();
+    this.#layerEvents?.stop();
     await this.lease.release();
     this.#parts.api.close();
   }

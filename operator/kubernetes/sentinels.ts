@@ -101,7 +101,7 @@ export class SentinelReconciler {
         const host = pods.get(name)?.status?.podIP;
         if (host === undefined) throw new Error(`${name} has no IP address`);
         const tls = { ca, servername: serviceHost(name, namespace) };
-        return await ask({ host, password, tls }, command);
+        return await askSentinel({ host, password, tls }, command);
       },
       report: (step) => log.info(step),
       signal: stop.signal,
@@ -116,7 +116,7 @@ interface Login {
 }
 
 /** Sends one command on a connection of its own. */
-async function ask(login: Login, command: string): Promise<readonly string[]> {
+export async function askSentinel(login: Login, command: string): Promise<readonly string[]> {
   const sentinel = new Redis({
     ...login,
     port: PORTS.sentinel,

@@ -1,8 +1,10 @@
 import { existsSync } from 'node:fs';
 import { open, readFile, rename, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { historyFile } from '../../common/history/file.ts';
 import { runnableThreads } from '../../common/system/processes.ts';
 import type { LocalConfig } from '../config.ts';
+import type { HistoryAccess } from '../history/history.ts';
 import type { Host } from '../operator.ts';
 import type { Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
@@ -11,17 +13,30 @@ type Settings = Pick<
   LocalConfig,
   'members' | 'initializedMark' | 'operatorPassword' | 'replicationPassword'
 > &
-  Partial<Pick<LocalConfig, 'outdated' | 'syncProxies'>>;
+  Partial<Pick<LocalConfig, 'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard'>>;
 
-/** The adapter for a single machine. Events go only to the log, and there is nothing to close. */
+/** The adapter for a single machine. It publishes no events, and has nothing to close. */
 export const localHost = (settings: Settings): Host => ({
   platform: platformOf(settings),
   ca: '',
   passwords: { operator: settings.operatorPassword, replication: settings.replicationPassword },
+  history: historyOf(settings),
   report: () => undefined,
   attend: () => undefined,
   close: () => Promise.resolve(),
 });
+
+function historyOf(settings: Settings): HistoryAccess | undefined {
+  const { historyFile: path = '', gateways = [], shard = 0 } = settings;
+  if (path === '') return undefined;
+  const named = gateways.map(({ host, port }, index) => ({ name: `gateway-${index}`, host, port }));
+  return {
+    update: historyFile(path),
+    intervalMs: 1000,
+    gateways: { shard, list: () => Promise.resolve(named) },
+    isRecording: () => true,
+  };
+}
 
 /**
  * Builds the operator's platform adapter for a local stack. The members come from the settings, a

@@ -180,6 +180,10 @@ export class ClusterWatch {
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
   }
 
+  get lastEpoch(): number {
+    return this.#lastEpoch;
+  }
+
   /** Ends all connections. */
   stop(): void {
     this.#cancel?.();

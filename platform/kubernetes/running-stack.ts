@@ -16,11 +16,13 @@ import { attached } from '../../common/system/run.ts';
 import { UsageError } from '../../common/terminal/command.ts';
 import { operationStatus } from '../../maintenance/record.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import { withReadableTimes } from '../log-times.ts';
 import type { RunningStack } from '../running-stack.ts';
+import { lastFailoverIn, withEarlierEvents } from '../status/history.ts';
 import type { TableRow } from '../status/process.ts';
 import { throttlingIn } from '../status/throttling.ts';
 import type { StatusView } from '../status/view.ts';
-import { kubernetesHistory } from './history.ts';
+import { kubernetesHistory, storedHistory } from './history.ts';
 import {
   BACKUP_CONTAINER,
   backupArgv,
@@ -68,7 +70,8 @@ export function kubernetesStack(namespace: string): RunningStack {
     migration: async () => migrationStatus(kube, await podsIn(kube)),
     sessions: async (shard) => (await import('./sessions.ts')).kubernetesSessions(kube, shard),
     sendToOperator: (order) => sendToOperator(kube, order),
-    logs: (name, { follow = false }) => logs(kube, name, follow ? FOLLOW : []),
+    logs: (name, { follow = false, since }) =>
+      logs(kube, name, [...linesSince(since), ...(follow ? FOLLOW : [])]),
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('./scale.ts')).currentCounts(kube),
     scale: async (counts, report) => (await import('./scale.ts')).scale(kube, counts, report),
@@ -76,6 +79,11 @@ export function kubernetesStack(namespace: string): RunningStack {
     cluster: async () => (await import('./import.ts')).kubernetesCluster(kube),
   };
 }
+
+const linesSince = (since: number | undefined): readonly string[] =>
+  since === undefined
+    ? [`--tail=${LOG_LINES}`]
+    : ['--tail=-1', `--since-time=${new Date(since).toISOString()}`];
 
 async function logs(
   kube: Kube,
@@ -90,8 +98,12 @@ async function logs(
   if (name === undefined || !names.includes(name)) {
     throw new UsageError(`Specify which log to show: ${names.join(', ')}.`);
   }
-  const shown = ['--all-containers', '--prefix', `--tail=${LOG_LINES}`, ...options];
-  return await attached(['kubectl', '-n', kube.namespace, 'logs', name, ...shown], {}, 'escaped');
+  const shown = ['--all-containers', '--prefix', ...options];
+  return await attached(
+    ['kubectl', '-n', kube.namespace, 'logs', name, ...shown],
+    {},
+    withReadableTimes,
+  );
 }
 
 /**
@@ -222,6 +234,8 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
 }
 
 async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
+  // The status omits earlier events on an error, because the user may not read ConfigMaps.
+  const history = storedHistory(kube).catch(() => undefined);
   const [problems, redis, sentinels, zones, backup, operator, leader, virtualIp] =
     await Promise.all([
       outputs(kube, pods, WORKLOADS.mysql, READ_PROBLEM),
@@ -238,6 +252,7 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
       // namespace.
       observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
     ]);
+  const { entries = [] } = (await history) ?? {};
   const started = pods
     .flatMap(({ status: { startTime } }) => startTime?.toString() ?? [])
     .toSorted();
@@ -256,9 +271,11 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
     operator,
     ...(backup === undefined ? {} : { backup }),
     ...(virtualIp === undefined ? {} : { virtualIp: virtualIp.view }),
-    events: [...(operator?.events ?? []), ...(virtualIp?.events ?? [])].toSorted((a, b) =>
-      a.at.localeCompare(b.at),
-    ),
+    ...lastFailoverIn(entries),
+    events: [
+      ...withEarlierEvents(operator?.events ?? [], entries),
+      ...(virtualIp?.events ?? []),
+    ].toSorted((a, b) => a.at.localeCompare(b.at)),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import { gatewayPort } from '../../config/sections/gateway.ts';
@@ -23,6 +24,13 @@ export const gatewayAddress = (settings: Settings): GatewayAddress | undefined =
 /** The index of each gateway process. */
 export const gatewayIndexes = ({ gateway }: Settings): readonly number[] =>
   Array.from({ length: gateway.replicas }, (_, index) => index);
+
+/** The metrics endpoint of each gateway process. */
+export const gatewayMetricsEndpoints = (settings: Settings): readonly Endpoint[] =>
+  gatewayIndexes(settings).map((index) => ({
+    host: LOOPBACK,
+    port: portsFrom(settings.local.basePort).gatewayMetrics(index),
+  }));
 
 /**
  * Stops a gateway without its grace period. When the whole stack stops, clients have no other

@@ -12,6 +12,7 @@ import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import { BACKUP_CUT_OFF, healthProblems, processProblem } from './health.ts';
+import { lastFailoverLines } from './history.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
 import type { TableRow } from './process.ts';
 import { shardLines } from './shard-lines.ts';
@@ -36,6 +37,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     [
       headLine(status),
       ...healthLines(status),
+      ...lastFailoverLines(status.lastFailover),
       ...durabilityLines(operator),
       ...(operator?.members ?? []).flatMap(syncLines),
       ...backupLines(status),

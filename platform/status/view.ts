@@ -1,4 +1,5 @@
 import type { BackupView } from '../../backup/status.ts';
+import type { HistoryEntry } from '../../common/history/entry.ts';
 import type { OperationView } from '../../maintenance/record.ts';
 import type { MigrationStatus } from '../../migrate/state.ts';
 import type { KeylessTable } from '../../operator/decide/inspection.ts';
@@ -82,6 +83,8 @@ export interface StackStatus {
    * while the process that copies the data has not reported.
    */
   readonly migration?: MigrationStatus | null;
+  /** The last failover in the history. Undefined if there is none. */
+  readonly lastFailover?: HistoryEntry;
   /** The most recent events of all processes, oldest first. */
   readonly events: readonly EventView[];
 }
@@ -109,6 +112,7 @@ export interface StatusView
         | 'operation'
         | 'migration'
         | 'throttling'
+        | 'lastFailover'
       >
     > {
   /** The installation's namespace. Set only on Kubernetes. */

@@ -1,4 +1,5 @@
 import type { Forecast } from '../../../common/deployment/sessions-api.ts';
+import type { Recovery } from '../../decide/recovery.ts';
 import type { Detached } from '../../detached.ts';
 import { SessionEnded } from '../../errors.ts';
 import { PRIORITY } from '../../login/queue.ts';
@@ -53,6 +54,7 @@ export class RecoveryCoordinator {
     this.#runner = new Runner(this.#context, client, this.recorder);
     this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
     this.#idleTimeout = new IdleTimeout(client);
+    if (!connector.identity.isReadOnly) this.#context.failovers.add(this, link.entry.epoch);
     this.#watch();
     // If the client disconnects during a command, close the member connection too, which ends any
     // lock wait there and frees the session's locks.
@@ -201,6 +203,7 @@ export class RecoveryCoordinator {
     this.#idleTimeout.cancel();
     await this.#recovery?.catch(() => undefined);
     this.#endDetachment();
+    this.#context.failovers.delete(this);
     this.connector.release(this.#finalCommits());
     this.link.backend.onClose = undefined;
     this.recorder.log.clear();
@@ -379,13 +382,16 @@ export class RecoveryCoordinator {
   async #move(): Promise<void> {
     const priority = (): number =>
       this.#isBusy || this.#isAwaited ? PRIORITY.session : PRIORITY.idle;
-    const { recoveries } = this.#context.metrics;
+    const count = (outcome: Recovery['kind']): void => {
+      this.#context.metrics.recoveries.inc({ outcome });
+      this.#context.failovers.recovered(this, outcome, this.link.entry.epoch);
+    };
     try {
       if (this.#runner.inFlight === 'nothing')
         this.#idleTimeout.passOn(this.link.backend, this.#isBusy);
-      recoveries.inc({ outcome: await this.#transfer.move(priority) });
+      count(await this.#transfer.move(priority));
     } catch (error) {
-      recoveries.inc({ outcome: 'close' });
+      count('close');
       this.recorder.log.clear();
       throw error;
     } finally {

@@ -12,19 +12,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { EXIT, UsageError } from '../../../common/terminal/command.ts';
 import { printableLines } from '../../../common/terminal/printable.ts';
+import { logSince, withReadableTimes } from '../../log-times.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { olderPart } from '../supervisor/log-file.ts';
 
 const LINES_SHOWN = 100;
 
 /**
- * `holdfast logs`: shows the last lines of a process's log.
+ * `holdfast logs`: shows the last lines of a process's log, or those since a time.
  * @throws UsageError when there is no process of this name
  */
 export async function logs(
   dataDir: string,
   name: string | undefined,
-  { follow = false }: { readonly follow?: boolean },
+  { follow = false, since }: { readonly follow?: boolean; readonly since?: number },
 ): Promise<number> {
   const names = logsOf(dataDir).toSorted();
   if (names.length === 0) {
@@ -40,9 +41,18 @@ export async function logs(
   }
   const path = pathsIn(dataDir).log(name);
   const { size } = statSync(path);
-  process.stdout.write(printableLines(lastLines(path, LINES_SHOWN)));
+  show(since === undefined ? lastLines(path, LINES_SHOWN) : linesSince(path, since));
   if (follow) await showNewLines(path, size);
   return EXIT.ok;
+}
+
+const show = (text: string): void =>
+  void process.stdout.write(printableLines(withReadableTimes(text)));
+
+function linesSince(path: string, since: number): string {
+  const parts = [olderPart(path), path].filter((part) => existsSync(part));
+  const log = parts.map((part) => readFileSync(part, 'utf8')).join('');
+  return logSince(log, since, statSync(path).mtimeMs);
 }
 
 /** Names of the processes that have a log. */
@@ -72,7 +82,7 @@ async function showNewLines(path: string, from: number): Promise<never> {
   const decoder = new StringDecoder();
   for (;;) {
     const read = readFrom(path, offset);
-    if (read.bytes.length > 0) process.stdout.write(printableLines(decoder.write(read.bytes)));
+    if (read.bytes.length > 0) show(decoder.write(read.bytes));
     offset = read.offset;
     await sleep(200);
   }

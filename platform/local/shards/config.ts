@@ -40,6 +40,7 @@ export function shardConfig(
     settings,
     effective,
     basePort,
+    shard: { number: shard, installation: config.settings },
     linkPort: undefined,
     counts: NO_API,
     backupRepository: repository === undefined ? undefined : shardRepository(repository, shard),

@@ -42,6 +42,8 @@ export interface LocalConfig extends Topology, Loaded {
   readonly backupRepository: string | undefined;
   /** If undefined, the password in the data directory's secrets.json is used. */
   readonly backupPassword: string | undefined;
+  /** Set for an additional shard: its number, and the settings of shard 0, which has the gateways. */
+  readonly shard?: { readonly number: number; readonly installation: Loaded['settings'] };
 }
 
 export const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };

@@ -164,6 +164,11 @@ export const pathsIn = (dataDir: string) =>
     redisAddresses: (isLinked: boolean) =>
       join(dataDir, `redis-addresses${isLinked ? '-linked' : ''}`),
     record: join(dataDir, 'supervisor.json'),
+    /** The files of `holdfast events`, by the process that writes them. */
+    history: {
+      operator: join(dataDir, 'history-operator'),
+      supervisor: join(dataDir, 'history-supervisor'),
+    },
     logs: join(dataDir, 'logs'),
     log: (name: string) => join(dataDir, 'logs', `${name}.log`),
     process: (name: string) => join(dataDir, name),

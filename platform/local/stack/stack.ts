@@ -17,6 +17,7 @@ import { createAtReload } from '../databases/declared.ts';
 import { followCertificate } from '../edge.ts';
 import { gatewayAddress } from '../gateway.ts';
 import { gatewayCaFile } from '../gateway/tls.ts';
+import { StackHistory } from '../history/record.ts';
 import { localInstallation } from '../installation.ts';
 import { Cuts } from '../links/cuts.ts';
 import type { Links } from '../links/links.ts';
@@ -71,6 +72,7 @@ export class Stack {
   readonly warnings: string[] = [];
   readonly #startedAt = new Date();
   #supervisor: Supervisor | undefined;
+  #history: StackHistory | undefined;
   #server: Server | undefined;
   /** The configuration, secrets and programs with which the processes were last configured. */
   #parts: StackDependencies | undefined;
@@ -154,6 +156,7 @@ export class Stack {
       recordPath,
       logFile: log('supervisor'),
     });
+    this.#history = new StackHistory(this.dataDir, this.#supervisor);
   }
 
   /** Starts all processes, and the schema migration. */
@@ -403,13 +406,14 @@ export class Stack {
   /** Stops all processes in order. A second call waits for the same shutdown. */
   async stop(onStop: (kind: ProcessKind) => void): Promise<void> {
     this.#stopping.abort(new Error('The stack stops'));
+    this.#history?.stopPolling();
     await this.#supervisor?.stop((kind) => {
       // The other shards stop together with shard 0's MySQL, when the web processes have already
       // drained.
       if (kind === 'mysql') this.#shards.stop().catch(() => undefined);
       onStop(kind);
     });
-    await this.#shards.stop();
+    await Promise.all([this.#shards.stop(), this.#history?.close()]);
     this.#server?.close();
     this.#server?.closeAllConnections();
   }

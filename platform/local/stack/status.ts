@@ -4,12 +4,15 @@ import { ask, fetchJson } from '../../../common/system/http.ts';
 import type { VirtualIpSettings } from '../../../config/sections/virtual-ip.ts';
 import type { MemberView, OperatorView, EventView } from '../../../operator/view.ts';
 import type { VirtualIpView } from '../../../servers/keepalived/status.ts';
+import { lastFailoverIn, withEarlierEvents } from '../../status/history.ts';
 import type { ProcessStatus, ProcessView } from '../../status/process.ts';
 import { throttlingIn } from '../../status/throttling.ts';
 import type { StackStatus } from '../../status/view.ts';
+import { storedHistory } from '../history/read.ts';
 import { askRedis, type RedisRequest } from '../redis/ask.ts';
 import type { SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
+import { pathsIn } from './layout.ts';
 
 type Learned = 'processes' | 'operator' | 'backup' | 'virtualIp' | 'events';
 
@@ -62,8 +65,14 @@ export async function wholeStatus(
     return { ...process, role, lagSeconds: isRunning ? lagOf(member) : null };
   });
   const hasBackups = processes.some(({ kind }) => kind === 'backup');
+  const { entries } = await storedHistory(pathsIn(known.dataDir).history.operator).catch(() => ({
+    entries: [],
+  }));
   const events = mergedEvents(known, [
-    ...(operator?.events ?? []),
+    ...withEarlierEvents(
+      operator?.events ?? [],
+      entries.filter(({ at }) => at >= known.startedAt),
+    ),
     ...(backup?.events ?? []),
     ...(vrrp?.events ?? []),
   ]);
@@ -74,6 +83,7 @@ export async function wholeStatus(
     ...(hasBackups ? { backup } : {}),
     ...(vrrp && { virtualIp: vrrp.view }),
     ...(throttling.length > 0 && { throttling }),
+    ...lastFailoverIn(entries),
     events,
   };
 }

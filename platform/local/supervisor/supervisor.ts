@@ -30,6 +30,8 @@ export interface SupervisorOptions {
 
 /** Keeps processes running, each in a process group of its own, and stops them in order. */
 export class Supervisor {
+  /** Called with each event. Must not throw. */
+  onEvent: (event: SupervisorEvent) => void = () => undefined;
   readonly #options: SupervisorOptions;
   readonly #processes: Supervised[] = [];
   readonly #leaving = new Set<Supervised>();
@@ -127,6 +129,7 @@ export class Supervisor {
     this.#events.push({ at, name, code, text });
     if (this.#events.length > EVENTS_KEPT) this.#events.shift();
     appendLine(this.#options.logFile, `${name} ${text}`, at);
+    this.onEvent({ at, name, code, text });
   }
 
   /** The last events, oldest first. */

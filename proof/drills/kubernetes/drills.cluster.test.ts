@@ -18,6 +18,7 @@ import { problemsOfMembers } from '../stack/health.ts';
 import { Application } from './testing/application.ts';
 import { checkReadOnlyDashboard } from './testing/dashboard.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';
+import { checkHistory, checkHistoryAfterRestart } from './testing/history.ts';
 import { Installation, URLS } from './testing/installation.ts';
 import { checkSessions } from './testing/sessions.ts';
 import { killSyncProxy, untilProxied } from './testing/sync-proxy.ts';
@@ -93,6 +94,7 @@ test(
     assert.notEqual(await installation.primary(), deleted);
     await installation.rolledOut('statefulset/mysql');
     await untilProxied(installation);
+    await checkHistory(installation, deleted);
   },
 );
 
@@ -363,3 +365,7 @@ for (const [layer, servers] of [
     },
   );
 }
+
+slowTest('the history has three failovers after a restart of all pods', DRILL, () =>
+  checkHistoryAfterRestart(installation),
+);

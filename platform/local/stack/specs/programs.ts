@@ -18,7 +18,7 @@ import {
   SYNC_PROXY_PROGRAM,
 } from '../../../../servers/sync-proxy/launch.ts';
 import { accessVariables } from '../../edge.ts';
-import { gatewayAddress, interruptGateway } from '../../gateway.ts';
+import { gatewayAddress, gatewayMetricsEndpoints, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
 import { gatewayVariables, reloadable } from '../../gateway/variables.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
@@ -125,6 +125,11 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
     MYSQL_REPLICATION_PASSWORD: secrets.mysql.replication,
     INITIALISED_MARK: pathsIn(dataDir).initializedMark,
+    HISTORY_FILE: pathsIn(dataDir).history.operator,
+    SHARD: String(config.shard?.number ?? 0),
+    GATEWAY_METRICS: endpointsText(
+      gatewayMetricsEndpoints(config.shard?.installation ?? config.settings),
+    ),
   };
   return ownSpec(dataDir, {
     name: 'operator',
