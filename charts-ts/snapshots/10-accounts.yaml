@@ -52,6 +52,7 @@ rules:
       - ""
     resourceNames:
       - holdfast-state
+      - holdfast-history
     resources:
       - configmaps
     verbs:
