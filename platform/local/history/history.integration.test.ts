@@ -31,7 +31,13 @@ test(
     const killed: string[] = [];
     const signals = ['SIGKILL', 'SIGSTOP', 'SIGKILL'] as const;
     for (const [round, signal] of signals.entries()) {
-      const { operator } = await stack.healthy();
+      // The stack as a whole is not healthy while the Redis server is frozen.
+      const { operator } = await stack.until(
+        'healthy members',
+        ({ operator: view }) =>
+          view?.situation === 'healthy' &&
+          view.members.every(({ role, counts }) => counts && /^(primary|replica)$/.test(role)),
+      );
       const primary = operator?.primary ?? '';
       for (let idle = 0; idle <= round; idle += 1) await stack.logIn(login);
       const [pinned, open] = [await stack.logIn(login), await stack.logIn(login)];
