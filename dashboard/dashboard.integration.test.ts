@@ -1,27 +1,36 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { stateOf } from '../common/system/processes.ts';
 import { Link } from '../platform/local/links/link.ts';
+import { untilPrinted } from '../proof/harness/cli.ts';
 import { freePorts } from '../proof/harness/ports.ts';
 import { waitFor } from '../proof/harness/wait.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { TestStack } from '../testing/stack.ts';
+import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { Fault, Scenario } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
 import {
   assertAccessible,
+  assertNoViolations,
   findChromium,
   NO_BROWSER,
   openBrowser,
   openPage,
   SCREENS,
 } from './testing/browser.ts';
+import { overlapsOn } from './testing/overlaps.ts';
+import { assertRefusesEverything } from './testing/read-only.ts';
+import { Visitor } from './testing/visitor.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
+
+/** If set, a screenshot of the read-only dashboard is saved in this directory. */
+const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
 let stack: TestStack;
 let browser: Browser;
@@ -325,5 +334,81 @@ test(
       assert.ok(bytes > 0 && bytes < 60_000, `${bytes} bytes`);
       context.diagnostic(`${bytes} bytes over the wire`);
     }
+  },
+);
+
+const adminUrlIn = (output: string): string =>
+  /http:\S+#key=\S+/.exec(output)?.[0] ?? assert.fail(output);
+
+/** The primary's transactions and all PIDs, which change with any write or fault. */
+async function footprint(): Promise<unknown> {
+  const { processes } = await stack.status();
+  const pids = processes.map(({ name, pid }) => `${name} ${pid} ${stateOf(pid ?? 0)}`);
+  return [await stack.query('SELECT @@global.gtid_executed'), pids];
+}
+
+test(
+  'after three failovers and a restart, a read-only dashboard shows them and the sessions, and changes nothing',
+  OPTIONS,
+  async (context) => {
+    await page.goto('about:blank');
+    let epoch = (await stack.healthy()).operator?.epoch ?? 0;
+    // Earlier tests have caused some failovers already. The first promotion is none.
+    for (; epoch < 4; epoch += 1) {
+      stack.signal(await stack.primary(), 'SIGKILL');
+      await stack.until('a failover', ({ operator }) => (operator?.epoch ?? 0) > epoch);
+      await stack.healthy();
+    }
+    await stack.stop();
+    await stack.start(...set('local.dashboard=read-only'));
+    await stack.healthy();
+
+    const uri = await stack.output('database', 'create', 'audit');
+    const [holder, waiter] = [await stack.logIn({ uri }), await stack.logIn({ uri })];
+    context.after(() => stack.disconnect());
+    await holder.query("SELECT GET_LOCK('report', 0)");
+    void waiter.query("SELECT GET_LOCK('report', 600), '<b>bold</b>'").catch(() => undefined);
+    const before = await footprint();
+
+    const command = stack.holdfast('dashboard', '--read-only');
+    context.after(() => command.child.kill('SIGKILL'));
+    await untilPrinted(command, /Press Ctrl-C/);
+    assert.doesNotMatch(command.output(), /can inject faults/);
+    // The dashboards of `holdfast dashboard --read-only` and of `holdfast start`.
+    const links = [command.output(), await stack.output('dashboard')].map(adminUrlIn);
+    for (const link of links) {
+      const admin = await Visitor.at(link);
+      context.after(() => admin.leave());
+      await admin.heard('parts', ({ parts }) => parts.length > 0, 60_000);
+      await assertRefusesEverything(admin);
+      assert.match(await (await admin.request('GET', 'sessions')).text(), /audit on audit/);
+    }
+
+    const one = await browser.newPage({ ...SCREENS[1], reducedMotion: 'reduce', bypassCSP: true });
+    context.after(() => one.close());
+    await one.goto(stack.dashboardUrl);
+    await one.waitForSelector('#headline:has-text("is the primary")');
+    await one.waitForSelector('#serving:text-is("Running")');
+    assert.equal(await one.textContent('#rate'), 'read-only');
+    await one.click('#mysql-0');
+    await one.waitForSelector('#actions-facts dd');
+    assert.equal(await one.locator('button:not(.part):visible, .load:visible').count(), 0);
+    await one.keyboard.press('Escape');
+    await one.click('#sessions summary');
+    await one.waitForSelector('#sessions p:has-text("for administrators only")');
+    await one.goto(links[1] ?? '');
+    await one.waitForSelector('#sessions tr:has-text("blocks 1 session"):has-text("is closed")');
+    await one.waitForSelector('#sessions tr:has-text("waits for thread"):has-text("<b>bold</b>")');
+    await one.locator('#failovers').scrollIntoViewIfNeeded();
+    for (const number of [2, 3, 4])
+      await one.waitForSelector(`#failovers small:text-is("epoch ${number}")`);
+    assert.deepEqual(await overlapsOn(one), []);
+    if (SHOTS !== undefined)
+      await one.screenshot({ path: join(SHOTS, 'read-only.png'), fullPage: true });
+    await assertNoViolations(one);
+
+    assert.deepEqual(await footprint(), before);
+    command.child.kill('SIGINT');
+    assert.equal((await command.ended).code, 0);
   },
 );

@@ -33,8 +33,12 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   const { verdict, load } = world;
   const isUnknown = isUnheard || (world.mode !== 'demo' && world.parts.size === 0);
   const words = isUnknown ? 'Unknown' : servingOf(world);
-  const isRight = !words.startsWith('No') && (verdict === null || hasNoError(verdict));
+  const isWorking = ['Serving', 'Running', 'Holding'].includes(words);
+  const isRight = isWorking && (verdict === null || hasNoError(verdict));
   byId('verdict').dataset['serving'] = isUnknown ? 'unknown' : String(isRight);
+  const icon = isRight ? '#sign-yes' : '#sign-open';
+  const use = byId('verdict').querySelector('use');
+  if (use?.getAttribute('href') !== icon) use?.setAttribute('href', icon);
   write('serving', words);
   const source = load === 'off' ? 'test load is off' : rateOf(sample);
   const rate =
@@ -46,7 +50,7 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   if (verdict !== null) drawFigures(verdict, now, world.shards.length > 0);
 }
 
-type Serving = 'Serving' | 'Running' | 'Holding' | 'No primary' | 'Not serving';
+type Serving = 'Serving' | 'Running' | 'Degraded' | 'Holding' | 'No primary' | 'Not serving';
 
 function servingOf(world: World): Serving {
   const byLayers = servingOfLayers(world);
@@ -54,7 +58,10 @@ function servingOf(world: World): Serving {
   // Without test clients, only the state of the processes is known.
   const { shards } = world;
   const hasPrimary = (one: World): boolean => one.whoIs('primary') !== null;
-  return (shards.length > 0 ? shards : [world]).every(hasPrimary) ? 'Running' : 'No primary';
+  if (!(shards.length > 0 ? shards : [world]).every(hasPrimary)) return 'No primary';
+  const isWell = (part: Part): boolean =>
+    part.state === 'up' && part.alert === undefined && troubleOf(part) === '';
+  return [...world.parts.values()].every(isWell) ? 'Running' : 'Degraded';
 }
 
 function servingOfLayers(world: World): Serving {

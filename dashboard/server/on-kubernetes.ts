@@ -121,6 +121,7 @@ export class OnKubernetes implements Platform {
     this.#slots.map((slot) => {
       const { name, server, pod } = slot;
       const stands = pod?.metadata.uid === this.#leader?.metadata.uid ? 'acts' : 'stands by';
+      const impaired = this.#view?.impairedPods?.find((one) => one.name === pod?.metadata.name);
       return {
         name,
         kind: server === 'edge' ? 'nginx' : server,
@@ -128,6 +129,8 @@ export class OnKubernetes implements Platform {
         role: server === 'operator' ? stands : (this.#redisRoles.get(name) ?? null),
         isCut: pod !== undefined && this.#options.cuts.has(pod),
         clients: null,
+        problem: impaired?.problem,
+        inService: impaired?.inService,
       };
     });
 

@@ -14,6 +14,8 @@ import { ThisMachine } from './this-machine.ts';
 const NAMES = ['redis-0', 'sentinel-0', 'web-0'];
 /** The supervisor's state of each process that is not `running`. */
 const states = new Map<string, string>();
+/** The problem of each process that is out of service. */
+const problems = new Map<string, string>();
 const children = new Map<string, ChildProcess>();
 const events: { at: string; code: string; text: string }[] = [];
 const news: DashboardEvent[] = [];
@@ -31,6 +33,7 @@ const server = createServer((request, response) => {
     health: 'ok',
     role: null,
     lagSeconds: null,
+    ...(problems.has(name) && { problem: problems.get(name), inService: false }),
   }));
   const status = { processes, events, startedAt: new Date().toISOString(), readySeconds: 6.2 };
   response.end(JSON.stringify(request.url === '/status' ? status : {}));
@@ -74,6 +77,15 @@ const waitForState = (name: string, state: Part['state']): Promise<void> =>
   waitFor(`${name} to be told as ${state}`, async () => lastOf(name)?.state === state);
 const faults = (): readonly string[] =>
   news.flatMap((one) => (one.kind === 'fault' ? [`${one.part} ${one.fault}`] : []));
+
+test('the dashboard reports the problem of a running process until it is back in service', async () => {
+  problems.set('web-0', 'cannot reach MySQL');
+  await waitFor('the problem', async () => lastOf('web-0')?.problem === 'cannot reach MySQL');
+  assert.equal(lastOf('web-0')?.isWithdrawn, true);
+  problems.clear();
+  await waitFor('its end', async () => lastOf('web-0')?.problem === undefined);
+  assert.equal(lastOf('web-0')?.isWithdrawn, undefined);
+});
 
 test('the dashboard freezes and resumes a process with signals, and reports the freeze immediately', async () => {
   assert.equal(await stack.obey({ do: 'freeze', part: 'redis-0' }), undefined);

@@ -128,6 +128,7 @@ export class ThisMachine implements Platform {
         process: this.#processOf(one),
         clients: this.#ports.get(one.name)?.size ?? null,
         problem: one.problem,
+        inService: one.inService,
       }));
 
   readonly virtualIp = (): VirtualIp | null => this.#virtualIp;
