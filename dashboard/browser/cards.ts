@@ -35,7 +35,7 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   const words = isUnknown ? 'Unknown' : servingOf(world);
   const isWorking = ['Serving', 'Running', 'Holding'].includes(words);
   const isRight = isWorking && (verdict === null || hasNoError(verdict));
-  byId('verdict').dataset['serving'] = isUnknown ? 'unknown' : String(isRight);
+  byId('verdict').dataset['serving'] = words === 'Unknown' ? 'unknown' : String(isRight);
   const icon = isRight ? '#sign-yes' : '#sign-open';
   const use = byId('verdict').querySelector('use');
   if (use?.getAttribute('href') !== icon) use?.setAttribute('href', icon);
@@ -50,7 +50,14 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   if (verdict !== null) drawFigures(verdict, now, world.shards.length > 0);
 }
 
-type Serving = 'Serving' | 'Running' | 'Degraded' | 'Holding' | 'No primary' | 'Not serving';
+type Serving =
+  | 'Serving'
+  | 'Running'
+  | 'Degraded'
+  | 'Holding'
+  | 'No primary'
+  | 'Not serving'
+  | 'Unknown';
 
 function servingOf(world: World): Serving {
   const byLayers = servingOfLayers(world);
@@ -58,7 +65,10 @@ function servingOf(world: World): Serving {
   // Without test clients, only the state of the processes is known.
   const { shards } = world;
   const hasPrimary = (one: World): boolean => one.whoIs('primary') !== null;
-  if (!(shards.length > 0 ? shards : [world]).every(hasPrimary)) return 'No primary';
+  const without = (shards.length > 0 ? shards : [world]).filter((one) => !hasPrimary(one));
+  // Only the operator reports roles, so without it a primary may exist.
+  if (without.length > 0)
+    return without.some(({ epoch }) => epoch !== null) ? 'No primary' : 'Unknown';
   const isWell = (part: Part): boolean =>
     part.state === 'up' && part.alert === undefined && troubleOf(part) === '';
   return [...world.parts.values()].every(isWell) ? 'Running' : 'Degraded';
@@ -218,7 +228,7 @@ function drawPart(world: World, card: HTMLElement): void {
   if (name.startsWith('mysql')) fill(factAt, trouble || lagOf(part));
   else if (name.startsWith('operator')) fill(factAt, label || dutyOf(world, part));
   else if (name.startsWith('gateway')) fill(factAt, label || loadOf(world, name));
-  else fill(factAt, label || (clients === null ? '' : `${number(clients)} clients`));
+  else fill(factAt, label || (clients === null ? '' : counted(clients, 'client')));
 }
 
 function loadOf({ gateway }: World, name: string): string {

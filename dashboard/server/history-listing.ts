@@ -41,7 +41,7 @@ export function failoverListing({ events, warnings }: History): Listing {
     return [{ cells, isWarning: sessions !== null && sessions.aborted + sessions.closed > 0 }];
   });
   return {
-    summary: summaryOf(rows.length, 'primary change'),
+    summary: summaryOf(rows.length, 'promotion'),
     warnings: cell(...warnings),
     columns: ['time', 'primary', 'cause', 'duration', 'gateway sessions'],
     rows: rows.slice(-MOST_ROWS).toReversed(),
