@@ -10,7 +10,7 @@ import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
 import type { Variables } from '../config/environment.ts';
 import type { Log } from '../mysql-client/log.ts';
 
-const POLL_MS = 500;
+const POLL_MS = 1000;
 /**
  * The settings files are updated one by one, so a change is applied only after they have been
  * stable for this long.

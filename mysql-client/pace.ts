@@ -6,7 +6,7 @@ export const PACE = {
    * Poll interval while there are no reads. It is shorter than the one second for which a poll
    * result is valid, so the next read need not wait for a poll.
    */
-  idle: 500,
+  idle: 700,
   /**
    * Poll interval while the primary is slow to respond. It may have failed, or may only be busy.
    */

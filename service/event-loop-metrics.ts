@@ -1,6 +1,8 @@
 import { Histogram, Summary, type Registry } from 'prom-client';
 
 const SAMPLE_MS = 100;
+/** An idle process is sampled less often, because the timer would be much of its CPU use. */
+const IDLE = { utilization: 0.02, sampleMs: 1000 } as const;
 
 /**
  * Exports the event loop utilization, which prom-client's default metrics lack. The metric names
@@ -22,11 +24,13 @@ export function collectEventLoopUtilization(registry: Registry): void {
     }),
   ];
   let previous = performance.eventLoopUtilization();
-  setInterval(() => {
+  const sample = (): void => {
     const { active, idle, utilization } = performance.eventLoopUtilization(previous);
     previous = performance.eventLoopUtilization();
     // A blocked event loop delays this timer, so record one sample for each interval that passed.
     for (let ms = SAMPLE_MS / 2; ms <= active + idle; ms += SAMPLE_MS)
       for (const metric of metrics) metric.observe(utilization);
-  }, SAMPLE_MS).unref();
+    setTimeout(sample, utilization < IDLE.utilization ? IDLE.sampleMs : SAMPLE_MS).unref();
+  };
+  setTimeout(sample, SAMPLE_MS).unref();
 }

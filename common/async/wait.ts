@@ -43,3 +43,15 @@ export async function until<T extends object | string | number | boolean>(
     await sleep(everyMs, undefined, signal && { signal });
   }
 }
+
+const EARLY_MS = 2;
+
+/**
+ * Waits until the monotonic clock reaches a multiple of `everyMs`, or until the signal aborts.
+ * Periodic tasks that wait this way share their wakeups, which dominate the CPU use of an idle process.
+ */
+export async function untilTick(everyMs: number, signal: AbortSignal): Promise<void> {
+  // A timer can fire a little early, which must not count as the next tick.
+  const delayMs = everyMs - ((performance.now() + EARLY_MS) % everyMs) + EARLY_MS;
+  await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+}

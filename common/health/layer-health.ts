@@ -87,11 +87,11 @@ class Process {
 /** The self-test results of a layer's processes, and which of them are withdrawn from service. */
 export class LayerHealth {
   readonly #processes = new Map<string, Process>();
-  readonly #mayWithdraw: boolean;
+  readonly mayWithdraw: boolean;
 
   /** @param mayWithdraw false for a layer whose problems are only reported */
   constructor(mayWithdraw: boolean) {
-    this.#mayWithdraw = mayWithdraw;
+    this.mayWithdraw = mayWithdraw;
   }
 
   /** Whether any process has just failed or is withdrawn, so that a decision may be near. */
@@ -124,7 +124,7 @@ export class LayerHealth {
     const process = this.#processes.get(name) ?? new Process(name);
     this.#processes.set(name, process);
     process.record(test, now);
-    const events = [showProblem(process), this.#mayWithdraw && this.#review(process, now)];
+    const events = [showProblem(process), this.mayWithdraw && this.#review(process, now)];
     return events.flatMap((event) => (event ? [{ name, ...event }] : []));
   }
 

@@ -1,10 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { untilTick } from '../async/wait.ts';
 import type { HealthEvent, LayerHealth } from './layer-health.ts';
 import { WITHDRAWAL_MS } from './self-test-routes.ts';
 import type { SelfTest, Verdict } from './self-test.ts';
 
-/** The interval between self-tests, ms. It is short only while a decision may be near. */
-const INTERVAL_MS = { settled: 1000, unsettled: 250 } as const;
+/**
+ * The interval between self-tests, ms. It is not a round number, so that the tests cannot keep
+ * missing the periodic stalls of a throttled process.
+ */
+const SETTLED_MS = 1130;
+/** A layer whose problems are only reported is tested this many times less often. */
+const REPORTED_FACTOR = 3;
+/** The delay before the next self-test while a decision may be near, ms. */
+const UNSETTLED_MS = 250;
 
 export interface TestedProcess {
   readonly name: string;
@@ -33,9 +41,7 @@ export async function testUntil(signal: AbortSignal, process: TestedProcess): Pr
     await onResult(events);
     // Deliver a new verdict without delay.
     if (events.length > 0) continue;
-    // Without jitter, the tests could keep missing the stalls of a process that is throttled.
-    const pauseMs =
-      INTERVAL_MS[layer.isUnsettled ? 'unsettled' : 'settled'] * (0.7 + 0.6 * Math.random());
-    await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
+    if (layer.isUnsettled) await sleep(UNSETTLED_MS, undefined, { signal }).catch(() => undefined);
+    else await untilTick(SETTLED_MS * (layer.mayWithdraw ? 1 : REPORTED_FACTOR), signal);
   }
 }

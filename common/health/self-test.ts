@@ -49,18 +49,28 @@ export interface TimedResponse {
   readonly ms: number;
 }
 
-const agent = new Agent({ keepAlive: true, timeout: 4000 });
+/** A process to test. Without an agent, each request has a connection of its own. */
+export interface Target extends Endpoint {
+  readonly agent?: Agent;
+}
+
+/** Keeps a connection open until the signal aborts. An open one would delay a graceful shutdown. */
+export function keptAlive(endpoint: Endpoint, signal: AbortSignal): Target {
+  const agent = new Agent({ keepAlive: true });
+  signal.addEventListener('abort', () => agent.destroy());
+  return { ...endpoint, agent };
+}
 
 /**
- * Sends a GET request on a keep-alive connection.
+ * Sends a GET request.
  * @throws Error if there is no complete response in time
  */
 export async function timedGet(
-  target: Endpoint & { readonly path: string; readonly headers?: Readonly<Record<string, string>> },
+  target: Target & { readonly path: string; readonly headers?: Readonly<Record<string, string>> },
   timeoutMs: number = SELF_TEST_MS,
 ): Promise<TimedResponse> {
   const sentAt = performance.now();
-  const request = get({ ...target, agent }).on('error', () => undefined);
+  const request = get({ agent: false, ...target }).on('error', () => undefined);
   using _timer = setTimeout(() => request.destroy(new Error('timed out')), timeoutMs);
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const body = await text(response);
@@ -73,8 +83,8 @@ export async function timedGet(
  * @param signed the result of {@link signedVerdict}, if there is a verdict to deliver
  * @throws Error if the process does not respond in time
  */
-export async function requestSelfTest(endpoint: Endpoint, signed?: string): Promise<SelfTest> {
+export async function requestSelfTest(target: Target, signed?: string): Promise<SelfTest> {
   const headers = signed === undefined ? {} : { [VERDICT_HEADER]: signed };
-  const { status, body, ms } = await timedGet({ ...endpoint, path: SELF_TEST_PATH, headers });
+  const { status, body, ms } = await timedGet({ ...target, path: SELF_TEST_PATH, headers });
   return status === 404 ? { canServe: true, ms } : { ...(JSON.parse(body) as SelfReport), ms };
 }

@@ -2,7 +2,9 @@ import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { LayerHealth, type HealthEvent } from '../../common/health/layer-health.ts';
 import { testUntil } from '../../common/health/self-test-loop.ts';
 import {
+  keptAlive,
   requestSelfTest,
+  type Target,
   signedVerdict,
   type SelfTest,
   type Verdict,
@@ -15,6 +17,11 @@ import { isReady } from './prober.ts';
 
 const WORKLOADS = ['edge', 'web', 'gateway'] as const;
 type TestedWorkload = (typeof WORKLOADS)[number];
+const TESTED_PORTS = {
+  edge: PORTS.edgeHealth,
+  web: PORTS.web,
+  gateway: PORTS.gatewayMetrics,
+} as const;
 
 export interface PodSelfTestOptions {
   readonly pods: Pods;
@@ -77,23 +84,23 @@ export class PodSelfTests {
     const host = pod.status?.podIP ?? '';
     const layer = this.#layers[workload];
     const stop = new AbortController();
+    const target = keptAlive({ host, port: TESTED_PORTS[workload] }, stop.signal);
     this.#tested.set(keyOf(pod), { name, layer, stop });
     void testUntil(stop.signal, {
       name,
       layer,
-      test: (verdict) => this.#test(workload, host, verdict),
+      test: (verdict) => this.#test(workload, target, verdict),
       onResult: (events) => {
         if (this.#options.isActive()) events.forEach(this.#options.onEvent);
       },
     });
   }
 
-  #test(workload: TestedWorkload, host: string, verdict: Verdict | undefined): Promise<SelfTest> {
-    if (workload === 'edge') return testNginx({ host, port: PORTS.edgeHealth });
-    if (workload === 'web') return requestSelfTest({ host, port: PORTS.web });
+  #test(workload: TestedWorkload, target: Target, verdict: Verdict | undefined): Promise<SelfTest> {
+    if (workload === 'edge') return testNginx(target);
     const { isActive, servicePassword } = this.#options;
-    const signed = verdict && isActive() ? signedVerdict(verdict, servicePassword) : undefined;
-    return requestSelfTest({ host, port: PORTS.gatewayMetrics }, signed);
+    const isDue = workload === 'gateway' && verdict !== undefined && isActive();
+    return requestSelfTest(target, isDue ? signedVerdict(verdict, servicePassword) : undefined);
   }
 }
 

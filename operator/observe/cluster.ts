@@ -18,6 +18,7 @@ import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
 import { Inspector } from './inspector.ts';
 import { LoadSampler } from './load.ts';
+import { ProxyPace } from './proxy-pace.ts';
 import { Standstill } from './standstill.ts';
 import { SyncProxyWatcher, withProxySync } from './sync-proxy.ts';
 import { MemberWatcher } from './watcher.ts';
@@ -65,6 +66,7 @@ export class ClusterWatch {
   readonly proxies: ReadonlyMap<string, SyncProxyWatcher>;
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
+  readonly #proxyPace = new ProxyPace();
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
   readonly #hungCommits = new HungCommits();
@@ -128,8 +130,9 @@ export class ClusterWatch {
   }
 
   #pollProxies(reachable: readonly ReachableMember[]): void {
+    const isDue = this.#proxyPace.isDue(reachable, this.#stalledMs > 0, this.#options.clock.now());
     for (const [name, proxy] of this.proxies) {
-      void proxy.poll(this.graceMs(name));
+      if (isDue || proxy.state?.problem !== undefined) void proxy.poll(this.graceMs(name));
       const status = reachable.find((member) => member.name === name)?.status;
       const hasSource = status && reachable.some(({ address }) => follows(status, address));
       proxy.checkConnection(hasSource ? status.receiver : undefined);

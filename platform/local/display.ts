@@ -8,6 +8,8 @@ import type { Stack } from './stack/stack.ts';
 
 const EVERY_MS = 1000;
 const START_EVERY_MS = 200;
+/** Without a terminal, polling slows to this interval once there has been no event for a while. */
+const QUIET = { everyMs: 5000, afterMs: 15_000 } as const;
 
 type Shown = Pick<Stack, 'status'>;
 
@@ -37,9 +39,14 @@ function printEvents(
   signal: AbortSignal,
 ): Promise<void> {
   let seen: ReadonlySet<string> | undefined;
-  return repeat(EVERY_MS, signal, async () => {
+  let activeAt = performance.now();
+  const everyMs = (): number =>
+    performance.now() - activeAt < QUIET.afterMs ? EVERY_MS : QUIET.everyMs;
+  return repeat(everyMs, signal, async () => {
     const lines = (await stack.status()).events.map(eventLine);
-    for (const line of lines) if (seen?.has(line) === false) say(line);
+    const fresh = lines.filter((line) => seen?.has(line) === false);
+    if (fresh.length > 0) activeAt = performance.now();
+    for (const line of fresh) say(line);
     seen = new Set(lines);
   });
 }
@@ -53,30 +60,38 @@ const withoutHealthyProxies = (status: StackStatus): StackStatus => ({
 });
 
 const drawStatus = (stack: Shown, screen: Screen, signal: AbortSignal): Promise<void> =>
-  repeat(EVERY_MS, signal, async () => {
-    const status = withoutHealthyProxies(await stack.status());
-    if (signal.aborted) return;
-    let events = Math.min(status.events.length, screen.rows);
-    const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
-    while (events > 0 && !screen.fits(lines())) events -= 1;
-    screen.draw(lines());
-  }).finally(() => screen.keep());
+  repeat(
+    () => EVERY_MS,
+    signal,
+    async () => {
+      const status = withoutHealthyProxies(await stack.status());
+      if (signal.aborted) return;
+      let events = Math.min(status.events.length, screen.rows);
+      const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
+      while (events > 0 && !screen.fits(lines())) events -= 1;
+      screen.draw(lines());
+    },
+  ).finally(() => screen.keep());
 
 /** Shows what a starting stack is waiting for, until the signal aborts. */
 export const watchStart = (stack: Shown, progress: Progress, signal: AbortSignal): Promise<void> =>
-  repeat(START_EVERY_MS, signal, async () => {
-    const status = await stack.status();
-    if (!signal.aborted) progress.busy('waiting', waitsFor(status));
-  });
+  repeat(
+    () => START_EVERY_MS,
+    signal,
+    async () => {
+      const status = await stack.status();
+      if (!signal.aborted) progress.busy('waiting', waitsFor(status));
+    },
+  );
 
 async function repeat(
-  everyMs: number,
+  everyMs: () => number,
   signal: AbortSignal,
   action: () => Promise<void>,
 ): Promise<void> {
   while (!signal.aborted) {
     // A transient display error must not stop the stack.
     await action().catch(() => undefined);
-    await sleep(everyMs, undefined, { signal }).catch(() => undefined);
+    await sleep(everyMs(), undefined, { signal }).catch(() => undefined);
   }
 }

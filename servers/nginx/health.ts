@@ -3,8 +3,8 @@ import {
   TEST_READ_PATH,
   timedGet,
   type SelfTest,
+  type Target,
 } from '../../common/health/self-test.ts';
-import type { Endpoint } from '../../common/mysql/members.ts';
 import type { NginxSettings } from './settings.ts';
 import { watchdogVariables } from './watchdog.ts';
 
@@ -61,7 +61,7 @@ const millisecondsIn = (header: unknown): readonly number[] =>
  * Runs the self-test of an nginx. Releases up to 0.4.0 have none, and always pass.
  * @throws Error if nginx does not respond in time
  */
-export async function testNginx(healthPort: Endpoint): Promise<SelfTest> {
+export async function testNginx(healthPort: Target): Promise<SelfTest> {
   const { status, headers, ...response } = await timedGet({ ...healthPort, path: SELF_TEST_PATH });
   const upstreamMs = millisecondsIn(headers['x-response-times']).reduce((a, b) => a + b, 0);
   const ms = response.ms - upstreamMs;

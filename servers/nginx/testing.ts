@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { API_PATH } from '../../common/names.ts';
 import { prepareNginx, reloadNginx, workerUser } from '../../platform/local/nginx.ts';
-import { responds } from '../../platform/local/supervisor/watch.ts';
+import { responds } from '../../platform/local/supervisor/probe.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import { ServerProcess, startGuardian } from '../../proof/harness/process.ts';
 import { testPrograms } from '../../proof/harness/servers.ts';

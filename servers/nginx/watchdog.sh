@@ -42,7 +42,7 @@ renew_lease() {
 
 # nginx aborts a response that it cannot store, so it caches only while the directory exists.
 check_disk() {
-  if printf '%262144s' '' >"$directory/write-test"; then
+  if printf '%65536s' '' >"$directory/write-test"; then
     for name in cache proxy client_body; do
       [ -d "$directory/$name" ] || mkdir "$directory/$name"
     done

@@ -28,9 +28,9 @@ export class Silence {
   /** The process's CPU time when it was first found unresponsive. */
   #usedBeforeMs: number | undefined;
 
-  /** @param now the time from which the process is expected to respond */
-  constructor(now: number) {
-    this.#heardAt = now;
+  /** @param silentMs how long the process has already not responded */
+  constructor(now: number, silentMs = 0) {
+    this.#heardAt = now - silentMs;
     this.#lookedAt = now;
   }
 

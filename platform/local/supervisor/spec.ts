@@ -38,6 +38,8 @@ export interface Patience {
    * overloaded, which a restart would not fix.
    */
   readonly busyMs: number;
+  /** The interval between probes. The default is short, for processes whose clients would hang. */
+  readonly everyMs?: number;
   /** Returns true while the process is paused on purpose, and so must not be killed. */
   readonly isPaused?: () => boolean;
 }

@@ -1,7 +1,7 @@
-import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LOOPBACK } from '../../../common/names.ts';
+import { untilTick } from '../../../common/async/wait.ts';
 import type { CpuUse } from '../../../common/system/processes.ts';
+import { responds, RoutineProbe } from './probe.ts';
 import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 
@@ -11,10 +11,12 @@ const START_RESPONSE_MS = 5000;
 /** A process with a liveness probe must become ready within this many milliseconds. */
 const START_TIMEOUT_MS = 60_000;
 /**
- * The interval between checks of a running process, in milliseconds. A probe is sent on every other
- * check.
+ * The interval between checks of a process that has missed a probe, in milliseconds. Another probe
+ * is sent on every other check.
  */
 const POLL_MS = 250;
+/** The default interval between probes of a responsive process, in milliseconds. */
+const ROUTINE_MS = 500;
 /**
  * The status shows a process as unresponsive after this many milliseconds, which is two missed
  * probes.
@@ -67,62 +69,51 @@ export async function watch(
   }
   if (signal.aborted) return;
   watcher.onReady();
-  if (alive !== undefined) await watchSilence({ ...alive, cpuUse }, watcher, signal);
+  if (alive === undefined) return;
+  using routine = new RoutineProbe(alive);
+  while (!signal.aborted) {
+    const isWell = (await routine.send(POLL_MS)) && alive.isPaused?.() !== true;
+    if (signal.aborted) return;
+    if (isWell) watcher.onHealth('ok');
+    else if (!(await watchSilence({ ...alive, cpuUse }, watcher, signal))) return;
+    await untilTick(alive.everyMs ?? ROUTINE_MS, signal);
+  }
 }
 
+/**
+ * Closely watches a process that has missed a probe.
+ * @returns true when the process responds again, and false when the watch is over
+ */
 async function watchSilence(
   alive: Probe & Patience & Pick<Watched, 'cpuUse'>,
   watcher: Watcher,
   signal: AbortSignal,
-): Promise<void> {
-  const silence = new Silence(performance.now());
+): Promise<boolean> {
+  const silence = new Silence(performance.now(), 2 * POLL_MS);
+  let hasResponded = false;
   const probe = async (): Promise<void> => {
     // Probes may overlap. Even a late response shows that the process is alive.
-    if (await responds(alive, alive.busyMs)) silence.heard(performance.now());
+    if (await responds(alive, alive.busyMs)) hasResponded = true;
   };
   for (let polls = 0; ; polls += 1) {
     if (polls % 2 === 0) void probe();
     await pause(POLL_MS, signal);
-    if (signal.aborted) return;
+    if (signal.aborted) return false;
     const now = performance.now();
     const isPaused = alive.isPaused?.() === true;
-    if (isPaused) silence.heard(now);
+    if (isPaused || hasResponded) silence.heard(now);
     const ms = silence.look(now);
     watcher.onHealth(isPaused || ms > SILENT_AFTER_MS ? 'silent' : 'ok');
+    if (hasResponded) return true;
     if (ms < alive.silentMs - OBSERVED_MS - POLL_MS) continue;
     const use = alive.cpuUse();
     if (silence.isStarved(use, alive.busyMs)) continue;
     const isFrozen = silence.isFrozen(now, use.usedMs);
-    if (ms >= alive.busyMs || (ms >= alive.silentMs && isFrozen)) return watcher.onSilent(ms);
+    if (ms < alive.busyMs && (ms < alive.silentMs || !isFrozen)) continue;
+    watcher.onSilent(ms);
+    return false;
   }
 }
 
 const pause = (ms: number, signal: AbortSignal): Promise<void> =>
   sleep(ms, undefined, { signal }).catch(() => undefined);
-
-/**
- * Sends one probe on a new connection, because a reused one would not show that new clients can
- * connect. Any response counts as success.
- * @param timeoutMs the timeout for the response
- */
-export function responds(
-  { host = LOOPBACK, port, path }: Probe,
-  timeoutMs: number,
-): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port });
-    const settle = (responded: boolean): void => {
-      clearTimeout(late);
-      socket.destroy();
-      resolve(responded);
-    };
-    const late = setTimeout(() => settle(false), timeoutMs);
-    socket.once('connect', () => {
-      if (path === undefined) settle(true);
-      else socket.write(`GET ${path} HTTP/1.1\r\nHost: ${LOOPBACK}\r\nConnection: close\r\n\r\n`);
-    });
-    socket.once('data', () => settle(true));
-    socket.on('error', () => settle(false));
-    socket.once('close', () => settle(false));
-  });
-}

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { keptAlive } from '../../../../common/health/self-test.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { signalProcess } from '../../../../common/system/processes.ts';
 import { testNginx } from '../../../../servers/nginx/health.ts';
@@ -74,7 +75,10 @@ export function nginxSpec(
     ready: probe,
     alive: { ...probe, ...PATIENCE },
     health: {
-      createTest: () => () => testNginx({ host: LOOPBACK, port: healthPort }),
+      createTest: (signal) => {
+        const target = keptAlive({ host: LOOPBACK, port: healthPort }, signal);
+        return () => testNginx(target);
+      },
       setInService,
       files: [join(settings.directory, 'nginx.conf')],
       restoreFiles: setInService,

@@ -5,7 +5,7 @@ import {
   SETTINGS_VARIABLE,
 } from '../../../../common/deployment/gateway-settings.ts';
 import { Problem } from '../../../../common/errors/problem.ts';
-import { requestSelfTest, signedVerdict } from '../../../../common/health/self-test.ts';
+import { keptAlive, requestSelfTest, signedVerdict } from '../../../../common/health/self-test.ts';
 import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
@@ -96,10 +96,12 @@ function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
 /** The self-test of a Node.js program, which also delivers the verdict. */
 const selfTestOn =
   (dataDir: string, port: number): HealthSpec['createTest'] =>
-  () =>
-  async (verdict) => {
-    const password = (): string => readSecrets(pathsIn(dataDir).secrets).mysql.service;
-    return requestSelfTest({ host: LOOPBACK, port }, verdict && signedVerdict(verdict, password()));
+  (signal) => {
+    const target = keptAlive({ host: LOOPBACK, port }, signal);
+    return async (verdict) => {
+      const password = (): string => readSecrets(pathsIn(dataDir).secrets).mysql.service;
+      return requestSelfTest(target, verdict && signedVerdict(verdict, password()));
+    };
   };
 
 /** The process spec for a program that needs the addresses and passwords of every shard. */
@@ -139,6 +141,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     env,
     envAtStart: () => ({ OUTDATED_MEMBERS: outdatedMembers(dataDir).join() }),
     nodeOptions: [...SMALL, '--max-old-space-size=64'],
+    patience: { ...PATIENCE, everyMs: 1000 },
     stopTimeoutMs: 10_000,
   });
 }
@@ -163,6 +166,8 @@ export function syncProxySpec(
     file: SYNC_PROXY_PROGRAM,
     env,
     nodeOptions: SYNC_PROXY_NODE_OPTIONS,
+    // The operator notices a frozen proxy sooner, and bypasses it.
+    patience: { ...PATIENCE, everyMs: 2000 },
     stopTimeoutMs: 2000,
   });
 }
@@ -191,7 +196,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     nodeOptions: SMALL,
     // Leaves the backup process time to upload its last binary log events.
     stopTimeoutMs: 15_000,
-    patience: { silentMs: 10_000, busyMs: 60_000 },
+    patience: { silentMs: 10_000, busyMs: 60_000, everyMs: 2000 },
     health: { createTest: selfTestOn(dataDir, port), files: [join(env.BACKUP_FOLDER, 'archive')] },
   });
 }
@@ -231,6 +236,7 @@ export function webSpec(parts: StackDependencies, index: number): ProcessSpec {
     kind: 'web',
     port,
     file: 'service/main.ts',
+    patience: { ...PATIENCE, everyMs: 1000 },
     env,
     health: {
       createTest: selfTestOn(dataDir, port),
