@@ -17,6 +17,14 @@ export type Denial =
   /** An earlier attempt is still running. */
   | 'running';
 
+/** What the server checks besides the deadline. */
+export interface Checks {
+  /** Denies the attempt while another one with this key is running. */
+  readonly claim?: Claim;
+  /** Also denies it if the key is stored. Otherwise only the commit finds that out. */
+  readonly looksUp?: boolean;
+}
+
 const ER_WRONG_VALUE_FOR_VAR = 1231;
 const DENIAL = /'holdfast:(late|stored|running)'/;
 
@@ -31,22 +39,21 @@ export const lockOf = ({ key, alias }: Claim): string =>
  * Builds the SQL that begins a transaction, or fails with an error that {@link denialOf} recognizes.
  * SIGNAL is conditional only in a stored program, so an invalid value for `autocommit` raises the error.
  * @param deadline on the clock of `performance.now()`
- * @param claim omit it to check only the deadline
  * @throws AttemptAbandoned if the deadline has already passed
  */
-export function admit(session: Session, deadline: number, claim?: Claim): string {
+export function admit(session: Session, deadline: number, { claim, looksUp }: Checks): string {
   if (performance.now() >= deadline) throw new AttemptAbandoned('late');
   const seconds = Number.isFinite(deadline) ? session.serverTime(deadline).toFixed(6) : 'NULL';
-  // The subquery is a locking read, so it waits for a commit in flight.
-  const ofClaim =
-    claim === undefined
-      ? ''
-      : `WHEN EXISTS (SELECT 1 FROM idempotency_key
-          WHERE key_hash IN (${keysOf(claim).map(hexLiteral).join(', ')})) THEN 'holdfast:stored'
-        WHEN NOT GET_LOCK('${lockOf(claim)}', 0) THEN 'holdfast:running'`;
-  return `SET autocommit = CASE WHEN UNIX_TIMESTAMP(SYSDATE(6)) > ${seconds} THEN 'holdfast:late'
-    ${ofClaim} ELSE 'ON' END, @holdfast_deadline = ${seconds}, ${IN_TRANSACTION};
-    START TRANSACTION`;
+  const cases = [`WHEN UNIX_TIMESTAMP(SYSDATE(6)) > ${seconds} THEN 'holdfast:late'`];
+  if (claim !== undefined && looksUp === true) {
+    // The subquery is a locking read, so it waits for a commit in flight.
+    cases.push(`WHEN EXISTS (SELECT 1 FROM idempotency_key
+      WHERE key_hash IN (${keysOf(claim).map(hexLiteral).join(', ')})) THEN 'holdfast:stored'`);
+  }
+  if (claim !== undefined)
+    cases.push(`WHEN NOT GET_LOCK('${lockOf(claim)}', 0) THEN 'holdfast:running'`);
+  return `SET autocommit = CASE ${cases.join(' ')} ELSE 'ON' END,
+    @holdfast_deadline = ${seconds}, ${IN_TRANSACTION}; START TRANSACTION`;
 }
 
 /** Recognizes the error of {@link admit}'s SQL. After it, the session has no transaction or lock. */

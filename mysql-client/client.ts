@@ -85,6 +85,12 @@ export interface WriteOptions extends ReadOptions {
    */
   readonly alias?: string;
   /**
+   * Set this if an earlier call with the same idempotency key may have succeeded. The key is then
+   * looked up first, so that the statements do not run again, and a duplicate insert does not fail
+   * its batch. The option does not change the result.
+   */
+  readonly isRetry?: boolean;
+  /**
    * The fingerprint of the write, as JSON. Reusing an idempotency key with a different fingerprint
    * fails with {@link KeyReused}. Default: the statements and their values; null for a transaction.
    */
@@ -103,12 +109,6 @@ export interface InsertOptions extends WriteOptions {
    * a retry whose idempotency key is already stored, which returns the original result.
    */
   readonly guard?: string;
-  /**
-   * Set this if an earlier call with the same idempotency key may have stored the row. The key is
-   * then looked up first, so that a duplicate does not fail the other inserts in the same batch.
-   * The option does not change the result.
-   */
-  readonly isRetry?: boolean;
 }
 
 /** The number of changed rows, and the first generated AUTO_INCREMENT value. */
@@ -225,6 +225,7 @@ export class Client {
       sql,
       values: toParameters(values),
       result: toJsonObject(returning),
+      isRetry: options.isRetry === true,
       claim: claim(once, request, options.alias),
     };
     return this.#confirmed(options, (call) =>

@@ -35,10 +35,12 @@ const UNBATCHED_MS = 2000;
 const DESCRIBE_MS = 10_000;
 
 /**
- * The value of the AUTO_INCREMENT column in a batch. It is evaluated before each row, and makes a slow
+ * The value of the AUTO_INCREMENT column in a batch. It is evaluated before its row, and makes a slow
  * batch fail there. KILL would not do: it is refused while a trigger of another account runs.
  */
 const NEXT_ID = raw("IF(SYSDATE(3) < NOW(3) + INTERVAL 1 SECOND, NULL, 'slow batch')");
+/** A large batch has {@link NEXT_ID} only in every eighth row, because it costs a tenth of a row. */
+const idAt = (place: number): unknown => (place < 8 || place % 8 === 0 ? NEXT_ID : null);
 
 const ER_DUP_ENTRY = 1062;
 
@@ -53,12 +55,12 @@ export interface Insert {
   readonly where?: string | undefined;
   /** Statements that run before the INSERT, in the same transaction. */
   readonly guard?: string | undefined;
+  readonly isRetry?: boolean;
 }
 
 /** An insert as the caller passes it. Without `returning`, the result is the row's key. */
-type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard'> & {
+type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard' | 'isRetry'> & {
   readonly returning: Returning | undefined;
-  readonly isRetry?: boolean;
 };
 
 /** An insert that waits for a batch. */
@@ -272,7 +274,10 @@ export class Inserts {
         LEFT JOIN ?? ON ${id} = LAST_INSERT_ID() + once_place * @@auto_increment_increment;
       SELECT ${result} AS result FROM ?? WHERE ${id} >= LAST_INSERT_ID() ORDER BY ${id} LIMIT ?;
       ${commitOnce(attempt.primary, 'NULL, NULL, NULL')}`;
-    const rows = inserts.map((insert) => [NEXT_ID, ...names.map((name) => insert.row[name])]);
+    const rows = inserts.map((insert, place) => [
+      idAt(place),
+      ...names.map((name) => insert.row[name]),
+    ]);
     const values = [table, rows, ...keys, table, table, inserts.length];
     // A batch takes no lock for each key, because it is split before a retry could duplicate it.
     const batch = { ...attempt, isBatch: true };
@@ -314,10 +319,12 @@ export const toWrite = ({
   returning,
   claim,
   guard,
+  isRetry = false,
   where = 'id = LAST_INSERT_ID()',
 }: Insert): Write => ({
   sql: `${before(guard)}INSERT INTO ?? (${columnsOf(row)}) VALUES (?)`,
   values: [table, Object.values(row)],
   result: `(SELECT ${toJsonObject(returning)} FROM ${escapeId(table)} WHERE ${where})`,
   claim,
+  isRetry,
 });

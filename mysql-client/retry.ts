@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { admit, denialOf } from './admission.ts';
+import { type Checks, admit, denialOf } from './admission.ts';
 import { between, systemClock, unlessAborted } from './async.ts';
 import { type Results, type Session, statementDeadline } from './connections.ts';
 import {
@@ -42,6 +42,12 @@ const PAUSE_MS = [25, 50] as const;
 /** The delay between polls while an earlier attempt of the same write is running. */
 const POLL_MS = [75, 125] as const;
 
+/**
+ * Once a write has taken `afterMs`, every write first looks up its key for `forMs`, since a repetition
+ * would be slow too. For fast writes, the lookup costs more than it saves.
+ */
+const LOOK_UP = { afterMs: 500, forMs: 60_000 };
+
 const ER_READ_ONLY_MODE = 1836;
 
 /** Callbacks for write metrics. */
@@ -80,6 +86,8 @@ export class Final extends Error {
 export class Writer {
   readonly options: WriterOptions;
   readonly #warnOfMissing: (error: unknown) => void;
+  /** When a write was last slow, or found another attempt running. */
+  #slowAt = -Infinity;
 
   constructor(options: WriterOptions) {
     this.options = options;
@@ -197,12 +205,11 @@ export class Writer {
   /**
    * Sends a transaction as one packet. Closes the connection if the transaction fails.
    * @param packet the statements, which must end with {@link commitOnce}
-   * @param claim if given, the statements run only if no earlier attempt is running or has committed
    * @throws AttemptAbandoned, or the driver's error. {@link denialOf} tells if an attempt has committed
    */
-  async commit(attempt: Attempt, { sql, values }: Packet, claim?: Claim): Promise<Commit> {
+  async commit(attempt: Attempt, { sql, values }: Packet, checks: Checks = {}): Promise<Commit> {
     const outcome = await this.#detached(attempt, async (session) => {
-      const packet = { sql: `${admit(session, attempt.deadline, claim)};\n${sql}`, values };
+      const packet = { sql: `${admit(session, attempt.deadline, checks)};\n${sql}`, values };
       try {
         return readCommit(await this.send(session, attempt, packet), attempt.primary);
       } catch (error) {
@@ -220,15 +227,19 @@ export class Writer {
    * @throws Final when MySQL refuses the statements, or the key was used for another write
    */
   async execute<T>(write: Write, attempt: Attempt): Promise<Written<T>> {
+    const startedAt = performance.now();
     let isPoll = false;
     try {
       const packet = toPacket(write, attempt.primary);
-      return readWritten<T>(await this.commit(attempt, packet, write.claim));
+      const looksUp = write.isRetry === true || startedAt - this.#slowAt < LOOK_UP.forMs;
+      return readWritten<T>(await this.commit(attempt, packet, { claim: write.claim, looksUp }));
     } catch (error) {
       isPoll = isDuplicate(error);
       if (!isRefusal(error)) throw error;
       return await this.confirmRefusal(error, attempt, write.claim);
     } finally {
+      const now = performance.now();
+      if (isPoll || now - startedAt > LOOK_UP.afterMs) this.#slowAt = now;
       if (!isPoll) this.options.events.sent?.(1);
     }
   }
@@ -283,6 +294,8 @@ export interface Write extends Packet {
   /** SQL expression for the result, evaluated after the statements. */
   readonly result: string;
   readonly claim: Claim;
+  /** Whether an earlier call may have applied the write. */
+  readonly isRetry?: boolean;
 }
 
 /** Appends the SQL that stores the write's idempotency key, and commits. */

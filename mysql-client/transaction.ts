@@ -43,7 +43,7 @@ export async function runTransaction<T>(
   const execute = async (session: Session): Promise<Commit | { readonly denied: unknown }> => {
     const statements = new Statements((packet) => writer.send(session, limited, packet));
     try {
-      await statements.send(admit(session, deadline, claim), []);
+      await statements.send(admit(session, deadline, { claim, looksUp: true }), []);
     } catch (error) {
       if (denialOf(error) === undefined) throw error;
       // Nothing has run, so keep the connection.
