@@ -525,6 +525,7 @@ data:
           }
           return 200 "ok\n";
         }
+        proxy_set_header Host localhost;
         proxy_connect_timeout 200ms;
         location = /selftest {
           proxy_pass http://web_unpooled/healthz;

@@ -37,6 +37,7 @@ export const healthServer = (settings: NginxSettings, address: string): string =
     location = /healthz {${whenLeaving(settings)}
       return 200 "ok\\n";
     }
+    proxy_set_header Host localhost;
     proxy_connect_timeout 200ms;
     location = ${SELF_TEST_PATH} {
       proxy_pass http://web_unpooled/healthz;
