@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
+import { ALIVE_LOCK, LEASE_TABLE } from '../common/names.ts';
 import { stateOf } from '../common/system/processes.ts';
 import { Link } from '../platform/local/links/link.ts';
 import { untilPrinted } from '../proof/harness/cli.ts';
@@ -368,6 +369,14 @@ test(
     context.after(() => stack.disconnect());
     await holder.query("SELECT GET_LOCK('report', 0)");
     void waiter.query("SELECT GET_LOCK('report', 600), '<b>bold</b>'").catch(() => undefined);
+    // After a restart, the gateways replace their old leases, which are writes of their own.
+    const leases = `SELECT IS_FREE_LOCK(CONCAT('${ALIVE_LOCK}', process)) FROM ${LEASE_TABLE}`;
+    await waitFor(
+      'only live leases',
+      async () => /^0+$/.test((await stack.query(leases)).join('')),
+      60_000,
+      250,
+    );
     const before = await footprint();
 
     const command = stack.holdfast('dashboard', '--read-only');
