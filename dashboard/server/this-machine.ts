@@ -4,6 +4,7 @@ import { signalGroup, stateOf } from '../../common/system/processes.ts';
 import type { Report } from '../../migrate/process/supervisor.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { clientPortsOf } from '../../platform/local/links/connections.ts';
+import { baseOf, portsFrom } from '../../platform/local/stack/layout.ts';
 import type { SupervisorEventCode } from '../../platform/local/supervisor/events.ts';
 import type { ProcessView } from '../../platform/status/process.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
@@ -227,8 +228,11 @@ export class ThisMachine implements Platform {
     const hasClients = [...this.#ports.values()].some((ports) => (ports?.size ?? 0) > 0);
     this.#looks += 1;
     if (!hasClients && this.#looks % PORTS_EVERY !== 1) return;
-    for (const { name, kind, pid } of this.#processes) {
-      if (kind === 'nginx' && pid !== null) this.#ports.set(name, clientPortsOf(pid));
+    const { nginxHealth } = portsFrom(baseOf(this.#options.statusPort));
+    const edges = this.#processes.filter(({ kind }) => kind === 'nginx');
+    const healthPorts = edges.map((_, index) => nginxHealth(index));
+    for (const { name, pid } of edges) {
+      if (pid !== null) this.#ports.set(name, clientPortsOf(pid, healthPorts));
     }
   }
 

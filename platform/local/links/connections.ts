@@ -27,11 +27,16 @@ const portOf = (address = ''): number => Number.parseInt(address.split(':')[1] ?
 
 /**
  * The ports of all clients that are connected to a process group.
+ * @param ignored ports of the process group whose clients do not count
  * @returns null on systems other than Linux
  */
-export function clientPortsOf(group: number): ReadonlySet<number> | null {
+export function clientPortsOf(
+  group: number,
+  ignored: readonly number[] = [],
+): ReadonlySet<number> | null {
   if (process.platform !== 'linux') return null;
-  return new Set(connectionsOf(group).map(({ remotePort }) => remotePort));
+  const counted = connectionsOf(group).filter(({ localPort }) => !ignored.includes(localPort));
+  return new Set(counted.map(({ remotePort }) => remotePort));
 }
 
 /**
