@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type Checks, admit, denialOf } from './admission.ts';
+import { type Checks, admit, denialOf, lockOf } from './admission.ts';
 import { between, systemClock, unlessAborted } from './async.ts';
 import { type Results, type Session, statementDeadline } from './connections.ts';
 import {
@@ -13,6 +13,7 @@ import {
   isDuplicate,
   isRefusal,
 } from './errors.ts';
+import { LateRefusals } from './late-refusals.ts';
 import { type Log, warnOfMissing } from './log.ts';
 import {
   type Claim,
@@ -88,6 +89,7 @@ export class Writer {
   readonly #warnOfMissing: (error: unknown) => void;
   /** When a write was last slow, or found another attempt running. */
   #slowAt = -Infinity;
+  readonly #lateRefusals = new LateRefusals();
 
   constructor(options: WriterOptions) {
     this.options = options;
@@ -213,9 +215,12 @@ export class Writer {
       try {
         return readCommit(await this.send(session, attempt, packet), attempt.primary);
       } catch (error) {
-        if (denialOf(error) === undefined) throw error;
-        // Nothing has run, so keep the connection.
-        return { denied: error };
+        // After a denial, nothing has run, so keep the connection.
+        if (denialOf(error) !== undefined) return { denied: error };
+        const leftMs = attempt.deadline - performance.now();
+        if (checks.claim && attempt.signal?.aborted && Number.isFinite(leftMs) && isRefusal(error))
+          this.#lateRefusals.add(checks.claim, attempt.primary.epoch, error, leftMs);
+        throw error;
       }
     });
     if (!('denied' in outcome)) return outcome;
@@ -230,6 +235,8 @@ export class Writer {
     const startedAt = performance.now();
     let isPoll = false;
     try {
+      const refusal = this.#lateRefusals.get(write.claim, attempt.primary.epoch);
+      if (refusal !== undefined) throw await this.#whenIdle(refusal, write.claim, attempt);
       const packet = toPacket(write, attempt.primary);
       const looksUp = write.isRetry === true || startedAt - this.#slowAt < LOOK_UP.forMs;
       return readWritten<T>(await this.commit(attempt, packet, { claim: write.claim, looksUp }));
@@ -242,6 +249,17 @@ export class Writer {
       if (isPoll || now - startedAt > LOOK_UP.afterMs) this.#slowAt = now;
       if (!isPoll) this.options.events.sent?.(1);
     }
+  }
+
+  /**
+   * Returns the refusal of an earlier attempt, once it is the last word.
+   * @throws AttemptAbandoned while an attempt of another process is running, which may yet succeed
+   */
+  async #whenIdle(refusal: unknown, claim: Claim, attempt: Attempt): Promise<unknown> {
+    const { sets } = await this.query(attempt, 'SELECT IS_FREE_LOCK(?) AS isFree', [lockOf(claim)]);
+    if (Number(sets[0]?.[0]?.['isFree']) !== 1) throw new AttemptAbandoned('running');
+    this.#lateRefusals.delete(claim, attempt.primary.epoch);
+    return refusal;
   }
 
   /**

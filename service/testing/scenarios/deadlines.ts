@@ -63,6 +63,15 @@ test('slow writes through nginx succeed, and each runs once', LIMIT, async (t) =
   assert.equal(await runs(), 7);
 });
 
+test('a slow write that MySQL refuses gets that error, not a timeout', LIMIT, async (t) => {
+  await addSlowTriggers(t, primary);
+  await primary.query(`CREATE TRIGGER refuse AFTER INSERT ON property FOR EACH ROW
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'refused'`);
+  t.after(() => primary.query('DROP TRIGGER refuse'));
+  assert.equal((await slowPost('refused', 1500)).status, 422);
+  assert.equal(await count('refused'), 0);
+});
+
 test('the delays of concurrent slow inserts do not add up', LIMIT, async (t) => {
   const runs = await addSlowTriggers(t, primary);
   const responses = await Promise.all(
