@@ -16,7 +16,7 @@ import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { BACKUP_API, operatorToken } from '../common/deployment/operator-api.ts';
-import { standardOutput } from '../common/log.ts';
+import { LogOutput } from '../common/system/log-output.ts';
 import { statusServer } from '../common/system/status-server.ts';
 import { ConfigError, environment } from '../config/environment.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
@@ -31,7 +31,7 @@ async function main(config: BackupConfig): Promise<void> {
   setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
   const { members, directory, password, repository: location } = config;
   const { servicePassword: service, replicationPassword: replication, ca } = config;
-  const log = pino({ name: 'backup' }, standardOutput());
+  const log = pino({ name: 'backup' }, new LogOutput());
   const { restic, ...programs } = await backupPrograms();
   const cacheDir = join(directory, 'cache');
   const caFile = join(directory, 'ca.crt');

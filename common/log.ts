@@ -1,4 +1,5 @@
-import { destination, type DestinationStream, type Logger, pino } from 'pino';
+import { type Logger, pino } from 'pino';
+import { LogOutput } from './system/log-output.ts';
 
 /** The maximum depth of nested error causes to log. */
 const DEEPEST = 5;
@@ -17,27 +18,6 @@ function loggedError(error: unknown, depth = 0): Readonly<Record<string, unknown
   return { type: name, message, code, errno, stack, ...deeper };
 }
 
-/**
- * Standard output as a destination for pino. Lines that cannot be written are dropped, because a
- * full disk must not end the process.
- */
-export function standardOutput(): DestinationStream {
-  const open = (): ReturnType<typeof destination> => {
-    const opened = destination({ dest: 1, sync: false });
-    return opened.on('error', () => {
-      opened.destroy();
-      if (stream === opened) stream = open();
-    });
-  };
-  let stream = open();
-  // pino flushes after a fatal entry.
-  const output = {
-    write: (line: string) => stream.write(line),
-    flushSync: () => stream.flushSync(),
-  };
-  return output;
-}
-
 /** Creates a logger that writes JSON lines to stdout. */
 export const createLog = (name: string, level: string): Logger =>
   pino(
@@ -48,5 +28,5 @@ export const createLog = (name: string, level: string): Logger =>
       formatters: { level: (label: string) => ({ level: label }) },
       serializers: { err: (error: unknown) => loggedError(error) },
     },
-    standardOutput(),
+    new LogOutput(),
   );

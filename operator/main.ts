@@ -14,7 +14,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino, type Logger } from 'pino';
-import { standardOutput } from '../common/log.ts';
+import { LogOutput } from '../common/system/log-output.ts';
 import { ConfigError, environment } from '../config/environment.ts';
 import { operatorConfig, type OperatorConfig } from './config.ts';
 import { localHost } from './local/platform.ts';
@@ -28,7 +28,7 @@ const FINISH_MS = 10_000;
 const STOP_MS = 5000;
 
 async function main(config: OperatorConfig): Promise<void> {
-  const log = pino({ name: config.name, level: config.logLevel }, standardOutput());
+  const log = pino({ name: config.name, level: config.logLevel }, new LogOutput());
   const host = await hostOf(config, log);
   const operator = startOperator({ name: config.name, host, log });
   operator.server.listen(config.port, config.host);
