@@ -26,3 +26,8 @@ test('keeps other values, and cuts a long statement', () => {
   assert.equal(redacted("UPDATE t SET a = 'b' WHERE id = 5"), "UPDATE t SET a = 'b' WHERE id = 5");
   assert.equal(redacted('x'.repeat(5000)), `${'x'.repeat(1000)}…`);
 });
+
+test('hides a value that precedes the sensitive word', () => {
+  assert.equal(redacted("SELECT 'x' AS password"), 'SELECT <redacted>');
+  assert.equal(redacted("UPDATE t SET pass = 'x'"), 'UPDATE t SET pass = <redacted>');
+});
