@@ -515,9 +515,9 @@ data:
         if (!-d "/run/nginx/cache") {
           set $cache_off yes;
         }
-        # Stay unresponsive until writes are accepted again, so that no new clients come.
+        # Keep new clients away until writes are accepted again.
         if ($was_paused) {
-          return 444;
+          return 503 "paused";
         }
         location = /healthz {
           if (-f /run/nginx/leaving) {

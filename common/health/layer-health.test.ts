@@ -74,6 +74,12 @@ test('withdraws a slow process only in favor of a prompt one', () => {
   assert.deepEqual(run(5000, { b: WELL, a: SLOW }), ['2500 a WITHDRAWN']);
 });
 
+test('a slow process returns when the others cannot serve at all', () => {
+  const { run } = layerOf();
+  assert.deepEqual(moves(run(5000, { b: WELL, a: SLOW })), ['2500 a WITHDRAWN']);
+  assert.deepEqual(moves(run(60_000, { b: CUT_OFF, a: SLOW })), ['1500 a RETURNED']);
+});
+
 test('backs off a process that passes only while it is withdrawn', () => {
   const { run } = layerOf();
   const returns = [1, 2, 3].flatMap(() => {

@@ -54,6 +54,8 @@ class Process {
   readonly passing = new Streak();
   readonly prompt = new Streak();
   readonly failing = new Streak();
+  /** It does not respond, or reports that it cannot serve. A slow process still serves. */
+  readonly useless = new Streak();
   readonly impaired = new Streak();
   responds = true;
   isSlow = false;
@@ -80,6 +82,7 @@ class Process {
     this.passing.record(passes, now);
     this.prompt.record(passes && test.ms <= PROMPT_MS, now);
     this.failing.record(!passes, now);
+    this.useless.record(test?.canServe !== true, now);
     this.impaired.record(this.latest !== undefined, now);
   }
 }
@@ -156,15 +159,16 @@ export class LayerHealth {
 }
 
 /**
- * Whether a withdrawn process returns. While it still fails, it does so only if no other process
- * responds. A fault that spreads to the whole layer therefore moves no clients.
+ * Whether a withdrawn process returns. While it still fails, it does so only if the others are
+ * worse off. A fault that spreads to the whole layer therefore moves no clients.
  */
 function mayReturn(
-  { passing, probationMs, responds }: Process,
+  { passing, useless, probationMs, responds }: Process,
   others: readonly Process[],
 ): boolean {
   if (passing.lasted(probationMs)) return true;
   if (passing.lasted(0) && !others.some((other) => other.passing.lasted(0))) return true;
+  if (!useless.lasted(0) && others.every((other) => other.useless.lasted(CONFIRM_MS))) return true;
   return responds && others.every((other) => !other.responds && other.failing.lasted(CONFIRM_MS));
 }
 

@@ -86,5 +86,7 @@ export async function timedGet(
 export async function requestSelfTest(target: Target, signed?: string): Promise<SelfTest> {
   const headers = signed === undefined ? {} : { [VERDICT_HEADER]: signed };
   const { status, body, ms } = await timedGet({ ...target, path: SELF_TEST_PATH, headers });
-  return status === 404 ? { canServe: true, ms } : { ...(JSON.parse(body) as SelfReport), ms };
+  // They respond with 404, or with 401 if the API needs a token.
+  if (status >= 400 && status < 500) return { canServe: true, ms };
+  return { ...(JSON.parse(body) as SelfReport), ms };
 }

@@ -36,7 +36,7 @@ export async function testRead(name: string, endpoint: Endpoint): Promise<TestRe
 export function checkTestReads(reads: readonly TestRead[]): readonly Finding[] {
   const failed = reads.flatMap(({ name, status, failure }) => {
     if (failure === undefined) return [];
-    if (status === 404)
+    if (status === 404 || status === 401)
       return [warning('reads', `${name} is too old for a test read.`, 'Finish the upgrade.')];
     const remedy = `Run npx holdfast status, and read npx holdfast logs ${name}.`;
     return [error('reads', sentence(`A read through ${name} failed: ${failure}`), remedy)];

@@ -11,6 +11,10 @@ import { watchdogVariables } from './watchdog.ts';
 /** The marker file in nginx's directory that signals an imminent shutdown. */
 export const LEAVING = 'leaving';
 
+const PAUSED = 'paused';
+/** The problem of an nginx that was paused. If it lasts, the watchdog has died. */
+export const REFUSES_WRITES = 'refuses writes, because it was paused or its watchdog has stopped';
+
 /** Fails the health check before nginx closes its socket, so that no new connections arrive. */
 function whenLeaving({ cluster, directory, isWithdrawn }: NginxSettings): string {
   if (isWithdrawn === true) return '\n      return 503;';
@@ -30,9 +34,9 @@ export const healthServer = (settings: NginxSettings, address: string): string =
     listen ${address}:${settings.healthPort};
     default_type text/plain;
     access_log off;${watchdogVariables(settings)}
-    # Stay unresponsive until writes are accepted again, so that no new clients come.
+    # Keep new clients away until writes are accepted again.
     if ($was_paused) {
-      return 444;
+      return 503 "${PAUSED}";
     }
     location = /healthz {${whenLeaving(settings)}
       return 200 "ok\\n";
@@ -66,6 +70,7 @@ export async function testNginx(healthPort: Target): Promise<SelfTest> {
   const { status, headers, ...response } = await timedGet({ ...healthPort, path: SELF_TEST_PATH });
   const upstreamMs = millisecondsIn(headers['x-response-times']).reduce((a, b) => a + b, 0);
   const ms = response.ms - upstreamMs;
+  if (response.body === PAUSED) return { canServe: false, ms, problem: REFUSES_WRITES };
   if (status >= 500 && millisecondsIn(headers['x-connect-times']).length === 0)
     return { canServe: false, ms, problem: 'cannot connect to any API process' };
   if (headers['x-cache-off'] === undefined) return { canServe: true, ms };

@@ -23,12 +23,14 @@ test(
   async (t) => {
     const pausing = (what: string, isPaused: (program: string) => boolean) =>
       t.test(what, { skip: process.platform !== 'linux' && 'needs /proc' }, async () => {
-        const { upstream, port, server } = await start();
+        const { upstream, port, server, selfTest } = await start();
         const paused = groupMembers(server.pid).filter(({ program }) => isPaused(program));
         for (const { pid } of paused) signalProcess(pid, 'SIGSTOP');
         const [write, read] = [put(port, 200), ask(port)];
         await sleep(10_000);
+        const health = selfTest();
         for (const { pid } of paused) signalProcess(pid, 'SIGCONT');
+        assert.match((await health).problem ?? '', /^refuses writes/);
         isProblem(await write, 503);
         assert.equal((await read).status, 200);
         await waitFor('writes to resume', async () => (await put(port, 300)).status === 200);

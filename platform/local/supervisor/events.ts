@@ -10,7 +10,7 @@ export const SUPERVISOR_EVENTS = {
   PROCESS_STOP_TIMEOUT: 'A process did not shut down cleanly and was killed.',
   ...HEALTH_EVENTS,
   PROCESS_REPAIRED:
-    "A running process's deleted files were recreated, or its Redis role was corrected.",
+    'A running process got its deleted files or its Redis role back, or was restarted to repair it.',
   PROCESS_REPAIR_FAILED: 'A running process could not be repaired or withdrawn. That is retried.',
   DATA_PREPARED: "A member's data directory was initialized or cleaned up before a start.",
   MEMBER_REPAIR: 'A member that cannot start is being diagnosed or repaired.',

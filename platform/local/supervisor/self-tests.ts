@@ -18,6 +18,8 @@ const WITHDRAWABLE: ReadonlySet<ProcessKind> = new Set(['nginx', 'web', 'gateway
 const FULL_BYTES = 256 * 1024;
 /** The delay before each attempt to repair a lasting problem, ms. */
 const REPAIR_MS = 1000;
+/** How long a problem that needs a restart may last, ms. */
+const RESTART_MS = 10_000;
 
 /** One run of a supervised process. */
 export interface TestedRun {
@@ -80,6 +82,7 @@ class Repairs {
   /** The spec with which the process was withdrawn. A reload with another spec undoes that. */
   #withdrawnWith: ProcessSpec | undefined;
   #repairAt: number | undefined;
+  #restartAt: number | undefined;
   #lastError = '';
 
   constructor(run: TestedRun, isWithdrawn: boolean) {
@@ -92,6 +95,7 @@ class Repairs {
     try {
       this.#restoreFiles(inService !== false);
       this.#setInService(inService !== false);
+      this.#restartFor(problem);
       await this.#repair(problem);
       this.#lastError = '';
     } catch (error) {
@@ -122,6 +126,16 @@ class Repairs {
     if (this.#withdrawnWith === wanted) return;
     spec.health?.setInService?.(this.#run.pid, isInService);
     this.#withdrawnWith = wanted;
+  }
+
+  #restartFor(problem: string | undefined): void {
+    const { spec, pid, say } = this.#run;
+    const now = performance.now();
+    const isNeeded = problem !== undefined && problem === spec().health?.restartsFor;
+    this.#restartAt = isNeeded ? (this.#restartAt ?? now + RESTART_MS) : undefined;
+    if (now < (this.#restartAt ?? Infinity)) return;
+    say('PROCESS_REPAIRED', `${problem}, and is restarted`);
+    signalGroup(pid, 'SIGKILL');
   }
 
   async #repair(problem: string | undefined): Promise<void> {

@@ -100,6 +100,8 @@ export interface HealthSpec {
    * @returns a description of the repair, if there was one
    */
   readonly repair?: () => Promise<string | undefined>;
+  /** A problem that a restart repairs, if it does not pass by itself within seconds. */
+  readonly restartsFor?: string;
   /** Working files that the process needs, and that `launch` creates. */
   readonly files?: readonly string[];
   /** Recreates the files. Without this hook, the process is restarted. */

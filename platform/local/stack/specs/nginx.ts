@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { keptAlive } from '../../../../common/health/self-test.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { signalProcess } from '../../../../common/system/processes.ts';
-import { testNginx } from '../../../../servers/nginx/health.ts';
+import { REFUSES_WRITES, testNginx } from '../../../../servers/nginx/health.ts';
 import type { NginxSettings } from '../../../../servers/nginx/settings.ts';
 import { certificateDirectory } from '../../edge.ts';
 import { portsOfWeb } from '../../links/addresses.ts';
@@ -80,6 +80,7 @@ export function nginxSpec(
         return () => testNginx(target);
       },
       setInService,
+      restartsFor: REFUSES_WRITES,
       files: [join(settings.directory, 'nginx.conf')],
       restoreFiles: setInService,
     },
