@@ -150,6 +150,15 @@ test('the status reports the session that holds a row lock, even after the state
   assert.match(decision?.reason ?? '', /holds row locks in holdfast\.note$/);
 });
 
+test('finds the holder of a row lock although the waiting statement has an emoji', async () => {
+  const holder = await app('BEGIN', "UPDATE note SET text = 'held'");
+  const writer = await app('SET innodb_lock_wait_timeout = 60');
+  const written = inBackground(writer, "UPDATE note SET text = '😀'");
+  await blockedBy('row-lock', holder.threadId);
+  await holder.query('ROLLBACK');
+  await written;
+});
+
 test('an open transaction, a slow query and a wait in GET_LOCK are not reported as blocking writes', async () => {
   await app('BEGIN', "UPDATE note SET text = 'open'", "SELECT GET_LOCK('job', 0)");
   const waited = inBackground(await app(), "SELECT GET_LOCK('job', 3)");

@@ -1,5 +1,5 @@
 import { DATABASE } from '../../common/names.ts';
-import type { AdminSession } from '../mysql/session.ts';
+import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import {
   COMMIT_STATES,
   NAMED_LOCKS,
@@ -16,6 +16,7 @@ import {
  */
 
 const DEADLINE_MS = 5000;
+const ER_CANNOT_CONVERT_STRING = 3854;
 /**
  * How long the disk counts as full after mysqld has logged a disk-full error. A time limit is
  * needed because mysqld logs nothing when space is freed.
@@ -74,7 +75,35 @@ const OVERVIEW = `SELECT ${object({
   ),
 })} AS sample FROM ${PROCESSES}`;
 
-const activityWith = (locks: string): string =>
+const TRANSACTIONS = list(
+  {
+    id: 'CAST(trx_id AS CHAR)',
+    session: 'trx_mysql_thread_id',
+    // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
+    seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
+    rowsModified: 'trx_rows_modified',
+  },
+  'information_schema.innodb_trx',
+);
+
+/**
+ * Only the transactions that take part in a row lock wait. Their age is a lower bound, and their
+ * size is unknown.
+ */
+const WAITING_TRANSACTIONS = list(
+  {
+    id: 'CAST(id AS CHAR)',
+    session: 'PROCESSLIST_ID',
+    seconds: 'COALESCE(PROCESSLIST_TIME, 0)',
+    rowsModified: '0',
+  },
+  `(SELECT REQUESTING_ENGINE_TRANSACTION_ID AS id, REQUESTING_THREAD_ID AS THREAD_ID
+    FROM performance_schema.data_lock_waits
+    UNION SELECT BLOCKING_ENGINE_TRANSACTION_ID, BLOCKING_THREAD_ID
+    FROM performance_schema.data_lock_waits) involved JOIN ${THREADS} USING (THREAD_ID)`,
+);
+
+const activityWith = (locks: string, transactions: string): string =>
   `SELECT ${object({
     sessions: list(
       {
@@ -100,16 +129,7 @@ const activityWith = (locks: string): string =>
       },
       locks,
     ),
-    transactions: list(
-      {
-        id: 'CAST(trx_id AS CHAR)',
-        session: 'trx_mysql_thread_id',
-        // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
-        seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
-        rowsModified: 'trx_rows_modified',
-      },
-      'information_schema.innodb_trx',
-    ),
+    transactions,
     // Keep one row per waiting session, which is enough to find the head of a lock queue. MySQL
     // reports n² / 2 rows when n sessions wait for one row lock.
     rowLockWaits: list(
@@ -121,14 +141,28 @@ const activityWith = (locks: string): string =>
   } satisfies Record<keyof Activity, string>)} AS sample`;
 
 /** Excludes GET_LOCK and other advisory locks, because applications normally wait for those. */
-const ACTIVITY = activityWith(`${LOCKS} AND OBJECT_TYPE NOT IN ${oneOf(NAMED_LOCKS)}`);
+const BLOCKING_LOCKS = `${LOCKS} AND OBJECT_TYPE NOT IN ${oneOf(NAMED_LOCKS)}`;
+
+async function queryActivity(session: AdminSession, locks: string): Promise<Activity> {
+  const read = async (transactions: string): Promise<Activity> =>
+    (await session.query(activityWith(locks, transactions), DEADLINE_MS))[0]?.[
+      'sample'
+    ] as Activity;
+  try {
+    return await read(TRANSACTIONS);
+  } catch (error) {
+    // INNODB_TRX is unreadable while any statement has a character outside utf8mb3, such as an emoji.
+    if (errnoOf(error) !== ER_CANNOT_CONVERT_STRING) throw error;
+    return await read(WAITING_TRANSACTIONS);
+  }
+}
 
 /**
  * Reads a member's sessions, transactions and locks, including named locks.
  * @throws DeadlineError if the query times out, or SessionError if it fails
  */
-export const readActivity = async (session: AdminSession): Promise<Activity> =>
-  (await session.query(activityWith(LOCKS), DEADLINE_MS))[0]?.['sample'] as Activity;
+export const readActivity = (session: AdminSession): Promise<Activity> =>
+  queryActivity(session, LOCKS);
 
 const NO_ACTIVITY: Activity = { sessions: [], locks: [], transactions: [], rowLockWaits: [] };
 
@@ -155,5 +189,9 @@ export async function takeSample(session: AdminSession, isSuspect: boolean): Pro
     strongLocks > 0 ||
     (workers[0]?.seconds ?? 0) >= 1 ||
     overview.connections >= overview.maxConnections;
-  return { ...overview, workers, ...(waits ? await read<Activity>(ACTIVITY) : NO_ACTIVITY) };
+  return {
+    ...overview,
+    workers,
+    ...(waits ? await queryActivity(session, BLOCKING_LOCKS) : NO_ACTIVITY),
+  };
 }
