@@ -60,6 +60,8 @@ export const EVENT_CODES = {
     '`holdfast data keep` has copied the data to all members. Take a full backup.',
   ),
   DATA_DISCARD_REQUESTED: warning('An administrator ran `holdfast data discard`.'),
+  MEMBER_UNRESPONSIVE: warning('A member has not responded to the operator for five seconds.'),
+  MEMBER_RESPONDS: info('That member responds again.'),
   WRITES_BLOCKED: warning('A lock, a limit or the disk blocks writes on the primary.'),
   APPLIER_BLOCKED: warning('A lock or the disk blocks the applier thread of a replica.'),
   DIAGNOSTICS_UNAVAILABLE: info('The operator lacks a privilege to detect blocked writes.'),

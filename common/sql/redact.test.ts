@@ -17,6 +17,7 @@ test('ends a statement before the first value that may be a password', () => {
       "PREPARE s FROM 'CREATE USER a IDENTIFIED BY ",
     ],
     ["INSERT INTO u (pwd) VALUES ('x", 'INSERT INTO u (pwd) VALUES ('],
+    ["SELECT 'user=a;password=x'", "SELECT 'user=a;password="],
     ["SELECT AES_ENCRYPT(a, 'x')", 'SELECT AES_ENCRYPT(a, '],
   ] as const)
     assert.equal(redacted(sql), `${shown}<redacted>`);

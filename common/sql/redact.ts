@@ -4,8 +4,8 @@ export const SHOWN_CHARACTERS = 1000;
 /** Words near which a value may be a password, a hash of one, or a key. */
 const SENSITIVE =
   /identified|passw|passphrase|\bpass\b|authentication_string|pwd|secret|token|crypt|api_?key|(?:sha[12]?|md5)\s*\(/i;
-/** The start of a string, a number or a hexadecimal literal. */
-const VALUE = /['"]|\b\d/;
+/** The start of a string, a number or a hexadecimal literal, or of a value as in `'password=x'`. */
+const VALUE = /['"]|\b\d|(?<==)\S/;
 
 /**
  * Returns the beginning of a statement, without the values that may be secret: it ends at the first

@@ -17,6 +17,8 @@ import { takeSample } from './take-sample.ts';
 /** Interval between samples of a member, ms. It is shorter while something may be blocked. */
 const POLL_MS = 1000;
 const SUSPECT_POLL_MS = 500;
+/** A member that has not responded for this long gets an event, ms. */
+const SILENT_MS = 5000;
 const ER_TABLEACCESS_DENIED = 1142;
 
 /**
@@ -45,6 +47,8 @@ export class Diagnostics {
   readonly #sampled = new Map<string, Sampled>();
   readonly #syncs: ReadonlyMap<string, SyncHistory>;
   readonly #denied = new Set<string>();
+  /** The members whose long silence has been recorded. */
+  readonly #silent = new Set<string>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -67,6 +71,7 @@ export class Diagnostics {
     const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
     const sample = await takeSample(session, suspects.hasAny);
     const freeBytes = await readFreeBytes(session, platform);
+    if (this.#silent.delete(member)) journal.note('MEMBER_RESPONDS', `${member} responds again`);
     const known = new Set(suspects.blockers.map(({ key }) => key));
     const at = clock.now();
     suspects.update(suspectsIn({ ...sample, member, freeBytes }), sample.transactions, at);
@@ -92,12 +97,25 @@ export class Diagnostics {
   #failed(member: string, error: Error): void {
     this.#sampled.delete(member);
     this.#recordSyncs(member);
+    this.#recordSilence(member);
     if (errnoOf(error) !== ER_TABLEACCESS_DENIED || this.#denied.has(member)) return;
     this.#denied.add(member);
     this.#context.journal.note(
       'DIAGNOSTICS_UNAVAILABLE',
       `Blocked writes cannot be detected on ${member} until it is ` +
         'restarted by this holdfast version, which grants the operator a missing privilege',
+    );
+  }
+
+  /** Records a member that is frozen, cut off or down for long, which may cause no other event. */
+  #recordSilence(member: string): void {
+    const { watch, locks, journal } = this.#context;
+    const silentMs = watch.lastContactMs().get(member) ?? 0;
+    if (silentMs < SILENT_MS || !locks.leads || this.#silent.has(member)) return;
+    this.#silent.add(member);
+    journal.warn(
+      'MEMBER_UNRESPONSIVE',
+      `${member} has not responded for ${Math.round(silentMs / 1000)} s`,
     );
   }
 

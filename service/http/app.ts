@@ -2,6 +2,7 @@ import type { RequestListener } from 'node:http';
 import { Router } from '@koa/router';
 import Koa, { type Middleware } from 'koa';
 import type { Logger } from 'pino';
+import { HTTP } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import type { AuthMode } from '../../config/sections/api.ts';
 import { type Client, Semaphore, endOfTurn } from '../../mysql-client/index.ts';
@@ -146,7 +147,9 @@ function logged({ stopping, log, metrics, tuning }: AppDependencies): Middleware
     const isSlow = ms >= tuning.slowMs;
     if (!isSlow && !log.isLevelEnabled('debug')) return;
     const line = { requestId, method, path, route, status, ms: Math.round(ms * 10) / 10 };
-    if (isSlow) log.info(line, 'Slow request');
+    // The client does not see the 503 of a request that nginx sends again.
+    const isHandedBack = ctx.res.hasHeader(HTTP.accelRedirect);
+    if (isSlow) log.info({ ...line, ...(isHandedBack && { isHandedBack }) }, 'Slow request');
     else log.debug(line, 'Request completed');
   };
 }

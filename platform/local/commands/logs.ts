@@ -32,7 +32,7 @@ export async function logs(
     const { logs: directory } = pathsIn(dataDir);
     throw new Problem(
       `There are no logs in ${directory}: holdfast has not been started with this data ` +
-        'directory. Check --data.',
+        'directory, or they were deleted. Check --data, or restart holdfast to get new logs.',
       { code: 'FILE_ACCESS' },
     );
   }
