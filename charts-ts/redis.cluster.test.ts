@@ -129,11 +129,21 @@ test(
   'after REPLICAOF points the Redis master at a nonexistent host, the same server becomes master again and keeps its data',
   LIMIT,
   async (t) => {
-    const master = await settled();
-    redis(master, 'SET kept again');
     // Make every replica ineligible for promotion, so that the Sentinels cannot fail over.
     for (const pod of PODS) redis(pod, 'CONFIG SET replica-priority 0');
     t.after(() => PODS.forEach((pod, n) => redis(pod, `CONFIG SET replica-priority ${100 + n}`)));
+    // A Sentinel reads the priorities only every ten seconds, and fails over with the old ones.
+    const priorities = (pod: string): string =>
+      sh(
+        pod,
+        'sentinel',
+        `${AUTHENTICATED_CLI} -p 26379 SENTINEL REPLICAS holdfast | sed -n '/^slave-priority$/{n;p}'`,
+      );
+    await until('the Sentinels know the priorities', () =>
+      SENTINELS.every((pod) => priorities(pod) === '0\n0'),
+    );
+    const master = await settled();
+    redis(master, 'SET kept again');
     assert.equal(redis(master, `REPLICAOF ${host('redis-8')} 6379`), 'OK');
     assert.equal(await settled(), master);
     assert.equal(redis(master, 'GET kept'), 'again');
