@@ -159,6 +159,17 @@ test('finds the holder of a row lock although the waiting statement has an emoji
   await written;
 });
 
+test('a frozen replica gets an event, and another when it responds again', async () => {
+  const replica = cluster.member(replicas[0] ?? '');
+  const recorded = (wanted: string) =>
+    client.statusWhen(wanted, ({ events }) =>
+      events.some(({ code, member }) => code === wanted && member === replica.name),
+    );
+  await replica.freeze();
+  await recorded('MEMBER_UNRESPONSIVE').finally(() => replica.thaw());
+  await recorded('MEMBER_RESPONDS');
+});
+
 test('an open transaction, a slow query and a wait in GET_LOCK are not reported as blocking writes', async () => {
   await app('BEGIN', "UPDATE note SET text = 'open'", "SELECT GET_LOCK('job', 0)");
   const waited = inBackground(await app(), "SELECT GET_LOCK('job', 3)");
