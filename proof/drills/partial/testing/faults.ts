@@ -58,10 +58,10 @@ export function cutOff(group: number, ports: readonly number[]): Disposable {
   });
 }
 
-/** Silently drops what the network namespace of a process sends to these ports. */
+/** Silently drops what the network namespace of a process sends to these ports of other hosts. */
 export function cutOffNamespace(pid: number, ports: readonly number[]): Disposable {
   const nft = (command: string): void => run('nsenter', '-t', String(pid), '-n', 'nft', command);
-  nft(dropRules('holdfast_test', '', ports));
+  nft(dropRules('holdfast_test', 'oif != lo', ports));
   return ending(() => nft('delete table inet holdfast_test'));
 }
 
