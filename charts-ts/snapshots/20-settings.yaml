@@ -337,6 +337,9 @@ data:
         volatile;
         ~^(?<whole>\d+) $whole;
       }
+      map $scheme:$connection_requests $lease_suffix {
+        https:1 .tls;
+      }
       map $was_paused:$request_method $is_old_write {
         volatile;
         ~^yes:(?:POST|PUT|PATCH|DELETE)$ 1;
@@ -392,7 +395,7 @@ data:
         if (-d "/run/nginx/lease") {
           set $was_paused yes;
         }
-        if (-e "/run/nginx/lease/$second") {
+        if (-e "/run/nginx/lease/$second$lease_suffix") {
           set $was_paused "";
         }
         set $cache_off "";
@@ -508,7 +511,7 @@ data:
         if (-d "/run/nginx/lease") {
           set $was_paused yes;
         }
-        if (-e "/run/nginx/lease/$second") {
+        if (-e "/run/nginx/lease/$second$lease_suffix") {
           set $was_paused "";
         }
         set $cache_off "";

@@ -29,6 +29,7 @@ test(
         const [write, read] = [put(port, 200), ask(port)];
         await sleep(10_000);
         const health = selfTest();
+        await sleep(200);
         for (const { pid } of paused) signalProcess(pid, 'SIGCONT');
         assert.match((await health).problem ?? '', /^refuses writes/);
         isProblem(await write, 503);

@@ -8,35 +8,61 @@ shift
 # The shell becomes nginx, and keeps its PID.
 nginx=$$
 
+# Sets `states` to the state letters of nginx and its children, other than the watchdog. It stays
+# empty without Linux's /proc.
+read_states() {
+  states= children= self=
+  read -r self _ </proc/self/stat
+  read -r children <"/proc/$nginx/task/$nginx/children"
+  [ -n "$children" ] || return 0
+  for pid in $nginx $children; do
+    [ "$pid" != "$self" ] || continue
+    read -r stat <"/proc/$pid/stat" || continue
+    stat=${stat##*) }
+    states=$states${stat%% *}
+  done
+}
+
 # Whether nginx or a worker is stopped by a signal. If the watchdog is paused too, it need not know.
 is_stopped() {
-  children=
-  { read -r children <"/proc/$nginx/task/$nginx/children"; } 2>/dev/null
-  for pid in $nginx $children; do
-    stat=
-    { read -r stat <"/proc/$pid/stat"; } 2>/dev/null
-    case ${stat##*) } in T*) return 0 ;; esac
+  read_states
+  case $states in *T*) return 0 ;; *) return 1 ;; esac
+}
+
+# Whether nginx goes to sleep, which shows that it has read every request that was waiting.
+falls_idle() {
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
+    sleep 0.03
+    read_states
+    case $states in '') return 1 ;; *[!S]*) ;; *) return 0 ;; esac
   done
   return 1
 }
 
-# grant DIRECTORY FIRST: creates a file for each second from FIRST seconds from now up to eight.
+# grant DIRECTORY FIRST [SUFFIX]: creates a file for each second from FIRST seconds from now up to eight.
 grant() {
   second=$((now + $2))
   while [ "$second" -le $((now + 8)) ]; do
-    [ -e "$1/$second" ] || true >"$1/$second" || return 1
+    [ -e "$1/$second${3-}" ] || true >"$1/$second${3-}" || return 1
     second=$((second + 1))
   done
 }
 
-# After a pause, the current second and the next one have no file. Meanwhile, nginx refuses the
-# writes that have waited for it. If no file can be created, the whole check is turned off.
+# After a pause, the current second and the next one have no file, so nginx refuses the writes that
+# have waited for it. Those seconds are granted early once it has done so. That excludes new TLS
+# connections, whose clients send their request only after the handshake.
+extend_lease() {
+  grant "$directory/lease" 2 && grant "$directory/lease" 2 .tls || return 1
+  [ -e "$directory/lease/$((now + 1))" ] || ! falls_idle || grant "$directory/lease" 0
+}
+
+# If no file can be created, the whole check is turned off.
 renew_lease() {
   if [ -d "$directory/lease" ]; then
-    is_stopped || grant "$directory/lease" 2 || rm -rf "$directory/lease"
+    is_stopped || extend_lease || rm -rf "$directory/lease"
   else
     mkdir -p "$directory/lease.new" && grant "$directory/lease.new" 0 &&
-      mv "$directory/lease.new" "$directory/lease"
+      grant "$directory/lease.new" 0 .tls && mv "$directory/lease.new" "$directory/lease"
   fi
 }
 
@@ -55,6 +81,7 @@ remove_old_files() {
   set -- "$directory/write-test"
   for file in "$directory"/lease/*; do
     second=${file##*/}
+    second=${second%.tls}
     if [ "$second" -lt $((now - 1)) ] || [ "$second" -gt $((now + 8)) ]; then set -- "$@" "$file"; fi
   done
   rm -f "$@"

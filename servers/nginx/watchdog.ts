@@ -18,7 +18,7 @@ export const watchdogVariables = ({ directory }: NginxSettings): string => `
     if (-d ${literal(`${directory}/lease`)}) {
       set $was_paused yes;
     }
-    if (-e ${literal(`${directory}/lease/`).slice(0, -1)}$second") {
+    if (-e ${literal(`${directory}/lease/`).slice(0, -1)}$second$lease_suffix") {
       set $was_paused "";
     }
     set $cache_off "";
@@ -26,8 +26,11 @@ export const watchdogVariables = ({ directory }: NginxSettings): string => `
       set $cache_off yes;
     }`;
 
-/** A `map` block for {@link REFUSE_OLD_WRITES}. */
+/** The `map` blocks that the directives of this module need. */
 export const WATCHDOG_MAP = `
+  map $scheme:$connection_requests $lease_suffix {
+    https:1 .tls;
+  }
   map $was_paused:$request_method $is_old_write {
     volatile;
     ~^yes:(?:POST|PUT|PATCH|DELETE)$ 1;

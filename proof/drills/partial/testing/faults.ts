@@ -1,7 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   appendFileSync,
+  closeSync,
   cpSync,
+  openSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -60,9 +62,15 @@ export function cutOff(group: number, ports: readonly number[]): Disposable {
 
 /** Silently drops what the network namespace of a process sends to these ports of other hosts. */
 export function cutOffNamespace(pid: number, ports: readonly number[]): Disposable {
-  const nft = (command: string): void => run('nsenter', '-t', String(pid), '-n', 'nft', command);
+  // The namespace may outlive the process.
+  const namespace = openSync(`/proc/${pid}/ns/net`, 'r');
+  const nft = (command: string): void =>
+    run('nsenter', `--net=/proc/${process.pid}/fd/${namespace}`, 'nft', command);
   nft(dropRules('holdfast_test', 'oif != lo', ports));
-  return ending(() => nft('delete table inet holdfast_test'));
+  return ending(() => {
+    nft('delete table inet holdfast_test');
+    closeSync(namespace);
+  });
 }
 
 /** Lets a process group run for 30 ms in each second. */
