@@ -166,7 +166,11 @@ test('a frozen replica gets an event, and another when it responds again', async
       events.some(({ code, member }) => code === wanted && member === replica.name),
     );
   await replica.freeze();
-  await recorded('MEMBER_UNRESPONSIVE').finally(() => replica.thaw());
+  try {
+    await recorded('MEMBER_UNRESPONSIVE');
+  } finally {
+    await replica.thaw();
+  }
   await recorded('MEMBER_RESPONDS');
 });
 
