@@ -126,12 +126,6 @@ const KUBERNETES = {
     meaning: 'number of the gateways behind GATEWAY_SERVICE',
     fallback: 0,
   },
-  virtualIpPort: {
-    variable: 'VIRTUAL_IP_STATUS_PORT',
-    parse: port,
-    meaning: 'port of the keepalived agents on the edge nodes, if there is a virtual IP',
-    fallback: 0,
-  },
   podName: { variable: 'POD_NAME', parse: text, meaning: 'name of this pod (metadata.name)' },
   podUid: { variable: 'POD_UID', parse: text, meaning: 'uid of this pod (metadata.uid)' },
   namespace: {

@@ -12,6 +12,7 @@ import {
   PORTS,
   SECRET,
   STATE_CONFIG_MAP,
+  VIRTUAL_IP_CONFIG_MAP,
   WORKLOADS,
 } from '../../common/deployment/kubernetes.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
@@ -101,9 +102,6 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
   PLAINTEXT_VARIABLE,
-  ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
-    ? [variable('VIRTUAL_IP_STATUS_PORT', settings.edge.virtualIp.statusPort)]
-    : []),
 ];
 
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({
@@ -113,7 +111,10 @@ const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Cont
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   livenessProbe: liveness('operator'),
-  volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
+  volumeMounts: [
+    { name: 'tmp', mountPath: '/tmp' },
+    { name: 'virtual-ip', mountPath: VIRTUAL_IP_CONFIG_MAP.mountPath, readOnly: true },
+  ],
 });
 
 const migrationScript = ({ databaseOnly }: Settings, shard?: number): string =>
@@ -161,7 +162,10 @@ const podOf = (
     migrationsOf(settings, shard),
     ...procedureContainers(settings),
   ],
-  volumes: [scratch('tmp', '64Mi')],
+  volumes: [
+    scratch('tmp', '64Mi'),
+    { name: 'virtual-ip', configMap: { name: VIRTUAL_IP_CONFIG_MAP.name, optional: true } },
+  ],
 });
 
 /**

@@ -16,10 +16,12 @@ const podWith = (edge: object) =>
 
 const withoutRecord = (files: object) =>
   (Object.values(files).flat() as KubernetesObject[]).filter(
-    ({ metadata }) => metadata?.name !== SETTINGS_CONFIG_MAP,
+    ({ kind, metadata }) =>
+      metadata?.name !== SETTINGS_CONFIG_MAP &&
+      !(kind === 'NetworkPolicy' && metadata?.name === 'operator'),
   );
 
-test('enabling the virtual IP adds one manifest file, and changes no existing object except the settings ConfigMap', () => {
+test("enabling the virtual IP adds one manifest file, and changes no existing object except the settings ConfigMap and the operator's NetworkPolicy", () => {
   const { [FILE]: added, ...others } = filesWith({ virtualIp });
   assert.notEqual(added, undefined);
   assert.deepEqual(withoutRecord(others), withoutRecord(filesWith({})));
@@ -39,6 +41,7 @@ test('the Holdfast cdk8s construct puts keepalived in a separate namespace from 
     'ClusterRoleBinding -/shop-virtual-ip',
     'Role shop/shop-virtual-ip',
     'RoleBinding shop/shop-virtual-ip',
+    'ConfigMap shop/holdfast-virtual-ip',
     'DaemonSet shop-virtual-ip/keepalived',
   ]);
 });

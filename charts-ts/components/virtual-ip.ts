@@ -1,5 +1,11 @@
-import type { V1Container, V1DaemonSet, V1Namespace, V1PodSpec } from '@kubernetes/client-node';
-import { APP, LABELS, PORTS } from '../../common/deployment/kubernetes.ts';
+import type {
+  V1ConfigMap,
+  V1Container,
+  V1DaemonSet,
+  V1Namespace,
+  V1PodSpec,
+} from '@kubernetes/client-node';
+import { APP, LABELS, PORTS, VIRTUAL_IP_CONFIG_MAP } from '../../common/deployment/kubernetes.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
@@ -162,6 +168,16 @@ export function virtualIp(settings: Settings): readonly Manifest[] {
     },
     ...grant(own, undefined, { resources: ['nodes'], verbs: ['list'] }),
     ...grant(own, settings.namespace, { resources: ['pods'], verbs: ['list', 'watch'] }),
+    {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: {
+        name: VIRTUAL_IP_CONFIG_MAP.name,
+        namespace: settings.namespace,
+        labels: SELECTOR,
+      },
+      data: { [VIRTUAL_IP_CONFIG_MAP.key]: String(settings.edge.virtualIp.statusPort) },
+    } satisfies V1ConfigMap,
     daemonSet(settings),
   ];
 }

@@ -180,6 +180,9 @@ spec:
           volumeMounts:
             - mountPath: /tmp
               name: tmp
+            - mountPath: /etc/holdfast-virtual-ip
+              name: virtual-ip
+              readOnly: true
             - mountPath: /etc/holdfast-hosts
               name: member-hosts
               readOnly: true
@@ -316,6 +319,10 @@ spec:
         - emptyDir:
             sizeLimit: 64Mi
           name: tmp
+        - configMap:
+            name: holdfast-virtual-ip
+            optional: true
+          name: virtual-ip
         - configMap:
             name: member-hosts
           name: member-hosts

@@ -159,6 +159,16 @@ export const STATE_KEYS = {
 } as const;
 /** The ConfigMap in which the leading operator records events, one JSON object per line. */
 export const HISTORY_CONFIG_MAP = { name: 'holdfast-history', key: 'events' } as const;
+
+/**
+ * Gives the operator the status port of the keepalived agents. It is an optional volume instead of a
+ * variable, so that enabling the virtual IP restarts no pod.
+ */
+export const VIRTUAL_IP_CONFIG_MAP = {
+  name: 'holdfast-virtual-ip',
+  mountPath: '/etc/holdfast-virtual-ip',
+  key: 'status-port',
+} as const;
 /** The Lease for the operator's leader election. The operator creates and owns it. */
 export const LEASE = 'holdfast-operator';
 

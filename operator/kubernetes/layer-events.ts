@@ -1,8 +1,11 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   CERTIFICATE_SECRET,
   PORTS,
   SECRET,
   serviceHost,
+  VIRTUAL_IP_CONFIG_MAP,
 } from '../../common/deployment/kubernetes.ts';
 import { entryOf } from '../../common/history/classify.ts';
 import { COLLECT_MS, Collector } from '../../common/history/collector.ts';
@@ -24,6 +27,12 @@ interface Dependencies {
   readonly pods: Pods;
   readonly recorder: Recorder;
   readonly leads: () => boolean;
+}
+
+/** The status port of the keepalived agents, or 0 if the installation has no virtual IP. */
+async function keepalivedPort(): Promise<number> {
+  const { mountPath, key } = VIRTUAL_IP_CONFIG_MAP;
+  return Number(await readFile(join(mountPath, key), 'utf8').catch(() => '0'));
 }
 
 /** While this operator leads, records the events of the pods, Redis, the backups and the virtual IP. */
@@ -69,7 +78,7 @@ export class LayerEvents {
     if (collector === undefined || this.#isPolling) return;
     this.#isPolling = true;
     const { pods } = this.#parts;
-    const { virtualIpPort } = this.#config;
+    const virtualIpPort = await keepalivedPort();
     const take = (process: string, host: string | undefined, port: number): Promise<void>[] =>
       host === undefined
         ? []
