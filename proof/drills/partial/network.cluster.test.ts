@@ -7,6 +7,7 @@ import { removeNamespace } from '../../../charts-ts/testing/namespace.ts';
 import { PORTS } from '../../../common/deployment/kubernetes.ts';
 import type { List } from '../../../common/kubernetes-client/resources.ts';
 import { API_PATH } from '../../../common/names.ts';
+import { kubernetesHistory } from '../../../platform/kubernetes/history.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import type { TableRow } from '../../../platform/status/process.ts';
 import { ask, cookieOf } from '../../../service/testing/http.ts';
@@ -126,6 +127,9 @@ test(
         await untilHealed(status);
       });
 
+    const { events } = await kubernetesHistory(installation);
+    const acquired = events.filter(({ code }) => code === 'VIRTUAL_IP_ACQUIRED');
+    assert.ok(new Set(acquired.map(({ process }) => process)).size > 1, JSON.stringify(acquired));
     const stored = await installation.query(
       "SELECT address FROM property WHERE address LIKE 'street %'",
     );
