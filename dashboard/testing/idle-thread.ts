@@ -1,7 +1,7 @@
 import { parentPort } from 'node:worker_threads';
 import type { LoadOrder, LoadReport } from '../server/proof.ts';
 
-/* Stands in for the test clients' thread. It reports each load to the event log, and sends nothing. */
+/* A stub of the test clients' thread. It reports each load to the event log, and sends nothing. */
 
 parentPort?.on('message', (order: LoadOrder) => {
   if (order.kind !== 'load') return;
