@@ -52,12 +52,13 @@ test("a member that denies the operator's login is reported as running but unusa
   assert.equal((await fail('ER_ACCESS_DENIED_ERROR', 1045)).contact.kind, 'unusable');
 });
 
-test("after ECONNREFUSED, the operator retries a member's status poll after 20 ms", async () => {
-  assert.deepEqual(await pausesAfter('ECONNREFUSED', -111), [20]);
+test('does not retry a refused connection before the next regular poll', async () => {
+  assert.deepEqual(await pausesAfter('ECONNREFUSED', -111, 6), []);
 });
 
-test("after ECONNRESET, the operator retries a member's status poll after 1, 2, 3 and 4 ms, and then every 20 ms", async () => {
-  assert.deepEqual(await pausesAfter('ECONNRESET', -104, 6), [1, 2, 3, 4, 20, 20]);
+test("after ECONNRESET, the operator retries a member's status poll after 1, 2, … 20 ms, and then waits for the regular polls", async () => {
+  const delays = Array.from({ length: 20 }, (_, index) => index + 1);
+  assert.deepEqual(await pausesAfter('ECONNRESET', -104, 100), delays);
 });
 
 test("after EHOSTUNREACH, the operator retries a member's status poll after 1 ms", async () => {

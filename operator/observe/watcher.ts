@@ -24,10 +24,8 @@ const RESPONSE_MS = 1000;
 const BUSY_RESPONSE_MS = 8000;
 /** A member is silent if its last response is older than this, ms. Polls run every 250 ms. */
 const FRESH_MS = 600;
-/** Delay between attempts to reconnect to a member that refuses connections, ms. */
-const RECONNECT_MS = 20;
-/** The number of quick retries after a lost connection, with delays of 1, 2, … ms. */
-const QUICK_RETRIES = 4;
+/** Retries after a lost connection. Their delays of 1, 2, … ms span about one poll interval. */
+const QUICK_RETRIES = 20;
 /**
  * The statement that detects a shutdown, by being interrupted. A short sleep is repeated instead of
  * one long sleep, because tools such as mydumper refuse to run alongside a long-running query.
@@ -216,11 +214,11 @@ export class MemberWatcher {
     if (this.#trouble?.kind !== before) this.#options.nudge();
     // After a DNS error, wait for the next regular poll. Rapid retries would delay the lookups of
     // the other members.
-    if (this.#stopped || this.#trouble?.kind === 'unusable' || NO_NAME.has(this.#code)) return;
+    if (this.#stopped || this.#trouble !== undefined || NO_NAME.has(this.#code)) return;
     // Retry quickly: a dying mysqld closes its sockets one by one, and only a refused connection
-    // proves the crash.
-    const isDying = this.#trouble === undefined && this.#failures <= QUICK_RETRIES;
-    this.#options.clock.after(isDying ? this.#failures : RECONNECT_MS, () => void this.poll());
+    // proves the crash. The retries must end, or each regular poll would add another endless series.
+    if (this.#failures <= QUICK_RETRIES)
+      this.#options.clock.after(this.#failures, () => void this.poll());
   }
 
   async #connect(): Promise<AdminSession> {
