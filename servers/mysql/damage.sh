@@ -153,7 +153,6 @@ begin_review() {
   [ -z "$page" ] || { printf '%s' "$page" >"$data/corrupt"; } 2>/dev/null
   damage=$(logged "$known_damage")
   [ -n "$damage" ] || damage=$(cat "$data/corrupt" 2>/dev/null)
-  outside=$(outside_cause)
 }
 
 plan_repair() {
@@ -170,6 +169,7 @@ is_still_blocked() {
 # While mysqld runs. To repair, the caller kills it: the decision is made again when it has ended.
 review_running() {
   begin_review
+  [ -z "$damage" ] || outside=$(outside_cause)
   if clone_was_interrupted || clone_is_complete; then
     # The operator is replacing the data already.
     problem= repair=
@@ -185,11 +185,14 @@ review_running() {
 # review_failure FAILURES CODE: after mysqld or its preparation has failed so often in a row.
 review_failure() {
   begin_review
-  [ "$2" -ne 137 ] || [ -n "$damage$outside" ] ||
-    outside='It was killed with SIGKILL: check its memory limit.'
   # Where mysqld owns the files, this is the whole repair.
   ! mentions 'permission denied|error number 13\b|EACCES|must be writable' ||
     chmod -R u+rwX "$data" 2>/dev/null
+  # The diagnosis starts dozens of processes, which would delay the restart after a single crash.
+  [ -n "$repair$damage" ] || [ "$1" -ge $failures_needed ] || return 0
+  outside=$(outside_cause)
+  [ "$2" -ne 137 ] || [ -n "$damage$outside" ] ||
+    outside='It was killed with SIGKILL: check its memory limit.'
   if [ -n "$repair" ]; then
     :
   elif [ -n "$damage" ] && [ -z "$outside" ]; then
