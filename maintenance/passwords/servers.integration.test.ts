@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { USERS } from '../../common/names.ts';
+import { askRedis } from '../../platform/local/redis/ask.ts';
 import { openReplication, value } from '../../proof/harness/replication.ts';
 import { startMembers, TEST_PASSWORDS } from '../../proof/harness/servers.ts';
 import { connectSql } from '../../proof/harness/sql.ts';
-import { addToMysql } from './servers.ts';
+import { startRedis } from '../../testing/redis.ts';
+import { addToMysql, addToRedis } from './servers.ts';
 
 const secrets = (prefix: string) =>
   Object.fromEntries(
@@ -34,4 +36,18 @@ test('retrying the rotation step that adds new passwords leaves both the old and
       assert.equal(await value(session, 'SELECT CURRENT_USER()'), 'holdfast_operator@%');
     }
   }
+});
+
+test('a Sentinel that restarts between the steps that add a password accepts that password', async (t) => {
+  const { servers, sentinels, passwords, stop } = await startRedis({ count: 1 });
+  t.after(stop);
+  const nodes = { redis: servers[0] ?? assert.fail(), sentinel: sentinels[0] ?? assert.fail() };
+  const redis = async (kind: keyof typeof nodes, commands: readonly string[]) => {
+    await askRedis(nodes[kind], { commands, ...passwords, timeoutMs: 5000 });
+    await nodes.sentinel.kill('SIGKILL');
+    await nodes.sentinel.start();
+  };
+  await addToRedis({ redis }, { redis: 'new', redis_service: 'new-service' });
+  const ping = { commands: ['PING'], password: 'new', timeoutMs: 5000 };
+  assert.match(String(await askRedis(nodes.sentinel, ping)), /PONG/);
 });

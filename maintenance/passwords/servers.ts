@@ -36,9 +36,12 @@ const setUsers = (next: Secrets, first = ''): readonly string[] => [
  * Makes all Redis servers and Sentinels accept the new passwords, and only then makes them use the
  * new password to log in to each other.
  */
-export async function addToRedis(installation: Installation, next: Secrets): Promise<void> {
+export async function addToRedis(
+  installation: Pick<Installation, 'redis'>,
+  next: Secrets,
+): Promise<void> {
   await installation.redis('redis', setUsers(next));
-  await installation.redis('sentinel', setUsers(next));
+  await installation.redis('sentinel', [...setUsers(next), 'SENTINEL FLUSHCONFIG']);
   await installation.redis('redis', [`CONFIG SET masterauth ${next['redis']}`]);
   await installation.redis('sentinel', [
     `SENTINEL SET ${REDIS_MASTER} auth-pass ${next['redis']}`,
