@@ -14,6 +14,7 @@ export class SqlPorts {
   readonly #log: Log;
   /** Closes the ports. Undefined while they are closed. */
   #listening: AbortController | undefined;
+  #retryTimer: NodeJS.Timeout | undefined;
 
   constructor(gateway: Gateway, config: GatewayConfig, log: Log) {
     this.#gateway = gateway;
@@ -31,6 +32,7 @@ export class SqlPorts {
 
   /** Stops or resumes listening. Open connections are not affected. */
   setInService(isInService: boolean): void {
+    clearTimeout(this.#retryTimer);
     if (this.#config.sharesPorts === 'no' || isInService === (this.#listening !== undefined))
       return;
     if (isInService) {
@@ -44,6 +46,6 @@ export class SqlPorts {
   #retry({ message: cause }: Error): void {
     this.#log.error({ cause }, 'The gateway cannot listen again; retrying');
     this.setInService(false);
-    setTimeout(() => this.setInService(true), RETRY_MS);
+    this.#retryTimer = setTimeout(() => this.setInService(true), RETRY_MS);
   }
 }
