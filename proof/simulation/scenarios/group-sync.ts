@@ -135,7 +135,7 @@ export const GROUP_SYNC: readonly Scenario[] = [
       at(5000, ['before', 'INSERT INTO'], ['proxy-slow', 2, 3000]),
       fault(6400, 'lose-disk', 2, 500),
     ],
-    { ends: 'healed or refused' },
+    { seed: 9, ends: 'healed or refused' },
   ),
   scenario(
     'operator-dies-in-a-reroute',

@@ -418,11 +418,11 @@ const CHAIN: readonly Fault[] = [
 ];
 /**
  * The seed and load with which the faults in `CHAIN` spread errant transactions from one member to
- * another. Few seeds have that effect. If the mutation test `unmarked-errant-wins` starts to fail,
- * search for a new seed.
+ * another. Few seeds have that effect. With this one, the scenarios catch the mutants
+ * `unmarked-errant-wins` and `copy-of-an-errant-wins`.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 64,
+  seed: 25,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
