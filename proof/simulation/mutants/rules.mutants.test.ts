@@ -15,22 +15,17 @@ const ALONE = Number(process.env['MUTANT_SEEDS'] ?? 0);
 
 /** The seeds that vary each scenario's timing. */
 const TIMES = [1, 2, 3, 4, 5];
-/**
- * The seeds for a mutant's own scenario. Some races need a rare timing, and any change to the
- * operator's polling changes which seeds produce it.
- */
-const OWN_TIMES = Array.from({ length: 300 }, (_, index) => index + 1);
 
 /**
  * Returns the fault schedules to run. Each scenario runs with every timing seed, and each of those
  * runs twice. The second run disables rewinds, so that an old primary with unacknowledged commits
  * must be cloned.
  */
-function variantsOf(scenarios: typeof SCENARIOS, times = TIMES) {
+function variantsOf(scenarios: typeof SCENARIOS) {
   const timings = scenarios.flatMap(({ schedule }) =>
-    [...new Set([schedule.seed, ...times])].map((seed) => ({ ...schedule, seed })),
+    [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),
   );
-  return timings.flatMap((one) => [one, { ...one, rewind: 'unsupported' as const }]);
+  return [...timings, ...timings.map((one) => ({ ...one, rewind: 'unsupported' as const }))];
 }
 
 for (const { name, scenario, rule, edits } of MUTANTS) {
@@ -43,11 +38,7 @@ for (const { name, scenario, rule, edits } of MUTANTS) {
       const schedules =
         ALONE > 0
           ? seededSchedules(1, ALONE)
-          : [
-              ...variantsOf(expected, OWN_TIMES),
-              ...variantsOf(SCENARIOS),
-              ...seededSchedules(1, SEEDS),
-            ];
+          : [...variantsOf(expected), ...variantsOf(SCENARIOS), ...seededSchedules(1, SEEDS)];
       const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });
       assert.notEqual(
         violations.length,
