@@ -70,9 +70,14 @@ export class Servers {
   }
 
   static async start(): Promise<Servers> {
+    // InnoDB recalculates statistics in the background, even during an INSERT, which would make
+    // the row estimates of EXPLAIN depend on timing.
     const [stock, bed] = await Promise.all([
-      Stock.start(AS_A_MEMBER),
-      GatewayBed.start({ performanceSchema: 'full', config: { local_infile: 'ON' } }),
+      Stock.start([...AS_A_MEMBER, '--innodb-stats-auto-recalc=OFF']),
+      GatewayBed.start({
+        performanceSchema: 'full',
+        config: { local_infile: 'ON', innodb_stats_auto_recalc: 'OFF' },
+      }),
     ]);
     await stock.root.query(`CREATE USER ${SHOP.user} IDENTIFIED BY '${SHOP.password}'; ${GRANTS}`);
     await bed.asRoot(`DROP DATABASE ${SHOP.database}; ${GRANTS}`);
