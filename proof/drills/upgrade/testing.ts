@@ -147,8 +147,8 @@ export class UpgradeTest {
 
   /**
    * Kills the primary, and waits until a failover has completed.
-   * @param name if set, this member is killed instead, and the wait ends as soon as there is a
-   * primary, even without a failover
+   * @param name if set, this member is killed instead, and the wait also ends if another
+   * member is already the primary
    */
   async killPrimary(name?: string): Promise<void> {
     const { stack, kill } = this.#installed;
@@ -161,7 +161,8 @@ export class UpgradeTest {
     await kill(name ?? before.primary ?? '');
     await until(wait, async () => {
       const { primary = null, epoch } = (await stack.operator(signal)) ?? {};
-      return name !== undefined || (epoch ?? 0) > (before.epoch ?? 0) ? primary : null;
+      const isReplaced = name !== undefined && primary !== name;
+      return isReplaced || (epoch ?? 0) > (before.epoch ?? 0) ? primary : null;
     });
   }
 
