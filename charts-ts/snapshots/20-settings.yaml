@@ -577,7 +577,7 @@ metadata:
 apiVersion: v1
 data:
   settings: "{}"
-  version: 0.4.0
+  version: 0.5.0
 kind: ConfigMap
 metadata:
   labels:
