@@ -78,6 +78,20 @@ export const undoesBinlogCompatibility = (option: string, value: unknown): boole
   READABLE_BINLOG.has(option.replace(MODIFIERS, '')) &&
   READABLE_BINLOG.get(option)?.test(String(value)) !== true;
 
+/**
+ * Whether the options make the `validate_password` plugin require character classes, which a
+ * generated password can lack. A member's `init_file` would then stop at that account.
+ */
+export function requiresCharacterClasses(
+  options: Readonly<Record<string, string | number | boolean>>,
+): boolean {
+  const valueOf = (name: string): string => String(options[name] ?? options[`loose_${name}`]);
+  return (
+    valueOf('plugin_load_add').includes('validate_password') &&
+    !/^(?:low|0)$/i.test(valueOf('validate_password_policy'))
+  );
+}
+
 /** Why an option cannot be set; undefined when it can. */
 export function whyRefused(option: string, value: unknown): string | undefined {
   if (!/^[a-z][a-z\d_.]*$/.test(option)) return 'this is not the name of a MySQL option';

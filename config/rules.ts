@@ -1,7 +1,7 @@
 import { FIELDS } from './fields.ts';
 import type { Platform, Violation } from './kinds.ts';
 import { INSTRUMENTATION_MIB, MYSQLD_MIB } from './memory.ts';
-import { undoesBinlogCompatibility } from './mysql-options.ts';
+import { requiresCharacterClasses, undoesBinlogCompatibility } from './mysql-options.ts';
 import { mebibytes } from './quantity.ts';
 import { PORT_SPAN, type Settings } from './schema.ts';
 import { apiViolations } from './sections/api.ts';
@@ -96,12 +96,21 @@ function* binlogViolations({ mysql }: Settings): Generator<Violation> {
   }
 }
 
+function* passwordViolations({ mysql }: Settings): Generator<Violation> {
+  if (requiresCharacterClasses(mysql.config))
+    yield [
+      'mysql.config.plugin_load_add',
+      'validate_password would reject the passwords that holdfast generates: add validate_password_policy: LOW, or remove the plugin',
+    ];
+}
+
 /**
  * Checks platform-specific and cross-setting rules, after each setting was validated on its own.
  */
 export const violations = (settings: Settings, platform: Platform): readonly Violation[] => [
   ...(platform === 'local' ? onThisMachine(settings) : onKubernetes(settings)),
   ...binlogViolations(settings),
+  ...passwordViolations(settings),
   ...countViolations(settings, platform),
   ...shardViolations(settings, platform),
   ...httpsViolations(settings, platform, PORT_SPAN),

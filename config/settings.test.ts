@@ -143,6 +143,17 @@ test('rejects a MySQL option that holdfast manages, in any spelling and with any
   assert.equal(optionProblem('log_bin_trust_function_creators', 0), '');
 });
 
+test('the validate_password plugin is accepted only with the policy LOW', () => {
+  const problemWith = (options: object): string =>
+    problemsOf({
+      mysql: { config: { 'plugin-load-add': 'validate_password.so', ...options } },
+    }).join();
+  assert.match(problemWith({}), /add validate_password_policy: LOW/);
+  assert.match(problemWith({ validate_password_policy: 'STRONG' }), /would reject/);
+  assert.equal(problemWith({ validate_password_policy: 'low' }), '');
+  assert.equal(problemWith({ 'loose-validate-password-policy': 0 }), '');
+});
+
 test('a MySQL option cannot inject another option into my.cnf', () => {
   assert.match(optionProblem('init_connect', 'x\nsync_binlog=0'), /one line/);
   assert.match(optionProblem('a=1\nsync_binlog', 0), /not the name of a MySQL option/);

@@ -106,7 +106,8 @@ export class Workspace {
   async prepare(root: Root, existing: Existing): Promise<void> {
     const { user, password } = this.definer;
     await root(
-      `CREATE USER IF NOT EXISTS ${account(user)} ACCOUNT LOCK`,
+      // validate_password refuses an empty password, and password_history a repeated one.
+      `CREATE USER IF NOT EXISTS ${account(user)} IDENTIFIED BY '${newSecret()}' ACCOUNT LOCK`,
       `ALTER USER ${account(user)} IDENTIFIED BY '${password}' ACCOUNT UNLOCK`,
       ...this.#databases.flatMap(({ source, target, options, isRecreated }) => {
         const collation = existing.find('DATABASE', target)?.[3];

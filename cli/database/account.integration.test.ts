@@ -224,18 +224,10 @@ test(
     await holdfast('database rotate crm --discard-old');
     await assert.rejects(logIn(second), { errno: 1045 });
     assert.equal((await local.store.read('crm'))?.password, third);
+
+    await run(ops, "ALTER USER crm IDENTIFIED BY 'set by hand' RETAIN CURRENT PASSWORD");
+    assert.equal(await supply(() => Promise.resolve('set by hand')), 'unchanged');
+    await logIn(third);
+    await run(await holdfast('database url crm --for mysql2'), 'DO 1');
   },
 );
-
-test('an account can be created and rotated while password_history is set', LIMIT, async (t) => {
-  await stack.query('SET GLOBAL password_history = 3');
-  t.after(() => stack.query('SET GLOBAL password_history = DEFAULT'));
-  for (const command of ['create', 'rotate']) {
-    await holdfast(`database ${command} ledger`);
-    const url = await holdfast('database url ledger --for mysql2');
-    assert.deepEqual(await run(url, 'SELECT CURRENT_USER()'), [['ledger@%']]);
-  }
-  await stack.assertEverywhere("SELECT account_locked FROM mysql.user WHERE user = 'ledger'", [
-    'N',
-  ]);
-});

@@ -6,7 +6,7 @@ import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
 import { keyOf, subjectOf, type Address, type Databases, type Wanted } from './home.ts';
 import { fingerprintOf, marked } from './marks.ts';
-import { accountsOf, hasDatabase, type Account } from './observe.ts';
+import { accountsOf, hasDatabase, hasPassword, type Account } from './observe.ts';
 import { onPrimary, type Primary, type Query } from './primary.ts';
 
 export interface Created extends AccessChange {
@@ -233,11 +233,9 @@ async function ensureAccount(
     await query(`CREATE DATABASE IF NOT EXISTS ${quoted(database)}`);
 
   const fingerprint = fingerprintOf(user, password);
+  const attribute = marked(fingerprint, isStored ? key : undefined);
   const setPassword = (option: string): Promise<unknown> =>
-    query(
-      `ALTER USER ?@'%' IDENTIFIED BY ? ${option} ${marked(fingerprint, isStored ? key : undefined)}`,
-      [user, password],
-    );
+    query(`ALTER USER ?@'%' IDENTIFIED BY ? ${option} ${attribute}`, [user, password]);
   if (account === undefined) {
     const locked = `ACCOUNT LOCK ${marked(pendingMark(key), undefined, role)}`;
     // The real password is set only once, because password_history would refuse it a second time.
@@ -255,6 +253,11 @@ async function ensureAccount(
   }
   if (account.mark === fingerprint) return { ...result, outcome: 'unchanged' };
   if (!isStored) return { ...result, password: null, outcome: 'unchanged' };
+  if (await hasPassword(query, user, password)) {
+    // Setting it again would revoke the secondary password, or violate password_history.
+    await query(`ALTER USER ?@'%' ${attribute}`, [user]);
+    return { ...result, outcome: 'unchanged' };
+  }
   // The account's password in MySQL differs from the one in the credential store. That happens
   // after a restore, if the stored password was lost, or if the supplied one was changed. Set the
   // password in MySQL, but keep the previous one valid, since clients may still use it.

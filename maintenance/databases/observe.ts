@@ -1,4 +1,5 @@
 import { isReservedDatabase } from '../../common/mysql/database-names.ts';
+import { isHashOf } from '../../common/mysql/password-hashes.ts';
 import type { Query } from './primary.ts';
 
 /** One row of `mysql.user`. */
@@ -84,6 +85,15 @@ export async function accountsOf(query: Query, user: string): Promise<readonly A
       .filter((grant) => grant.host === host && grant.hasAll === 1)
       .map(({ db }) => db),
   }));
+}
+
+/** Whether a password is the primary password of `user@'%'`, as opposed to its secondary one. */
+export async function hasPassword(query: Query, user: string, password: string): Promise<boolean> {
+  const rows = await query<{ plugin: string; hash: string }>(
+    "SELECT plugin, HEX(authentication_string) AS hash FROM mysql.user WHERE User = ? AND Host = '%'",
+    [user],
+  );
+  return rows.some(({ plugin, hash }) => isHashOf(password, plugin, Buffer.from(hash, 'hex')));
 }
 
 export const hasDatabase = async (query: Query, name: string): Promise<boolean> =>

@@ -6,9 +6,10 @@ const metadata = { name: 'db' };
 const read = (value: string | Buffer): string =>
   passwordIn({ metadata, data: { password: Buffer.from(value).toString('base64') } }, 'db', 'ns');
 
-test('a supplied password loses its trailing line breaks, and nothing else', () => {
+test('a supplied password loses its byte order mark and trailing line breaks, and nothing else', () => {
   assert.equal(read('x\n'), 'x');
   assert.equal(read('x\r\n'), 'x');
+  assert.equal(read('\uFEFFx\r\n'), 'x');
   assert.equal(read(` '"\\@%41ä密 `), ` '"\\@%41ä密 `);
 });
 

@@ -7,7 +7,7 @@ const MAX_BYTES = 200;
 
 /**
  * Reads the password from the Secret that a declaration names in `passwordSecret`. Trailing line
- * breaks are not part of it, because `echo` and editors add one.
+ * breaks and a byte order mark are not part of it, because `echo` and editors add them.
  * @throws Problem if there is no usable password. The message never quotes the value.
  */
 export function passwordIn(secret: Secret | undefined, name: string, namespace: string): string {
@@ -22,7 +22,7 @@ export function passwordIn(secret: Secret | undefined, name: string, namespace: 
   const encoded = secret.data?.['password'];
   if (encoded === undefined) throw unusable('it has no key "password". Add that key');
   const bytes = Buffer.from(encoded, 'base64');
-  const password = bytes.toString().replace(/[\r\n]+$/, '');
+  const password = bytes.toString().replaceAll(/^\uFEFF|[\r\n]+$/g, '');
   if (password === '') throw unusable('its key "password" is empty. Set a password');
   if (!isUtf8(bytes) || /\p{Cc}/u.test(password) || Buffer.byteLength(password) > MAX_BYTES)
     throw unusable(

@@ -33,7 +33,8 @@ export async function applierOn(
   const session = await lockAccounts(await openBounded(cluster, stack, signal));
   for (const sql of [
     `CREATE USER IF NOT EXISTS ${login}`,
-    `ALTER USER ${login} PASSWORD EXPIRE NEVER`,
+    // Every call sets the same password, which a password reuse policy would refuse.
+    `ALTER USER ${login} PASSWORD EXPIRE NEVER PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY`,
     `GRANT ${GLOBAL} ON *.* TO ${FOLLOWER_USER}`,
     `GRANT SELECT (User) ON mysql.user TO ${FOLLOWER_USER}`,
     ...[...databases, FOLLOW_DATABASE].map(

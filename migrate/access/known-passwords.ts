@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { hashPassword, isHashOf } from './password-hashes.ts';
+import { hashPassword, isHashOf } from '../../common/mysql/password-hashes.ts';
 
 /** The values of `--account-password`, by user name. */
 export type AccountPasswords = Readonly<Record<string, readonly string[]>>;

@@ -116,6 +116,9 @@ const grantsTo = (account: keyof typeof USERS, grants: readonly string[]): reado
   grants.map((grant) => `GRANT ${grant} TO ${quoted(USERS[account])}@'%';`);
 
 const ROOT = "'root'@'localhost'";
+const NETWORK_ACCOUNTS = Object.values(USERS)
+  .map((user) => `${quoted(user)}@'%'`)
+  .join(', ');
 
 const UNSAFE_PRIVILEGES = [
   // Each of these allows `SET sql_log_bin = 0`, with which a default mysqldump file begins.
@@ -161,8 +164,7 @@ export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
  * because its Unix socket connections would not satisfy `REQUIRE SSL`.
  */
 export function requirementStatement(requirement: 'SSL' | 'NONE'): string {
-  const accounts = Object.values(USERS).map((user) => `${quoted(user)}@'%'`);
-  return `ALTER USER ${accounts.join(', ')} REQUIRE ${requirement}`;
+  return `ALTER USER ${NETWORK_ACCOUNTS} REQUIRE ${requirement}`;
 }
 
 /**
@@ -186,6 +188,8 @@ export function accountStatements(
       ...grantsTo(account, GRANTS[account]),
     ]),
     PROVISIONING_GRANT,
+    // Otherwise default_password_lifetime would one day stop replication and failovers.
+    `ALTER USER ${ROOT}, ${NETWORK_ACCOUNTS} PASSWORD EXPIRE NEVER;`,
     requirement,
   ].join('\n');
 }
