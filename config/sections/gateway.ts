@@ -137,7 +137,10 @@ export function* gatewayViolations(
   for (const reason of missingShards(settings.accounts, settings.mysql.shards))
     yield ['accounts', reason];
   if (given.replicas === 1)
-    yield ['gateway.replicas', '1 is not highly available: MySQL is unreachable while it restarts'];
+    yield [
+      'gateway.replicas',
+      '1 is not highly available: MySQL is unreachable while the gateway restarts. Set at least 2, or 0 for no gateway',
+    ];
   const hasClients = given.clients.namespaces.length > 0 || given.clients.podLabel !== '';
   // Traffic from outside can arrive with a node's address, so no policy admits only that traffic.
   if (platform === 'kubernetes' && given.service !== 'ClusterIP' && hasClients)

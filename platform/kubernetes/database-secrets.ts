@@ -135,7 +135,9 @@ export async function keepCopy(kube: Kube, key: string, namespace: string): Prom
   const original = await getSecret(kube, key);
   const credentials = credentialsIn(original, key);
   if (original === undefined || credentials === undefined)
-    throw new Problem(`${operation}: it has no login yet. Wait until holdfast has written it.`);
+    throw new Problem(
+      `${operation}: it has no login yet. The copy follows once its account is ready.`,
+    );
   if (!copiesOf(original).includes(namespace)) {
     const annotations = { [COPIES]: [...copiesOf(original), namespace].join(',') };
     const { resourceVersion } = original.metadata;
