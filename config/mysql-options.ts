@@ -78,17 +78,20 @@ export const undoesBinlogCompatibility = (option: string, value: unknown): boole
   READABLE_BINLOG.has(option.replace(MODIFIERS, '')) &&
   READABLE_BINLOG.get(option)?.test(String(value)) !== true;
 
+export const GENERATED_PASSWORD_LENGTH = 32;
+
 /**
- * Whether the options make the `validate_password` plugin require character classes, which a
+ * Whether the `validate_password` plugin would require character classes or a length that a
  * generated password can lack. A member's `init_file` would then stop at that account.
  */
-export function requiresCharacterClasses(
+export function rejectsGeneratedPasswords(
   options: Readonly<Record<string, string | number | boolean>>,
 ): boolean {
   const valueOf = (name: string): string => String(options[name] ?? options[`loose_${name}`]);
   return (
     valueOf('plugin_load_add').includes('validate_password') &&
-    !/^(?:low|0)$/i.test(valueOf('validate_password_policy'))
+    (!/^(?:low|0)$/i.test(valueOf('validate_password_policy')) ||
+      Number(valueOf('validate_password_length')) > GENERATED_PASSWORD_LENGTH)
   );
 }
 

@@ -1,7 +1,11 @@
 import { FIELDS } from './fields.ts';
 import type { Platform, Violation } from './kinds.ts';
 import { INSTRUMENTATION_MIB, MYSQLD_MIB } from './memory.ts';
-import { requiresCharacterClasses, undoesBinlogCompatibility } from './mysql-options.ts';
+import {
+  GENERATED_PASSWORD_LENGTH,
+  rejectsGeneratedPasswords,
+  undoesBinlogCompatibility,
+} from './mysql-options.ts';
 import { mebibytes } from './quantity.ts';
 import { PORT_SPAN, type Settings } from './schema.ts';
 import { apiViolations } from './sections/api.ts';
@@ -97,10 +101,10 @@ function* binlogViolations({ mysql }: Settings): Generator<Violation> {
 }
 
 function* passwordViolations({ mysql }: Settings): Generator<Violation> {
-  if (requiresCharacterClasses(mysql.config))
+  if (rejectsGeneratedPasswords(mysql.config))
     yield [
       'mysql.config.plugin_load_add',
-      'validate_password would reject the passwords that holdfast generates: add validate_password_policy: LOW, or remove the plugin',
+      `validate_password would reject the passwords that holdfast generates: add validate_password_policy: LOW and keep validate_password_length at ${GENERATED_PASSWORD_LENGTH} or less, or remove the plugin`,
     ];
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { newSecret } from '../common/security/secrets.ts';
 import { ConfigError } from './environment.ts';
 import { mebibytes } from './quantity.ts';
 import { DEFAULTS, resolveSettings, settingsFrom } from './settings.ts';
@@ -143,7 +144,7 @@ test('rejects a MySQL option that holdfast manages, in any spelling and with any
   assert.equal(optionProblem('log_bin_trust_function_creators', 0), '');
 });
 
-test('the validate_password plugin is accepted only with the policy LOW', () => {
+test('the validate_password plugin is accepted only if it accepts generated passwords', () => {
   const problemWith = (options: object): string =>
     problemsOf({
       mysql: { config: { 'plugin-load-add': 'validate_password.so', ...options } },
@@ -152,6 +153,10 @@ test('the validate_password plugin is accepted only with the policy LOW', () => 
   assert.match(problemWith({ validate_password_policy: 'STRONG' }), /would reject/);
   assert.equal(problemWith({ validate_password_policy: 'low' }), '');
   assert.equal(problemWith({ 'loose-validate-password-policy': 0 }), '');
+  const withLength = (length: number): string =>
+    problemWith({ validate_password_policy: 'LOW', validate_password_length: length });
+  assert.equal(withLength(newSecret().length), '');
+  assert.match(withLength(newSecret().length + 1), /validate_password_length at 32 or less/);
 });
 
 test('a MySQL option cannot inject another option into my.cnf', () => {
