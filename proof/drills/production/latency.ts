@@ -1,8 +1,6 @@
-import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Problem } from '../../../common/errors/problem.ts';
-import { run } from '../../../common/system/run.ts';
-import { reasonOf } from '../../../common/terminal/reports.ts';
+import { compileLibrary, hasMapped } from '../../harness/preload.ts';
 
 /** Adds latency to fsyncs and network round trips with a preloaded library. Initially adds none. */
 export class Latency {
@@ -18,15 +16,7 @@ export class Latency {
   /** @throws Problem when the library does not compile */
   static async build(directory: string): Promise<Latency> {
     const latency = new Latency(realpathSync(directory));
-    const source = join(import.meta.dirname, 'latency.c');
-    await run(['cc', '-shared', '-fPIC', '-O2', '-o', latency.library, source]).catch(
-      (cause: unknown) => {
-        throw new Problem(
-          `Compiling ${source} failed: ${reasonOf(cause)}\nInstall the C library's headers, for example with apt install libc6-dev.`,
-          { code: 'PROGRAM_MISSING', cause },
-        );
-      },
-    );
+    await compileLibrary(join(import.meta.dirname, 'latency.c'), latency.library);
     writeFileSync(latency.file, new Int32Array(2));
     return latency;
   }
@@ -37,11 +27,8 @@ export class Latency {
     writeFileSync(this.file, Int32Array.of(syncMs * 1000, roundTripMs * 1000), { flag: 'r+' });
   }
 
-  /**
-   * Checks that a process has loaded the library. The dynamic linker only warns if preloading
-   * fails.
-   */
+  /** Checks that a process has loaded the library. */
   appliesTo(pid: number): boolean {
-    return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(`${this.file}\n`);
+    return hasMapped(pid, this.file);
   }
 }

@@ -1,8 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { closeSync, constants, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { Problem } from '../../../common/errors/problem.ts';
-import { run } from '../../../common/system/run.ts';
+import { compileLibrary, missingForPreload } from '../../harness/preload.ts';
 
 /**
  * A wall clock for each member, which a drill can shift while the member runs. The members preload
@@ -21,8 +20,7 @@ export class Clocks {
 
   /** Returns a missing prerequisite for shifting clocks on this machine, if any. */
   static missingPrerequisite(): string | undefined {
-    if (process.platform !== 'linux') return 'Linux';
-    return spawnSync('cc', ['--version']).error ? 'a C compiler (cc) on PATH' : undefined;
+    return missingForPreload();
   }
 
   /**
@@ -34,8 +32,7 @@ export class Clocks {
     const missing = Clocks.missingPrerequisite();
     if (missing !== undefined) throw new Problem(`This drill requires ${missing}.`);
     const library = join(dataDir, 'clock.so');
-    const source = join(import.meta.dirname, 'clock.c');
-    await run(['cc', '-shared', '-fPIC', '-O2', '-o', library, source, '-ldl']);
+    await compileLibrary(join(import.meta.dirname, 'clock.c'), library);
     const clocks = new Clocks(dataDir, library);
     for (const name of names) {
       mkdirSync(join(dataDir, name), { recursive: true, mode: 0o700 });
