@@ -1,0 +1,35 @@
+import type { Finding, History } from '../history.ts';
+import { checkErrors } from './errors.ts';
+import { checkInserts } from './inserts.ts';
+import { checkLists } from './lists.ts';
+import { checkLocks } from './locks.ts';
+import { checkReadPort } from './read-port.ts';
+import { checkRegisters } from './registers.ts';
+import { checkTransfers } from './transfers.ts';
+
+const NO_FINAL_READS: Finding = {
+  kind: 'undecided',
+  text: 'The final reads failed on every endpoint, so a lost write could go unnoticed.',
+  operations: [],
+};
+
+/**
+ * Compares a round with the guarantees of one stock server. One cause usually breaks a rule many
+ * times, so each check reports only its first violation for a register, a lock or an error code.
+ * @param staleReadMs `gateway.staleReadSeconds` in milliseconds
+ */
+export function checkHistory(
+  { operations, hasFinalReads }: History,
+  staleReadMs = 300_000,
+): Finding[] {
+  return [
+    ...checkRegisters(operations),
+    ...checkLists(operations),
+    ...checkInserts(operations),
+    ...checkTransfers(operations),
+    ...checkLocks(operations),
+    ...checkReadPort(operations, staleReadMs),
+    ...checkErrors(operations),
+    ...(hasFinalReads ? [] : [NO_FINAL_READS]),
+  ];
+}

@@ -1,0 +1,35 @@
+import { isLockConflict, type Failure, type Finding, type Operation } from '../history.ts';
+
+const CONNECTION_LOST =
+  /^(CLOSED|PROTOCOL_CONNECTION_LOST|ECONN[A-Z]+|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))$/;
+/** A shutdown, and an interrupted statement. The sessions of a lost gateway are killed. */
+const SESSION_ENDED = [1053, 1317];
+/** What a stock server reports when its disk is full or fails. */
+const DISK_FAILED = [3, 1021, 1026, 1030, 1114, 1180, 1598];
+/** Too many connections, and a gateway that has found no primary. */
+const LOGIN_REFUSED = [1040, 1105];
+/** DDL has rebuilt a table since the snapshot began, or repeatedly since a statement was prepared. */
+const TABLE_CHANGED = [1412, 1615];
+
+function takesLocks(operation: Operation): boolean {
+  if (operation.type === 'read') return operation.forUpdate;
+  return !['replica read', 'scan', 'connect', 'named lock'].includes(operation.type);
+}
+
+function isAllowed(operation: Operation, error: Failure): boolean {
+  const { code } = error;
+  if (typeof code === 'string') return CONNECTION_LOST.test(code);
+  if (isLockConflict(error)) return takesLocks(operation);
+  if (LOGIN_REFUSED.includes(code)) return operation.type === 'connect';
+  return [...SESSION_ENDED, ...DISK_FAILED, ...TABLE_CHANGED].includes(code);
+}
+
+/** Reports the errors that neither a stock server nor the gateway's reference allows. */
+export function checkErrors(operations: readonly Operation[]): Finding[] {
+  const wrong = operations.filter((one) => one.error !== undefined && !isAllowed(one, one.error));
+  return [...Map.groupBy(wrong, ({ error }) => error?.code)].map(([code, all]) => ({
+    kind: 'unexpected error',
+    text: `Error ${code} ended ${all.length} of the operations.`,
+    operations: all.slice(0, 2),
+  }));
+}
