@@ -53,7 +53,7 @@ function addDrills(program: Command): void {
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));
   asDrill(program.command('chaos'))
-    .description('Inject random faults under load, one after another')
+    .description('Inject random faults under load, and check what SQL and API clients see')
     .option('--minutes <n>', 'duration of the run, in minutes', decimal(0.1, 10_000), 5)
     .option(
       '--seed <s>',
@@ -61,6 +61,13 @@ function addDrills(program: Command): void {
       whole(0, MAX_SEED),
       1,
     )
+    .option(
+      '--round <n>',
+      'run only this round of the seed, to repeat a failure',
+      whole(1, 100_000),
+    )
+    .option('--sql-only', 'run only the database and SQL clients, without the web stack')
+    .option(...PRODUCTION)
     .action(does(async () => (await import('../proof/drills/main.ts')).chaos));
   asDrill(program.command('measure'))
     .description('Run drills and record their results in the documentation')

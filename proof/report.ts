@@ -1,4 +1,5 @@
 import type { CaseResult } from './bench/results.ts';
+import type { Totals } from './drills/chaos/summary.ts';
 import type { Outcome, Sums } from './drills/results.ts';
 
 /** The output of `drill --json`. */
@@ -12,9 +13,12 @@ interface DrillReport {
 }
 
 /** The output of `chaos --json`. */
-interface ChaosReport {
+interface ChaosReport extends Pick<Totals, 'faults' | 'operations'> {
   readonly passed: boolean;
   readonly seed: number;
+  /** The faults that the machine cannot inject, each with the reason. */
+  readonly skipped: readonly string[];
+  /** The totals of the API load, and the number of all rounds. */
   readonly sums: Sums & { readonly rounds: number };
   readonly complaints: readonly string[];
   /** Violations for rows that changed after the chaos round that wrote them had been verified. */

@@ -117,7 +117,16 @@ test('adds the field names of release 0.1.0 to the JSON report of holdfast chaos
     slowestWriteMs: 20,
     slowestReadMs: 30,
   };
-  const report = { passed: false, seed: 1, sums, complaints: ['a', 'b'], changedRows: ['b'] };
+  const report = {
+    passed: false,
+    seed: 1,
+    sums,
+    faults: {},
+    operations: {},
+    skipped: [],
+    complaints: ['a', 'b'],
+    changedRows: ['b'],
+  };
   assert.deepEqual(withOldFields(report), {
     ...report,
     sums: { ...sums, failedOnVictim: 2 },

@@ -80,7 +80,9 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
       'except on the cpu-shortage drills',
     ],
   ],
-  chaos: ({ target }) => [
+  chaos: ({ given, target }) => [
+    [target !== 'local', ['--sql-only', '--production'], 'on Kubernetes'],
+    [given.has('--round'), ['--minutes'], 'with --round'],
     [target === 'local', ['--data'], 'on chaos, which uses a temporary stack'],
   ],
   measure: ({ operands, target }) => [

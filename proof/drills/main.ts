@@ -3,7 +3,7 @@
  * recovers in time without losing or duplicating writes. scenarios.ts lists the local drills,
  * stages.ts provides their stacks, run.ts runs one drill, and judge.ts checks its results.
  *
- * - faults/, chaos/: the local faults, and random sequences of faults
+ * - faults/, chaos/: the local faults, and random sequences of generated faults
  * - stack/: temporary stacks, health checks, and simulated disks and clocks
  * - kubernetes/: the drills for Kubernetes
  * - gateway/, fleet/, sysbench/: drills with SQL clients
@@ -21,8 +21,9 @@ import { serveDashboard } from '../../dashboard/server/server.ts';
 import { chosen, list, say, untilInterrupted } from '../command.ts';
 import { CLUSTER_LOAD, DRILL_LOAD, slowed } from '../load/load.ts';
 import { publish } from '../report.ts';
-import { runChaos, type ChaosPlan } from './chaos/chaos.ts';
-import { LOCAL_KINDS } from './chaos/faults.ts';
+import { runChaos, type Chaos } from './chaos/chaos.ts';
+import { runLocalChaos } from './chaos/local.ts';
+import { summaryOf } from './chaos/summary.ts';
 import { judgeMedians, slackened, limitsMedian } from './judge.ts';
 import { clusterStages } from './kubernetes/cluster.ts';
 import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
@@ -102,12 +103,16 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
  * dashboard.
  */
 async function withDashboard<T>(outDir: string, run: (common: Common) => Promise<T>): Promise<T> {
-  makeOutDir(outDir, Problem);
-  const recording = new Recording();
-  const { port, close } = await serveDashboard(0, recording.world);
+  const common = commonFor(outDir);
+  const { port, close } = await serveDashboard(0, common.recording.world);
   say(`Dashboard: http://127.0.0.1:${port}/`);
+  return await run(common).finally(close);
+}
+
+function commonFor(outDir: string): Common {
+  makeOutDir(outDir, Problem);
   const signal = untilInterrupted('The drill was interrupted.');
-  return await run({ now: sharedNow, signal, note: say, recording }).finally(close);
+  return { now: sharedNow, signal, note: say, recording: new Recording() };
 }
 
 async function runAll<S extends DrillContext>(
@@ -173,39 +178,47 @@ export async function runOne<S extends DrillContext>(
 }
 
 /** The recovery timeout. It allows for a re-seed and, on Kubernetes, a pod replacement. */
-const HEAL_MS = { local: 90_000, kubernetes: 240_000 } as const;
+const HEAL_MS = { local: 90_000, production: 300_000, kubernetes: 240_000 } as const;
 
-/** `holdfast chaos`: injects random faults, one at a time. */
+/** `holdfast chaos`: injects random faults, one round after another. */
 export async function chaos(options: ChaosOptions): Promise<number> {
-  const { minutes, seed, out: outDir, target } = options;
-  const plan = { minutes, seed, outDir, healMs: HEAL_MS[target] * options.slack };
-  if (target === 'local') {
-    const local = { ...plan, kinds: LOCAL_KINDS, load: DRILL_LOAD };
-    return await withDashboard(outDir, (common) => chaosOn(new OwnStages(common), local, options));
-  }
-  const cluster = clusterIn(options, process.env);
-  const clusterPlan = { ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD };
-  return await withDashboard(outDir, (common) =>
-    chaosOn(clusterStages(cluster, common), clusterPlan, options),
-  );
+  const { seed, json = false, production = false } = options;
+  if (production) checkPrerequisites();
+  const { totals, rounds, complaints, changedRows, skipped = [] } = await chaosOnTarget(options);
+  const passed = complaints.length === 0;
+  if (rounds.length > 0)
+    say(`\n${table(rounds.map((round) => ({ ...round, drill: 'chaos (API)' }))).trimEnd()}`);
+  say(`\n${summaryOf(totals)}`);
+  if (production) say(CONDITIONS);
+  for (const text of skipped) say(`Skipped: ${text}.`);
+  for (const text of complaints) say(`FAIL: ${text.split('\n')[0]}`);
+  const { faults, operations } = totals;
+  const sums = { rounds: totals.rounds, ...sumsOf(verdictsOf(rounds)) };
+  publish({ passed, seed, sums, faults, operations, skipped, complaints, changedRows }, { json });
+  return passed ? EXIT.ok : EXIT.failed;
 }
 
-async function chaosOn<S extends DrillContext>(
-  stages: Stages<S>,
-  plan: ChaosPlan<S>,
-  { json = false }: ChaosOptions,
-): Promise<number> {
-  try {
-    const stage = await stages.stageFor({ name: 'chaos', needs: 'links' });
-    const { rounds, complaints, changedRows } = await runChaos(plan, stage);
-    const passed = complaints.length === 0;
-    stages.went(passed ? 'well' : 'badly');
-    say(`\n${table(rounds.map((round) => ({ ...round, drill: 'chaos' })))}`);
-    for (const text of complaints) say(`FAIL: ${text}`);
-    const sums = { rounds: rounds.length, ...sumsOf(verdictsOf(rounds)) };
-    publish({ passed, seed: plan.seed, sums, complaints, changedRows }, { json });
-    return passed ? EXIT.ok : EXIT.failed;
-  } finally {
-    await stages.end();
+async function chaosOnTarget(options: ChaosOptions): Promise<Chaos> {
+  const { minutes, seed, round, out: outDir, target, slack } = options;
+  const healMs = HEAL_MS[options.production === true ? 'production' : target] * slack;
+  const plan = { minutes, seed, round, outDir, healMs };
+  if (target === 'local') {
+    // The SQL checks already keep the load running before and after each fault.
+    const local = { ...plan, load: DRILL_LOAD, calm: { beforeMs: 0, afterMs: 0 } };
+    const run = (common: Common): Promise<Chaos> => runLocalChaos(local, options, common);
+    // The dashboard shows only the API load.
+    return await (options.sqlOnly === true ? run(commonFor(outDir)) : withDashboard(outDir, run));
   }
+  const cluster = clusterIn(options, process.env);
+  return await withDashboard(outDir, async (common) => {
+    const stages = clusterStages(cluster, common);
+    try {
+      const stage = await stages.stageFor({ name: 'chaos', needs: 'links' });
+      const result = await runChaos({ ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD }, stage);
+      stages.went(result.complaints.length === 0 ? 'well' : 'badly');
+      return result;
+    } finally {
+      await stages.end();
+    }
+  });
 }

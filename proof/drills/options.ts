@@ -34,6 +34,12 @@ export interface DrillOptions extends SharedOptions {
 export interface ChaosOptions extends SharedOptions {
   readonly minutes: number;
   readonly seed: number;
+  /** Runs only the round with this number. */
+  readonly round?: number;
+  /** Starts no web stack, and injects only generated faults. */
+  readonly sqlOnly?: boolean;
+  /** Emulates production conditions. */
+  readonly production?: boolean;
 }
 
 /**

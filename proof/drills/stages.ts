@@ -2,7 +2,7 @@ import { needsApi } from '../../common/deployment/database-only.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { applyConditions } from './production/conditions.ts';
 import type { DrillContext, Scenario, Stage } from './scenario.ts';
-import { OwnStack } from './stack/own.ts';
+import { OwnStack, type OwnStackOptions } from './stack/own.ts';
 import { Stack } from './stack/stack.ts';
 
 /** The parts of a drill's context that do not depend on the stack. */
@@ -50,20 +50,22 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
   end: () => Promise.resolve(),
 });
 
+type SharedOptions = Pick<OwnStackOptions, 'production' | 'hasDiskFaults' | 'settings'>;
+
 /**
  * Starts temporary stacks for drills. Consecutive drills with the same requirements share a stack.
  * After a failed drill, the stack's data is kept and the next drill gets a new stack.
  */
 export class OwnStages implements Stages {
   readonly #common: Common;
-  readonly #production: boolean;
+  readonly #options: SharedOptions;
   #own: OwnStack | undefined;
   #stage: Stage | undefined;
   #madeFor = '';
   #isGood = true;
 
-  constructor(common: Common, { production = false }: { readonly production?: boolean } = {}) {
-    this.#production = production;
+  constructor(common: Common, options: SharedOptions = {}) {
+    this.#options = options;
     this.#common = common;
   }
 
@@ -73,15 +75,16 @@ export class OwnStages implements Stages {
     cache = 'sentinel',
     durability = 'synced',
   }: Needs): Promise<Stage> => {
-    const production = this.#production;
+    const { production = false, hasDiskFaults = false } = this.#options;
     const madeFor = `${['links', 'disks', 'clocks', 'virtual IP'].includes(needs) ? needs : ''} ${cache} ${durability}`;
     const isReusable = !needsNewStack && this.#isGood && this.#madeFor === madeFor;
     if (this.#stage !== undefined && isReusable) return this.#stage;
     await this.end();
     const { note, signal } = this.#common;
-    const settings = { HOLDFAST_MYSQL_DURABILITY: durability };
-    this.#own = await OwnStack.create({ needs, cache, production, settings }, (line) =>
-      note(`  | ${line}`),
+    const settings = { HOLDFAST_MYSQL_DURABILITY: durability, ...this.#options.settings };
+    this.#own = await OwnStack.create(
+      { needs, cache, production, hasDiskFaults, settings },
+      (line) => note(`  | ${line}`),
     );
     note(`Starting a stack in ${this.#own.dataDir} …`);
     // Treat the stack as failed until it has started, so that a failed start keeps its logs.

@@ -26,7 +26,7 @@ export interface Row {
  * saturates the CPU.
  */
 export const needsIdleMachine = ({ name }: Row): boolean =>
-  /^(cluster|zones|local\/(timed|production|proof\/bench))\/|cpu-shortage|overload|saturated|fleet|frameworks|dashboard\/dashboard/.test(
+  /^(cluster|zones|local\/(timed|production|chaos|proof\/bench))\/|cpu-shortage|overload|saturated|fleet|frameworks|dashboard\/dashboard/.test(
     name,
   );
 
@@ -80,6 +80,16 @@ const IN_PRODUCTION: readonly Row[] = [
   args: ['drill', '--production', '--no-time-limits', name],
 }));
 
+const CHAOS: readonly Row[] = Object.entries({
+  api: ['--seed=1'],
+  sql: ['--seed=2', '--sql-only'],
+  production: ['--seed=3', '--sql-only', '--production'],
+}).map(([name, options]) => ({
+  name: `local/chaos/${name}`,
+  file: 'cli/main.ts',
+  args: ['chaos', '--minutes=10', ...options],
+}));
+
 const NAMED: readonly Row[] = [
   ...drills('local', 'proof/drills/every-drill.integration.test.ts', [
     ...SCENARIOS,
@@ -87,6 +97,7 @@ const NAMED: readonly Row[] = [
   ]),
   ...TIMED,
   ...IN_PRODUCTION,
+  ...CHAOS,
   { name: 'local/frameworks', file: 'proof/compatibility/main.ts' },
   upgradeFrom('0.4.0', 'a998e23a', 'upgrade-gateway'),
   upgradeFrom('0.3.0', '033fbba'),

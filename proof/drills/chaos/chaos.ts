@@ -1,14 +1,17 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../common/terminal/reports.ts';
+import type { History } from '../../consistency/index.ts';
 import type { StoredProperty } from '../../history/notes.ts';
 import type { LoadOptions } from '../../load/load.ts';
 import { markedRows } from '../../sql.ts';
-import { complaintsIn, details, isPassed, type Outcome } from '../results.ts';
-import { newMarker, removeRowsOf, runOnce } from '../run.ts';
-import { NOTHING_FAILS, type Calm, type DrillContext } from '../scenario.ts';
+import { complaintsIn, type Outcome } from '../results.ts';
+import { backgroundFileOf, newMarker, removeRowsOf, runOnce } from '../run.ts';
+import { NOTHING_FAILS, type Calm, type DrillContext, type Fault } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
-import { schedule, type Kind } from './faults.ts';
+import { schedule, type Kind, type Turn } from './faults.ts';
+import { Totals } from './summary.ts';
 
 export interface ChaosPlan<S extends DrillContext> {
   readonly seed: number;
@@ -21,12 +24,37 @@ export interface ChaosPlan<S extends DrillContext> {
   readonly outDir: string;
   /** Timeout for the stack to become healthy after a fault. */
   readonly healMs: number;
+  /** Runs only the round with this number. */
+  readonly round?: number | undefined;
+  /** Runs one round. By default, its fault is injected under the API load. */
+  readonly play?: (round: Round<S>) => Promise<RoundResult>;
+}
+
+export interface Round<S extends DrillContext> extends Turn<S> {
+  /** The path for the round's request history, which is deleted if the round passes. */
+  readonly file: string;
+  /** Injects a fault while clients use the API, and checks their requests. */
+  readonly underApiLoad: (fault: Fault<S>) => Promise<RoundResult>;
+}
+
+export interface RoundResult {
+  readonly evidence: readonly string[];
+  readonly complaints: readonly string[];
+  /** The round could not be completed, so the run ends. */
+  readonly isBroken: boolean;
+  readonly operations?: History['operations'];
+  /** Lines that help to investigate a failure. */
+  readonly advice?: readonly string[];
 }
 
 const CALM: Calm = { beforeMs: 2000, afterMs: 3000 };
 
 /** The result of a chaos run. */
-interface Chaos {
+export interface Chaos {
+  readonly totals: Totals;
+  /** The faults that this machine cannot inject, each with the reason. */
+  readonly skipped?: readonly string[];
+  /** The API's results, for the rounds that used it. */
   readonly rounds: readonly Outcome[];
   /** All violations, one sentence each: those found within a round, followed by `changedRows`. */
   readonly complaints: readonly string[];
@@ -46,42 +74,65 @@ interface FinishedRound {
  * verified when it ends, and the rows of all rounds are verified again after the last round.
  */
 export async function runChaos<S extends DrillContext>(
-  { seed, minutes, kinds, load, calm = CALM, outDir, healMs }: ChaosPlan<S>,
+  plan: ChaosPlan<S>,
   stage: S,
 ): Promise<Chaos> {
+  const { seed, minutes, kinds, load, calm = CALM, outDir, healMs, round } = plan;
+  const { play = ({ underApiLoad, fault }) => underApiLoad(fault) } = plan;
   const untilMs = stage.now() + minutes * 60_000;
-  const rounds: Outcome[] = [];
+  const totals = new Totals();
+  const [rounds, complaints]: [Outcome[], string[]] = [[], []];
   const [markers, finished]: [string[], FinishedRound[]] = [[], []];
   try {
-    for (const { number: run, name: says, pauseMs, failures, fault } of schedule(seed, kinds)) {
+    for (const turn of schedule(seed, kinds).drop((round ?? 1) - 1)) {
+      const { number: run, name: says, pauseMs, failures, countsAs = [says] } = turn;
       await sleep(pauseMs, undefined, { signal: stage.signal });
       const name = `round ${run}, ${says}`;
       const marker = newMarker();
-      markers.push(marker);
-      const bounds = { ...NOTHING_FAILS, failures, healMs };
       const file = join(outDir, `chaos-seed-${seed}-${marker.split(' ').at(-1)}.jsonl`);
-      const { outcome, rows } = await runOnce(
-        { name, says, fault, needs: 'any stack', load, calm, bounds },
-        stage,
-        { run, marker, file },
-      );
-      rounds.push(outcome);
-      stage.note(isPassed(outcome) ? `${name}: passed` : details(outcome));
-      if (outcome.kind === 'broken') break;
-      finished.push({ name, marker, rows: new Set(rows.map(textOf)) });
-      // Delete the history of a passed round to save disk space.
-      if (isPassed(outcome)) rmSync(file);
-      if (stage.now() >= untilMs) break;
+      const underApiLoad = async (fault: Fault<S>): Promise<RoundResult> => {
+        markers.push(marker);
+        const bounds = { ...NOTHING_FAILS, failures, healMs };
+        const scenario = { name, says, fault, needs: 'any stack', load, calm, bounds } as const;
+        const { outcome, rows } = await runOnce(scenario, stage, { run, marker, file });
+        rounds.push(outcome);
+        const isBroken = outcome.kind === 'broken';
+        if (!isBroken) finished.push({ name, marker, rows: new Set(rows.map(textOf)) });
+        return {
+          evidence: isBroken ? [] : outcome.verdict.evidence,
+          complaints: complaintsIn(outcome),
+          isBroken,
+        };
+      };
+      const result = await play({ ...turn, file, underApiLoad });
+      const isPassed = result.complaints.length === 0;
+      totals.addRound(isPassed, countsAs, result.operations ?? []);
+      complaints.push(...result.complaints.map((text) => `${name}: ${text}`));
+      stage.note(isPassed ? `${name}: passed` : failureText(name, result));
+      if (isPassed) removeHistories(file);
+      if (result.isBroken || round !== undefined || stage.now() >= untilMs) break;
     }
-    const complaints = rounds.flatMap((round) =>
-      complaintsIn(round).map((text) => `${round.drill}: ${text}`),
-    );
     const changedRows = await changedSince(stage, finished);
-    return { rounds, complaints: [...complaints, ...changedRows], changedRows };
+    return { totals, rounds, complaints: [...complaints, ...changedRows], changedRows };
+  } catch (error) {
+    // After any error, including Ctrl-C, still report the rounds that completed.
+    if (totals.rounds === 0) throw error;
+    complaints.push(reasonOf(stage.signal.aborted ? stage.signal.reason : error));
+    return { totals, rounds, complaints, changedRows: [] };
   } finally {
     // Only an existing stack needs cleanup. A temporary stack is deleted with all its rows.
     for (const marker of stage.own === null ? markers : []) await removeRowsOf(stage, marker);
   }
+}
+
+const failureText = (name: string, { evidence, complaints, advice = [] }: RoundResult): string =>
+  [`${name}: FAILED`, ...evidence, ...complaints.map((text) => `FAIL: ${text}`), ...advice]
+    .join('\n')
+    .replaceAll('\n', '\n  ');
+
+/** Deletes the histories of a passed round to save disk space. */
+function removeHistories(file: string): void {
+  for (const path of [file, backgroundFileOf(file)]) rmSync(path, { force: true });
 }
 
 const textOf = ({ id, address, land_size: value }: StoredProperty): string =>
@@ -91,6 +142,7 @@ async function changedSince(
   { stack, signal }: DrillContext,
   finished: readonly FinishedRound[],
 ): Promise<readonly string[]> {
+  if (finished.length === 0) return [];
   const primary = await primaryOf(stack, signal);
   const changes: string[] = [];
   for (const { name, marker, rows } of finished) {

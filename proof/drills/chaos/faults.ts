@@ -12,6 +12,12 @@ export interface Chosen<S extends DrillContext = Stage> {
   readonly name: string;
   readonly fault: Fault<S>;
   readonly failures: AllowedFailures;
+  /** The kinds under which the summary counts it. Default: its name. */
+  readonly countsAs?: readonly string[];
+  /** The gateways through which writes must resume during the fault. Default: all. */
+  readonly working?: readonly string[];
+  /** Whether the SQL writers queue behind a periodic `TRUNCATE`. */
+  readonly isTruncating?: boolean;
 }
 
 /** Generates a fault of one kind, with a random victim and random timing. */
@@ -38,7 +44,7 @@ const ended =
   (random) => {
     const name = pick(random);
     const fault = end(named(name), signal, [restarted]);
-    return { name: `${verb} ${name}`, failures: failuresOf(name), fault };
+    return { name: `${verb} ${name}`, countsAs: [verb], failures: failuresOf(name), fault };
   };
 
 const kill = ended('kill', 'SIGKILL', anyProcess);
@@ -49,6 +55,7 @@ const pause: Kind = (random) => {
   const forMs = between(random, 200, 15_000);
   return {
     name: `freeze ${name} for ${forMs} ms`,
+    countsAs: ['pause'],
     failures: failuresOf(name),
     fault: freeze(named(name), { forMs }),
   };
@@ -59,13 +66,19 @@ const cut: Kind = (random) => {
   const forMs = between(random, 500, 15_000);
   const way = random.pick(['both', 'from', 'to'] as const);
   const fault = cutOff({ from: 'replicas', to: name, way, forMs });
-  return { name: `partition ${name} (direction: ${way}) for ${forMs} ms`, failures: 'none', fault };
+  return {
+    name: `partition ${name} (direction: ${way}) for ${forMs} ms`,
+    countsAs: ['cut'],
+    failures: 'none',
+    fault,
+  };
 };
 
 const split: Kind = (random) => {
   const forMs = between(random, 500, 10_000);
   return {
     name: `partition web-0 from Redis for ${forMs} ms`,
+    countsAs: ['cut'],
     failures: 'none',
     fault: redisSplit(forMs),
   };

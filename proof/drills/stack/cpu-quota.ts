@@ -4,6 +4,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { groupMembers } from '../../../common/system/processes.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
+import { moveToCgroup, removeCgroup } from './cgroups.ts';
 
 /** The kernel's default period for CPU quotas. */
 const PERIOD_US = 100_000;
@@ -24,17 +25,6 @@ export function missingForQuota(): string | undefined {
   }
 }
 
-function move(pid: number, group: string): void {
-  try {
-    writeFileSync(join(group, 'cgroup.procs'), String(pid));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-  }
-}
-
-const pidsIn = (group: string): readonly number[] =>
-  readFileSync(join(group, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
-
 /**
  * Limits a running stack, including processes that it starts later, to a total of `cpus` CPUs until
  * the result is disposed.
@@ -51,12 +41,9 @@ export function limitCpu(dataDir: string, cpus: number): Disposable {
   const original = existsSync(join(root, path)) ? join(root, path) : root;
   const group = mkdtempSync(join(root, 'holdfast-'));
   using cleanup = new DisposableStack();
-  cleanup.defer(() => {
-    while (pidsIn(group).length > 0) for (const pid of pidsIn(group)) move(pid, original);
-    rmdirSync(group);
-  });
+  cleanup.defer(() => removeCgroup(group, original));
   writeFileSync(join(group, quota), String(Math.round(cpus * PERIOD_US)));
   for (const { pid } of [supervisor, ...processes.flatMap((one) => groupMembers(one.pid))])
-    move(pid, group);
+    moveToCgroup(pid, group);
   return cleanup.move();
 }

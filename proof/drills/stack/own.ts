@@ -10,6 +10,7 @@ import { LINK_SETTING } from '../../../platform/local/stack/config.ts';
 import { openDataDirectory } from '../../../platform/local/stack/data-directory.ts';
 import { numbered } from '../../../platform/local/stack/layout.ts';
 import { hasEnded } from '../../harness/cli.ts';
+import { DiskFaults } from '../../harness/disk-faults.ts';
 import { freePorts, reserveBlocks, reservePorts } from '../../harness/ports.ts';
 import { CliStack } from '../../harness/stack.ts';
 import { Latency } from '../production/latency.ts';
@@ -41,6 +42,8 @@ export interface OwnStackOptions {
   readonly maxShards?: number;
   /** Preloads the library with which `--production` adds disk and network latency. */
   readonly production?: boolean;
+  /** Preloads the library that makes file operations hang, slow down or fail. */
+  readonly hasDiskFaults?: boolean;
   /** Environment variables that override the stack's settings. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -50,6 +53,7 @@ interface FaultInjectors {
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
   readonly latency: Latency | null;
+  readonly diskFaults: DiskFaults | null;
 }
 
 /** A temporary stack with its own directory and ports. The caller must end or dispose it. */
@@ -58,11 +62,12 @@ export class OwnStack extends CliStack implements FaultInjectors {
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
   readonly latency: Latency | null;
+  readonly diskFaults: DiskFaults | null;
   readonly #say: (line: string) => void;
 
   private constructor(
     dataDir: string,
-    { links, disks, clocks, latency }: FaultInjectors,
+    { links, disks, clocks, latency, diskFaults }: FaultInjectors,
     env: Readonly<Record<string, string>>,
     say: (line: string) => void,
   ) {
@@ -71,6 +76,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
     this.disks = disks;
     this.clocks = clocks;
     this.latency = latency;
+    this.diskFaults = diskFaults;
     this.#say = say;
   }
 
@@ -87,6 +93,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
       shards = 1,
       maxShards = shards,
       production = false,
+      hasDiskFaults = false,
       settings,
     }: OwnStackOptions,
     say: (line: string) => void = () => undefined,
@@ -98,12 +105,14 @@ export class OwnStack extends CliStack implements FaultInjectors {
     const members = numbered('mysql').map(({ name }) => name);
     // Initialize the data directory before adding files, because the stack initializes only an
     // empty directory.
-    if (needs === 'disks' || needs === 'clocks' || production) openDataDirectory(dataDir);
+    if (needs === 'disks' || needs === 'clocks' || production || hasDiskFaults)
+      openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
+    const diskFaults = hasDiskFaults ? await DiskFaults.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
     const disks = needs === 'disks' ? await Disks.open(dataDir, members) : null;
     const links = linkPort === undefined ? null : await Links.open(linkPort, basePort);
-    const libraries = [clocks, latency].flatMap((one) => one?.library ?? []);
+    const libraries = [diskFaults, clocks, latency].flatMap((one) => one?.library ?? []);
     const env = {
       PORT: String(httpPort),
       HOLDFAST_BASE_PORT: String(basePort),
@@ -116,9 +125,10 @@ export class OwnStack extends CliStack implements FaultInjectors {
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
       ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
       ...(latency !== null && { LATENCY_FILE: latency.file }),
+      ...(diskFaults !== null && { DISK_FAULTS_FILE: diskFaults.file }),
       ...settings,
     };
-    return new OwnStack(dataDir, { links, disks, clocks, latency }, env, say);
+    return new OwnStack(dataDir, { links, disks, clocks, latency, diskFaults }, env, say);
   }
 
   /**

@@ -105,9 +105,10 @@ export class Stack implements StackUnderTest {
    * @param path one of OPERATOR_API
    * @throws Error when the operator refuses it
    */
-  async order(path: string): Promise<void> {
+  async order(path: string, body?: object): Promise<void> {
     const response = await fetch(`http://127.0.0.1:${portsFrom(this.basePort).operator}${path}`, {
       method: 'POST',
+      ...(body && { body: JSON.stringify(body) }),
       signal: AbortSignal.timeout(RESPONSE_MS),
       headers: { authorization: `Bearer ${operatorToken(this.password(USERS.operator))}` },
     });

@@ -10,7 +10,16 @@ export const SYSBENCH_DATABASE = 'holdfast_sysbench';
 export const GATEWAY_DATABASE = 'drill';
 /** The database that a `Fleet` (a drill's many SQL clients) writes to. */
 export const FLEET_DATABASE = 'holdfast_fleet';
-const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE, FLEET_DATABASE];
+/** The database of the SQL clients of `holdfast chaos`. */
+export const CHAOS_DATABASE = 'holdfast_chaos';
+const COMPARED = [
+  DATABASE,
+  OPERATOR_DATABASE,
+  SYSBENCH_DATABASE,
+  GATEWAY_DATABASE,
+  FLEET_DATABASE,
+  CHAOS_DATABASE,
+];
 
 /** Timeout for finding the primary. It allows for a failover in progress. */
 const PRIMARY_MS = 20_000;

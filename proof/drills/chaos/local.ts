@@ -1,0 +1,97 @@
+import { Problem } from '../../../common/errors/problem.ts';
+import { missingForPreload } from '../../harness/preload.ts';
+import type { ChaosOptions } from '../options.ts';
+import type { Stage } from '../scenario.ts';
+import { OwnStages, type Common } from '../stages.ts';
+import { runChaos, type Chaos, type ChaosPlan, type Round, type RoundResult } from './chaos.ts';
+import { LOCAL_KINDS, type Kind } from './faults.ts';
+import { generateFault } from './generate.ts';
+import { hostsOf } from './hosts.ts';
+import { inject, type Injectors } from './inject.ts';
+import { Network } from './network.ts';
+import { describePart, GATEWAYS } from './parts.ts';
+import { playRound } from './round.ts';
+import { SqlChecks } from './sql-checks.ts';
+import { workingGateways } from './working.ts';
+
+/** Starts a temporary stack, and runs chaos on it with SQL clients and generated faults. */
+export async function runLocalChaos(
+  plan: Omit<ChaosPlan<Stage>, 'kinds'>,
+  options: ChaosOptions,
+  common: Common,
+): Promise<Chaos> {
+  const { sqlOnly = false, production = false } = options;
+  const [forCuts, forDisks] = [Network.missingPrerequisite(), missingForPreload()];
+  const skipped = [
+    ...(forCuts === undefined ? [] : [`generated network cuts, which require ${forCuts}`]),
+    ...(forDisks === undefined ? [] : [`disk faults, which require ${forDisks}`]),
+  ];
+  for (const text of skipped) common.note(`Skipped: ${text}.`);
+  const settings = {
+    HOLDFAST_DATABASE_ONLY: String(sqlOnly),
+    HOLDFAST_GATEWAY_REPLICAS: String(GATEWAYS.length),
+  };
+  const stages = new OwnStages(common, {
+    production,
+    hasDiskFaults: forDisks === undefined,
+    settings,
+  });
+  try {
+    const stage = await stages.stageFor({
+      name: 'chaos',
+      needs: sqlOnly ? 'its own stack' : 'links',
+    });
+    checkPreloaded(stage);
+    using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
+    await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
+    const injectors = {
+      network,
+      diskFaults: stage.own?.diskFaults ?? null,
+      untilWriting: sql.untilWriting,
+    };
+    const generated = generatedKind(injectors, production);
+    const kinds = sqlOnly ? [generated] : [generated, generated, scriptedKind];
+    const play = (round: Round<Stage>): Promise<RoundResult> =>
+      playRound(round, { stage, sql, options, healMs: plan.healMs });
+    const chaos = await runChaos({ ...plan, kinds, play }, stage);
+    const { rounds, passedRounds } = chaos.totals;
+    // An interruption alone is no reason to keep the stack's data.
+    const isClean = stage.signal.aborted ? passedRounds === rounds : chaos.complaints.length === 0;
+    stages.went(isClean ? 'well' : 'badly');
+    return { ...chaos, skipped };
+  } finally {
+    await stages.end();
+  }
+}
+
+function checkPreloaded(stage: Stage): void {
+  const faults = stage.own?.diskFaults;
+  for (const { name, pid } of hostsOf(stage).running()) {
+    if (/^(mysql|sync)-/.test(name) && faults?.appliesTo(pid) === false)
+      throw new Problem(
+        `${name} has not loaded ${faults.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
+      );
+  }
+}
+
+const scriptedKind: Kind = (random) => random.pick(LOCAL_KINDS)(random);
+
+const generatedKind =
+  (injectors: Injectors, hasOtherWriters: boolean): Kind =>
+  (random) => {
+    const fault = generateFault(random, {
+      cuts: injectors.network !== null,
+      diskFaults: injectors.diskFaults !== null,
+    });
+    const isTruncating = fault.isTruncating && !hasOtherWriters;
+    return {
+      name:
+        fault.parts.map((part) => describePart(part)).join(', then ') +
+        (isTruncating ? ', with TRUNCATE' : ''),
+      fault: inject(fault, injectors),
+      failures: 'any',
+      countsAs: fault.parts.map(({ kind }) => kind),
+      working: workingGateways(fault.parts),
+      isTruncating,
+    };
+  };
