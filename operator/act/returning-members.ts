@@ -1,3 +1,4 @@
+import { hasHungDisk } from '../decide/disk.ts';
 import { responding, type ReachableMember } from '../decide/observation.ts';
 import { isClosed, needsDemotion } from '../decide/roles.ts';
 import { controlOf, type Context } from './context.ts';
@@ -55,7 +56,7 @@ export class ReturningMembers {
     const isNew = ({ name }: ReachableMember): boolean =>
       !this.#begun.has(name) && members.every((member) => member.name !== name);
     for (const member of responding(this.#context.watch.known())) {
-      if (!isClosed(member) || !isNew(member)) continue;
+      if (!isClosed(member) || !isNew(member) || hasHungDisk(member)) continue;
       this.#begun.add(member.name);
       const mayTryAgain = (): boolean => this.#begun.delete(member.name);
       void this.#fence(member).then((fenced) => this.#fenced.push(fenced), mayTryAgain);

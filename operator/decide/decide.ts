@@ -1,4 +1,5 @@
 import { ACCEPT_LOSS, type Decision, type Repair } from './decision.ts';
+import { describeHungDisk, hasHungDisk, isBlockedByDisk, reportWaitingWrites } from './disk.ts';
 import { highestRow } from './epoch.ts';
 import { withFindings } from './findings.ts';
 import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts';
@@ -150,6 +151,8 @@ function whenResponding(observation: ClusterObservation, primary: ReachableMembe
     const reason = 'an earlier failover was interrupted';
     return planFailover(observation, 'half-done', { from, isOpen: true, reason });
   }
+  if (isBlockedByDisk(primary) && canOthersTakeOver(members, from))
+    return planFailover(observation, 'stalled', { from, isOpen: true, reason: blameDisk(primary) });
   const allowed = (wanted: readonly Repair[]): readonly Repair[] =>
     withOlderDetached(wanted, observation, primary).filter(
       ({ member }) => !leaving.includes(member),
@@ -165,6 +168,16 @@ function whenResponding(observation: ClusterObservation, primary: ReachableMembe
   const all = allowed(withIntegrityRepairs(repairs, members, primary));
   if (all.length > 0) return repairing(all);
   return switchover ?? busy ?? whenWorking(members, primary);
+}
+
+const blameDisk = (primary: MemberObservation): string =>
+  `${describeHungDisk(primary)}, and clients are waiting: its disk is stalled`;
+
+/** Whether the replicas can replace the primary without its help, and have working disks. */
+function canOthersTakeOver(members: readonly MemberObservation[], primary: string): boolean {
+  const verdict = mayFence(members, primary);
+  const replicas = members.filter(({ name }) => name !== primary);
+  return verdict.kind === 'may' && !verdict.drain && !replicas.some(hasHungDisk);
 }
 
 function waitIfStalledByLoad(
@@ -247,6 +260,14 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
       remedy: `Start ${away.join(' or ')} again.`,
     };
   }
+  if (isBlockedByDisk(primary)) {
+    return {
+      kind: 'refuse',
+      situation: 'stalled',
+      reason: `${blameDisk(primary)}, and too few replicas can take over`,
+      remedy: `Check the disk of ${primary.name}, and start or repair the other members.`,
+    };
+  }
   const working = members.filter(({ work }) => work !== undefined);
   const unconnected = responding(members).filter(
     ({ status: { receiver } }) => receiver.state === 'connecting' && receiver.error !== '',
@@ -257,6 +278,7 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
       (member) => `${member.name} cannot connect to ${primary.name}: ${whyUnconnected(member)}`,
     ),
     ...responding(members).flatMap(describeFallback),
+    ...members.filter((one) => one !== primary && hasHungDisk(one)).map(describeHungDisk),
     ...working.map(({ name, work }) => `${name}: ${work}`),
   ];
   if (trouble.length > 0) {
@@ -267,11 +289,13 @@ function whenWorking(members: readonly MemberObservation[], primary: ReachableMe
       ...remedyForHungPrimary(members),
     };
   }
-  return {
-    kind: 'nothing',
-    situation: 'healthy',
-    reason: `${primary.name} is the primary, and all replicas replicate from it`,
-  };
+  return (
+    reportWaitingWrites(primary) ?? {
+      kind: 'nothing',
+      situation: 'healthy',
+      reason: `${primary.name} is the primary, and all replicas replicate from it`,
+    }
+  );
 }
 
 /**
@@ -312,6 +336,8 @@ function whenSilent(
     const busy = waitIfBusy(observation, primary, { forMs, timeoutMs: SILENCE_MS });
     return busy ?? planFailover(observation, 'silent', { from, reason });
   }
+  if (isBlockedByDisk(primary))
+    return planFailover(observation, 'stalled', { from, reason: blameDisk(primary) });
   const busy = waitIfStalledByLoad(observation, primary);
   if (busy !== undefined) return busy;
   if (stalledMs < HEARD_STALL_MS) {

@@ -164,6 +164,22 @@ export interface Load {
   readonly diskWaitMs: number;
 }
 
+/** A member's unfinished file operations, and who waits for them. */
+export interface DiskWait {
+  /** How long the oldest has lasted, less the member's grace and the time for a large commit. */
+  readonly pendingMs: number;
+  /** Whether an operation in the last seconds took far longer than on a healthy disk. */
+  readonly isSlow: boolean;
+  /** The number of sessions that have been waiting for seconds, possibly for that operation. */
+  readonly blocked: number;
+  /** Whether a DDL statement waits for a file. Its session is not counted in `blocked`. */
+  readonly hasWaitingDdl: boolean;
+  /** Whether a session waits for a table's metadata lock, which that DDL statement may hold. */
+  readonly awaitsMetadataLock: boolean;
+  /** The time since the member last finished a commit. */
+  readonly sinceCommitMs: number;
+}
+
 /** The state of a member's sync proxy. */
 export interface SyncProxy {
   /** Whether the last poll succeeded. */
@@ -199,6 +215,10 @@ export interface MemberObservation {
    * `observe/cluster.ts`.
    */
   readonly stalledMs: number;
+  /** How long commits have waited while none finished, ms, even if they are large or in transit. */
+  readonly commitWaitMs?: number;
+  /** Set only while the member's disk is being probed: see `observe/disk-probe.ts`. */
+  readonly diskWait?: DiskWait | undefined;
   /** How long the member has had transactions that the primary lacks, ms; 0 when it has none. */
   readonly errantMs: number;
   /** Describes the repair that is running on this member, if any. */

@@ -1,5 +1,6 @@
 import { awaitedPrimary, COLD_START_MS } from './cold-start.ts';
 import type { Decision, Situation } from './decision.ts';
+import { fenceWithoutHungDisk } from './disk.ts';
 import type { ClusterObservation } from './observation.ts';
 import { mayFence } from './quorum.ts';
 
@@ -26,7 +27,11 @@ export function planFailover(
 ): Decision {
   const { members } = observation;
   const { reason, from, isOpen = false, drain = false, prefer } = why;
-  const verdict = mayFence(members, isOpen ? from : undefined);
+  const openPrimary = isOpen ? from : undefined;
+  // A stalled primary cannot take the place of a replica.
+  const reduced = situation === 'stalled' ? undefined : fenceWithoutHungDisk(members, openPrimary);
+  const canDrain = reduced === undefined || reduced.without !== from;
+  const verdict = reduced ?? mayFence(members, openPrimary);
   if (verdict.kind === 'too-few') {
     return {
       kind: 'refuse',
@@ -47,7 +52,7 @@ export function planFailover(
     situation,
     reason,
     from,
-    drain: drain || verdict.drain,
+    drain: (drain && canDrain) || verdict.drain,
     fence: verdict.fence,
     prefer: prefer ?? awaited ?? firstToStay(observation, verdict.fence),
     ...(awaited !== undefined && { awaited }),

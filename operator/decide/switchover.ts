@@ -1,6 +1,7 @@
 import { count, subtract } from '../../common/gtid/set.ts';
 import { backlogOf } from './backlog.ts';
 import type { Decision } from './decision.ts';
+import { hasHungDisk } from './disk.ts';
 import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
 import { counts } from './quorum.ts';
@@ -72,6 +73,7 @@ function handOver(
       isWanted &&
       !leaving.includes(name) &&
       work === undefined &&
+      !hasHungDisk(member) &&
       missing <= MAY_LACK &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
@@ -140,6 +142,8 @@ function lateFollowers(
   if (responding(remaining).some(isClose)) return [];
   const awaited = leaving.includes(primary.name)
     ? remaining
-    : responding(remaining).filter((member) => counts(member) && hears(member, primary));
+    : responding(remaining).filter(
+        (member) => counts(member) && hears(member, primary) && !hasHungDisk(member),
+      );
   return awaited.map(({ name }) => name);
 }

@@ -1,13 +1,16 @@
 import type { Load } from '../decide/observation.ts';
+import { IS_SLOW } from './file-io.ts';
 import type { Row } from './session.ts';
 
 /**
  * Samples a primary's running sessions and disk waits. Unlike the status query, this query works
  * while commits are stalled, because it needs neither the disk nor any lock that a commit holds.
  * For an unfinished file operation, `TIMER_WAIT` is the duration so far, in picoseconds.
+ * `global_status` is only opened, so that `file-io.ts` can later read it without the disk.
  */
 export const LOAD_STATEMENT = `SELECT
   COUNT(*) AS sessions,
+  COUNT(IF(${IS_SLOW}, 1, NULL)) AS slow,
   COUNT(IF(PROCESSLIST_COMMAND IN ('Query', 'Prepare', 'Execute', 'Fetch', 'Connect')
     AND LEFT(COALESCE(PROCESSLIST_STATE, ''), 4) NOT IN ('Wait', 'User'), 1, NULL)) AS running,
   (SELECT \`COUNT\` FROM information_schema.INNODB_METRICS
@@ -16,7 +19,8 @@ export const LOAD_STATEMENT = `SELECT
   (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM performance_schema.events_waits_current
     WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'wait/io/file/%') AS diskWaitMs,
   (SELECT ENABLED FROM performance_schema.setup_consumers
-    WHERE NAME = 'events_waits_current') AS isMeasured
+    WHERE NAME = 'events_waits_current') AS isMeasured,
+  (SELECT 1 FROM performance_schema.global_status LIMIT 0) AS opened
   FROM performance_schema.threads WHERE NAME = 'thread/sql/one_connection'`;
 
 /**

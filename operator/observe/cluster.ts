@@ -1,5 +1,6 @@
 import { quorum } from '../../common/mysql/members.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
+import { needsDiskProbe } from '../decide/disk.ts';
 import { highestRow, isRowPending } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
@@ -13,6 +14,7 @@ import { isBusy } from '../decide/overload.ts';
 import { follows, isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
+import { DiskProbe } from './disk-probe.ts';
 import { ErrantTransactions } from './errant.ts';
 import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
@@ -66,6 +68,7 @@ export class ClusterWatch {
   readonly proxies: ReadonlyMap<string, SyncProxyWatcher>;
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
+  readonly #disks: ReadonlyMap<string, DiskProbe>;
   readonly #proxyPace = new ProxyPace();
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
@@ -98,6 +101,7 @@ export class ClusterWatch {
         new SyncProxyWatcher(access, rest.clock, rest.nudge),
       ]),
     );
+    this.#disks = new Map(platform.members.map((one) => [one.name, new DiskProbe(rest, one)]));
     this.#inspectors = new Map(
       platform.members.map((member) => [member.name, new Inspector({ ...rest, member })]),
     );
@@ -122,6 +126,7 @@ export class ClusterWatch {
     }
     this.#pollProxies(reachable);
     this.#sampleLoad(now);
+    this.#probeDisks(reachable);
     nudge();
     const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
     const next = Math.max(due + delay, now + delay / 2);
@@ -153,6 +158,20 @@ export class ClusterWatch {
       this.#sampler = new LoadSampler({ ...this.#options, member });
     }
     this.#sampler.poll(Math.max(this.#stalledMs, now - times.respondedAt) > SUSPICION_MS);
+  }
+
+  #probeDisks(reachable: readonly ReachableMember[]): void {
+    const suspects = reachable.filter(needsDiskProbe).map(({ name }) => name);
+    if (this.#sampler?.hasSlowSessions === true) suspects.push(this.#sampler.name);
+    for (const { member, status } of this.watchers)
+      this.#disks.get(member.name)?.poll(suspects.includes(member.name), status?.executed);
+  }
+
+  #diskWaitOf(name: string): MemberObservation['diskWait'] {
+    const wait = this.#disks.get(name)?.wait;
+    if (wait === undefined) return undefined;
+    const allowanceMs = this.#sampler?.name === name ? this.#hungCommits.allowanceMs : 0;
+    return { ...wait, pendingMs: Math.max(0, wait.pendingMs - this.graceMs(name) - allowanceMs) };
   }
 
   #loadOf(name: string): MemberObservation['load'] {
@@ -193,6 +212,7 @@ export class ClusterWatch {
     this.#sampler?.stop();
     for (const watcher of this.watchers) watcher.stop();
     for (const inspector of this.#inspectors.values()) inspector.stop();
+    for (const disk of this.#disks.values()) disk.stop();
   }
 
   /**
@@ -234,6 +254,7 @@ export class ClusterWatch {
         work: work.get(member.name),
         load: this.#loadOf(member.name),
         stalledMs: member.name === stalled.name ? stalledMs : 0,
+        commitWaitMs: member.name === primary?.name ? this.#hungCommits.waitingMs(now) : 0,
         errantMs: this.#errantMs(member, primary?.name, now),
       })),
       leaving: noticed('leaving'),
@@ -257,6 +278,7 @@ export class ClusterWatch {
         contact: watcher.contact(),
         status: withProxySync(watcher.status, syncProxy),
         syncProxy,
+        diskWait: this.#diskWaitOf(name),
         stalledMs: 0,
         errantMs: 0,
         work: undefined,

@@ -79,3 +79,11 @@ test('a slow commit is not considered hung while InnoDB keeps syncing, unless th
   const full = member(0, { waiting: 1, disk: { binlogBytes: 0, syncs: 4 }, isDiskFull: true });
   assert.equal(commits.lastingMs(full, at(8000)), 3000, 'InnoDB still syncs on a full disk');
 });
+
+test('syncs of other files excuse a waiting commit for only 15 s', () => {
+  const commits = new HungCommits();
+  for (let second = 0; second < 20; second += 1)
+    commits.lastingMs(writing(0, second), at(second * 1000));
+  assert.equal(commits.lastingMs(writing(0, 20), at(20_000)), 5000);
+  assert.equal(commits.waitingMs(20_000), 20_000);
+});

@@ -16,6 +16,11 @@ const OVERLAP_MS = 1000;
  * as hung.
  */
 const LARGE_MS = 1000;
+/**
+ * How long completed syncs can excuse waiting commits, ms. A commit on a slow disk needs several
+ * syncs in sequence, but InnoDB also syncs files that no commit waits for.
+ */
+const SYNCS_MS = 15_000;
 
 interface Sample {
   readonly at: number;
@@ -29,7 +34,9 @@ interface Sample {
  */
 export class HungCommits {
   #last: { readonly name: string; readonly status: MemberStatus } | undefined;
+  #committedAt = 0;
   #progressAt = 0;
+  #syncedAt = 0;
   /** An upper bound on the size of the commit group that is waiting for its acknowledgment. */
   #groupSize = Infinity;
   /**
@@ -52,6 +59,11 @@ export class HungCommits {
     return Math.floor(Math.max(0, bytes) / SLOWEST_SYNC);
   }
 
+  /** How long commits have waited while none finished, for whatever reason. */
+  waitingMs(now: number): number {
+    return now - this.#committedAt;
+  }
+
   /**
    * Returns how long commits have been hung, minus {@link allowanceMs}; 0 if no commit is hung.
    * Call this method with each observation.
@@ -67,7 +79,10 @@ export class HungCommits {
     if (before !== status) this.#samples.push({ at: now, binlogBytes: status.disk.binlogBytes });
     this.#last = { name, status };
     const isNewGroup = before === undefined || hasAdvanced(before, status);
-    if (isNewGroup) this.#groupSize = Infinity;
+    const isSynced = before !== undefined && hasSynced(before, status);
+    if (isNewGroup) this.#committedAt = now;
+    if (isSynced) this.#syncedAt = Math.min(now, this.#progressAt + SYNCS_MS);
+    if (isNewGroup || isSynced) this.#groupSize = Infinity;
     if (this.#groupSize === Infinity && status.awaitsAcknowledgment)
       this.#groupSize = status.waiting;
     const isAwaited = (replica: MemberStatus): boolean =>
@@ -78,18 +93,17 @@ export class HungCommits {
     // Drop the intermediate sample to bound memory use: only the first and the last matter during a
     // stall.
     if ((this.#samples.at(-2)?.at ?? 0) > this.#progressAt) this.#samples.splice(-2, 1);
-    return Math.max(0, now - this.#progressAt - this.allowanceMs);
+    return Math.max(0, now - Math.max(this.#progressAt, this.#syncedAt) - this.allowanceMs);
   }
 }
 
-/**
- * Whether commits have made progress between two statuses. Waiting for a busy disk counts as
- * progress, as long as the disk still completes syncs.
- */
+/** Whether a commit has finished between two statuses, or none is waiting. */
 const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
-  now.waiting === 0 ||
-  !sameGtidSet(before.executed, now.executed) ||
-  (!now.awaitsAcknowledgment && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
+  now.waiting === 0 || !sameGtidSet(before.executed, now.executed);
+
+/** Whether commits may be waiting for a disk that still completes syncs. */
+const hasSynced = (before: MemberStatus, now: MemberStatus): boolean =>
+  !now.awaitsAcknowledgment && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs;
 
 /**
  * Whether a transaction appears to be on its way to the replica's relay log. This can also be true

@@ -43,6 +43,8 @@ interface SamplerOptions extends Access {
  */
 export class LoadSampler {
   readonly name: string;
+  /** Whether the latest sample showed a statement that is taking seconds. */
+  hasSlowSessions = false;
   readonly #options: SamplerOptions;
   #session: AdminSession | undefined;
   #directory: string | undefined;
@@ -102,6 +104,7 @@ export class LoadSampler {
       const rows = await session.query(LOAD_STATEMENT, TIMEOUT_MS);
       this.#silentSince = undefined;
       this.#sessions = Number(rows[0]?.['sessions'] ?? 0);
+      this.hasSlowSessions = Number(rows[0]?.['slow'] ?? 0) > 0;
       const load = readLoad(rows);
       // The measured disk wait may include time spent waiting for a CPU. The duration of the
       // sampling query serves as an estimate of the CPU wait, and is subtracted from the disk wait.
@@ -111,6 +114,7 @@ export class LoadSampler {
     } catch {
       // Close the session without reporting the error. The status poll (watcher.ts) reports what is
       // wrong with the member.
+      this.hasSlowSessions = false;
       this.#session?.end();
     }
     this.#isQuerying = false;

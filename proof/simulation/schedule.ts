@@ -27,6 +27,11 @@ export type FaultKind =
   /** A one-way partition: the member receives packets, but its outgoing packets are blocked. */
   | 'mute'
   | 'disk-hangs'
+  /** Writers stop before their commits: see `mysql/hung-files.ts`. Status queries still work. */
+  | 'reads-hang'
+  | 'flushes-hang'
+  | 'truncate-hangs'
+  | 'table-locked'
   /**
    * Commits on the primary hang, although they are written to the binary log and acknowledged by a
    * replica.

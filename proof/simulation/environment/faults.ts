@@ -3,7 +3,8 @@ import type { ModelMember, World } from '../model.ts';
 import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mysql/bypass.ts';
 import { emptyDisk } from '../mysql/disk.ts';
 import { fullDisks } from '../mysql/full-disk.ts';
-import { beginLoad, diskHungAt } from '../mysql/overload.ts';
+import { diskHungAt, hangTable } from '../mysql/hung-files.ts';
+import { beginLoad } from '../mysql/overload.ts';
 import { SYNC_MS } from '../mysql/sync-proxy.ts';
 import {
   describeFault,
@@ -132,6 +133,10 @@ export class Faults {
       member.diskHangs = true;
       this.#later(forMs, () => member.diskResumes());
     },
+    'reads-hang': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'read')),
+    'flushes-hang': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'flush')),
+    'truncate-hangs': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'truncate')),
+    'table-locked': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'lock')),
     'commits-stall': ({ member, forMs }) => {
       member.commitsStall = true;
       this.#later(forMs, () => {

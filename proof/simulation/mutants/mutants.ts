@@ -1,5 +1,6 @@
 import { DURABILITY_MUTANTS } from './durability.ts';
 import { GROUP_SYNC_MUTANTS } from './group-sync.ts';
+import { HUNG_FILE_MUTANTS } from './hung-files.ts';
 import type { Edit } from './mutate.ts';
 import { OVERLOAD_MUTANTS } from './overload.ts';
 import { REWIND_MUTANTS } from './rewind.ts';
@@ -553,6 +554,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCKS,
   ...DEMOTIONS,
   ...OVERLOAD_MUTANTS,
+  ...HUNG_FILE_MUTANTS,
   ...REWIND_MUTANTS,
   ...DURABILITY_MUTANTS,
   ...WIPES,

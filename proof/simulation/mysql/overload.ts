@@ -1,4 +1,5 @@
-import type { Handler, ModelMember, Mysqld, World } from '../model.ts';
+import type { Handler, Mysqld, World } from '../model.ts';
+import { blockedSessions, fileWaitMs } from './hung-files.ts';
 
 /* Models heavy client load. The load follows each new primary, as real applications do. */
 
@@ -11,9 +12,6 @@ const SESSIONS = 500;
 
 type Kind = 'busy' | 'overload' | 'starvation';
 const loads = new WeakMap<World, { readonly kind: Kind; readonly until: number }>();
-
-/** When a member's disk last began to hang. */
-export const diskHungAt = new WeakMap<ModelMember, number>();
 
 function loadOn({ world, isOpen }: Mysqld): Kind | undefined {
   const load = loads.get(world);
@@ -48,11 +46,12 @@ export function whenAdmitted(mysqld: Mysqld, work: () => void): void {
 }
 
 export const sampleLoad: Handler = (mysqld, _, { done }) => {
-  const { member, world, hung } = mysqld;
+  const { hung } = mysqld;
   const row = {
     running: loadOn(mysqld) === undefined ? 1 : SESSIONS,
     unacknowledged: hung.length,
-    diskWaitMs: member.diskHangs ? world.timeline.now - (diskHungAt.get(member) ?? 0) : null,
+    slow: blockedSessions(mysqld),
+    diskWaitMs: fileWaitMs(mysqld),
     isMeasured: 'YES',
   };
   done({ rows: [row] });

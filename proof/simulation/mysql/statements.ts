@@ -7,6 +7,7 @@ import {
 import { BACKTICKS_STATEMENT } from '../../../operator/mysql/before-clone.ts';
 import { TRIAL_CLONE_STATEMENT } from '../../../operator/mysql/clone.ts';
 import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../../operator/mysql/disk-space.ts';
+import { PAGE_IO_STATEMENT, WAITS_STATEMENT } from '../../../operator/mysql/file-io.ts';
 import {
   CATALOG_STATEMENT,
   SESSIONS_STATEMENT,
@@ -34,6 +35,7 @@ import {
 import { addPurged } from './bypass.ts';
 import { clone, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
+import { afterTable, listWaits, pageCounters } from './hung-files.ts';
 import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { rotateRelayLog } from './relay-log.ts';
@@ -238,6 +240,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
     afterDisk(respond(() => ({ blocked: 0 }))),
   ],
   [LOAD_STATEMENT, sampleLoad],
+  [WAITS_STATEMENT, listWaits],
+  [PAGE_IO_STATEMENT, pageCounters],
   [THREADS_STATEMENT, respond(({ sessions }) => ({ threads: sessions.size }))],
   ['FIND', find],
 ];
@@ -265,7 +269,7 @@ const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
 const UNLOCKED: readonly (readonly [beginning: string, Handler])[] = [
   ['INSERT INTO holdfast_operator.epoch', writeEpochRow],
   ['FLUSH OPTIMIZER_COSTS', commitNothing],
-  ['WRITE', write],
+  ['WRITE', afterTable(write)],
 ];
 
 type Known = readonly ['query' | 'change' | 'unlocked', Handler];

@@ -1,6 +1,7 @@
 import type { Fault, Schedule } from '../schedule.ts';
 import { DURABILITY } from './durability.ts';
 import { GROUP_SYNC } from './group-sync.ts';
+import { HUNG_FILES } from './hung-files.ts';
 import { OVERLOADS } from './overload.ts';
 import { RESEEDS } from './reseed.ts';
 import { REWINDS } from './rewind.ts';
@@ -740,6 +741,7 @@ export const BYPASSES: readonly Scenario[] = [
 export const SCENARIOS: readonly Scenario[] = [
   ...PRIMARY_DIES,
   ...OVERLOADS,
+  ...HUNG_FILES,
   ...REWINDS,
   ...DURABILITY,
   ...GROUP_SYNC,

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decide } from './decide.ts';
+import { chooseWinner } from './election.ts';
+import { cluster, fenced, member, primary } from './fixtures.ts';
+import type { DiskWait, ReachableMember } from './observation.ts';
+
+const hung = (one: ReachableMember, wait: Partial<DiskWait> = {}): ReachableMember => ({
+  ...one,
+  diskWait: {
+    pendingMs: 4000,
+    isSlow: true,
+    blocked: 1,
+    hasWaitingDdl: false,
+    awaitsMetadataLock: false,
+    sinceCommitMs: 0,
+    ...wait,
+  },
+});
+const REPLICAS = [member(1), member(2)];
+const SWITCHOVER = { switchover: { to: undefined } };
+const DDL = { pendingMs: 30_000, hasWaitingDdl: true };
+
+for (const [what, wait, situation] of [
+  ['only lock waits', { pendingMs: 0, isSlow: false, sinceCommitMs: 90_000 }, 'healthy'],
+  ['no clients', { pendingMs: 90_000, blocked: 0, sinceCommitMs: 90_000 }, 'healthy'],
+  ['a slow disk', { pendingMs: 300, sinceCommitMs: 90_000 }, 'suspected'],
+  ['a hung file and no commits', { pendingMs: 6000, sinceCommitMs: 6000 }, 'stalled'],
+  ['a slow file and other commits', { pendingMs: 9000 }, 'suspected'],
+  ['a hung file and other commits', { pendingMs: 10_000 }, 'stalled'],
+  ['slow DDL', DDL, 'suspected'],
+  ['writers behind hung DDL', { ...DDL, awaitsMetadataLock: true }, 'stalled'],
+] as const) {
+  test(`a primary with ${what} is ${situation}`, () => {
+    assert.equal(decide(cluster([hung(primary(0), wait), ...REPLICAS])).situation, situation);
+  });
+}
+
+test('a cluster is not healthy while its commits wait, even if they are excused', () => {
+  const waiting = { ...primary(0), commitWaitMs: 2000 };
+  assert.equal(decide(cluster([waiting, ...REPLICAS])).situation, 'suspected');
+});
+
+test('a hung primary is kept if the disk of a replica hangs too', () => {
+  const members = [hung(primary(0), { pendingMs: 10_000 }), hung(member(1)), member(2)];
+  assert.partialDeepStrictEqual(decide(cluster(members)), { kind: 'refuse', situation: 'stalled' });
+});
+
+function planOf(...observation: Parameters<typeof cluster>) {
+  const plan = decide(cluster(...observation));
+  assert.equal(plan.kind, 'failover');
+  return [plan.drain, ...plan.fence];
+}
+
+test('a primary whose disk hangs is neither drained nor elected again', () => {
+  const without = [false, 'mysql-1', 'mysql-2'];
+  assert.deepEqual(planOf([hung(primary(0)), ...REPLICAS], SWITCHOVER), without);
+  assert.deepEqual(planOf([hung(primary(0, { readOnly: true })), ...REPLICAS]), without);
+});
+
+test('a replica whose disk hangs takes no part in a switchover, and loses a tie', () => {
+  assert.deepEqual(planOf([primary(0), hung(member(1)), member(2)], SWITCHOVER), [true, 'mysql-2']);
+  assert.partialDeepStrictEqual(chooseWinner([hung(fenced(1)), fenced(2)]), { member: 'mysql-2' });
+});

@@ -1,0 +1,177 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { anotherPrimary, waitUntilHealthy } from '../proof/harness/cluster.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { DiskFaults, type DiskRule } from '../proof/harness/disk-faults.ts';
+import { missingForPreload } from '../proof/harness/preload.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { switchover } from './switchover.ts';
+import { clientOf, sameEverywhere } from './testing/load.ts';
+
+const MISSING = missingForPreload();
+const OPTIONS = { timeout: 170_000, skip: MISSING !== undefined && `needs ${MISSING}` };
+const disk = OPTIONS.skip ? undefined : await DiskFaults.build(temporaryDirectory('hung-disk-'));
+// The members inherit the environment, so they must start after it is set.
+Object.assign(process.env, disk?.env);
+const { cluster, insertOn, operator, primary, replicas, watchEvents, within } =
+  await import('./testing/shared-cluster.ts');
+
+// With two rows to a page, `large` exceeds the buffer pool of 32 MiB.
+const ROWS = 6000;
+await primary().run(
+  'USE holdfast',
+  'CREATE TABLE small (id SERIAL)',
+  'CREATE TABLE unrelated (id SERIAL)',
+  'CREATE TABLE large (id INT PRIMARY KEY, n INT, data VARBINARY(6000))',
+  `SET cte_max_recursion_depth = ${ROWS}`,
+  `INSERT INTO large WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${ROWS})
+    SELECT i, 0, REPEAT('x', 6000) FROM n`,
+);
+
+const UPDATE = `SET @id = CEIL(RAND() * ${ROWS}); UPDATE holdfast.large SET n = n + 1 WHERE id = @id`;
+const INSERT = 'INSERT INTO holdfast.small VALUES ()';
+const UNRELATED = 'INSERT INTO holdfast.unrelated VALUES ()';
+
+type Fault = Omit<DiskRule, 'member'>;
+
+/** Applies a fault until the test ends. By default, the operations hang. */
+function inject(t: TestContext, { name }: TestMember, fault: Fault) {
+  const rule = disk?.add({ member: name, delayMs: Infinity, ...fault }) ?? assert.fail();
+  t.after(rule.remove);
+  return rule;
+}
+
+/** Waits for a healthy cluster, and repeats each statement on its primary in a session of its own. */
+async function begin(t: TestContext, ...statements: readonly string[]) {
+  const old = cluster.member(await waitUntilHealthy(operator, 90_000));
+  await sameEverywhere(cluster.members, 90_000);
+  for (const sql of statements) {
+    const client = await clientOf(old);
+    t.after(() => client.destroy());
+    await client.query(sql);
+    const repeat = async (): Promise<never> => {
+      for (;;) await Promise.all([client.query(sql), sleep(20)]);
+    };
+    repeat().catch(() => undefined);
+  }
+  return { old, events: watchEvents() };
+}
+
+/** Expects another member to accept a write while the fault lasts. */
+async function expectSuccessor(t: TestContext, old: TestMember): Promise<TestMember> {
+  const next = cluster.member(await anotherPrimary(operator, old.name));
+  await insertOn(next, crypto.randomUUID().slice(0, 8));
+  const { events } = operator.context.journal;
+  t.diagnostic(events.findLast(({ text }) => text.startsWith('A new primary'))?.text ?? '');
+  return next;
+}
+
+const untilUnhealthy = () =>
+  within(30_000, 'a report of the stall', () => operator.loop.decided?.situation !== 'healthy');
+
+const TRUNCATE = 'TRUNCATE holdfast.small';
+
+async function hangDdl(t: TestContext, ddl: string, fault: Fault, writers: readonly string[]) {
+  const { old } = await begin(t, ...writers);
+  using session = await old.connect('operator');
+  // The lock ensures that no writer of this table is in its commit when the fault begins.
+  await session.query('LOCK TABLES holdfast.small WRITE');
+  inject(t, old, fault);
+  session.query(ddl).catch(() => undefined);
+  await expectSuccessor(t, old);
+}
+
+test('a primary is replaced if its writers hang on uncached pages', OPTIONS, async (t) => {
+  const { old } = await begin(t, UPDATE, UPDATE);
+  inject(t, old, { operations: ['read'], files: ['tables'] });
+  await untilUnhealthy();
+  assert.equal(primary(), old);
+  await expectSuccessor(t, old);
+});
+
+test('a primary is replaced if its writers wait behind a hung TRUNCATE', OPTIONS, (t) =>
+  hangDdl(t, TRUNCATE, { operations: ['write', 'sync'], files: ['tables'] }, [INSERT]),
+);
+
+for (const operation of ['open', 'rename', 'unlink'] as const) {
+  for (const ddl of [TRUNCATE, 'ALTER TABLE holdfast.small FORCE']) {
+    slowTest(`unrelated commits do not hide a hung ${operation} in ${ddl}`, OPTIONS, (t) =>
+      hangDdl(t, ddl, { operations: [operation], files: ['tables'] }, [INSERT, UNRELATED]),
+    );
+  }
+}
+
+const OPERATIONS = [
+  ['tables', ['read', 'write', 'sync']],
+  ['undo log', ['write', 'sync']],
+  ['redo log', ['write', 'sync']],
+  ['binary log', ['read', 'write', 'sync']],
+] as const;
+const EFFECTS = { hangs: {}, fails: { delayMs: 0, error: 'EIO' } } as const;
+
+for (const [verb, effect] of Object.entries(EFFECTS)) {
+  for (const [file, operations] of OPERATIONS) {
+    for (const operation of operations) {
+      slowTest(`writes resume if each ${operation} of the ${file} ${verb}`, OPTIONS, async (t) => {
+        const { old } = await begin(t, UPDATE, UPDATE, UNRELATED);
+        inject(t, old, { operations: [operation], files: [file], ...effect });
+        await expectSuccessor(t, old);
+      });
+    }
+  }
+}
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  'page reads': { operations: ['read'], files: ['tables'] },
+  'binary log syncs': { operations: ['sync'], files: ['binary log'] },
+  'file operations': {},
+};
+
+for (const [what, fault] of Object.entries(FAULTS)) {
+  slowTest(`a switchover leaves a primary whose ${what} begin to hang`, OPTIONS, async (t) => {
+    const { old } = await begin(t, UPDATE, UPDATE);
+    const rule = inject(t, old, fault);
+    await within(30_000, 'a hung operation', () => rule.matches() > 0);
+    t.after(operator.loop.requestSwitchover(undefined));
+    await expectSuccessor(t, old);
+  });
+
+  slowTest(`a switchover avoids a replica whose ${what} begin to hang`, OPTIONS, async (t) => {
+    const { old } = await begin(t, UPDATE, UPDATE);
+    const [hung, working] = replicas(old);
+    const rule = inject(t, hung, fault);
+    await within(30_000, 'a hung operation', () => rule.matches() > 0);
+    await switchover(operator.context, operator.loop, undefined);
+    assert.equal(await expectSuccessor(t, old), working);
+  });
+}
+
+/** Longer than the operator tolerates a hung file operation. */
+const PATIENCE_MS = 15_000;
+
+for (const lock of ['SELECT * FROM holdfast.small FOR UPDATE', 'FLUSH TABLES WITH READ LOCK']) {
+  slowTest(`no failover while writers and DDL wait behind ${lock}`, OPTIONS, async (t) => {
+    const { old, events } = await begin(t, INSERT, INSERT);
+    using holder = await old.connect('operator');
+    await holder.beginTransaction();
+    await holder.query(lock);
+    const truncated = old.run(TRUNCATE);
+    await sleep(PATIENCE_MS);
+    holder.destroy();
+    await truncated;
+    assert.doesNotMatch(events(), /A new primary is needed/);
+  });
+}
+
+slowTest('no failover during a long statement on a slow disk', OPTIONS, async (t) => {
+  const { old, events } = await begin(t);
+  const rule = inject(t, old, { operations: ['read'], files: ['tables'], delayMs: 400 });
+  const updated = old.run('UPDATE holdfast.large SET n = 0 WHERE n < 0');
+  await untilUnhealthy();
+  await sleep(PATIENCE_MS);
+  rule.remove();
+  await updated;
+  assert.doesNotMatch(events(), /A new primary is needed/);
+});
