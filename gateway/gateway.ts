@@ -24,7 +24,7 @@ const POLL_MS = 50;
 const IDLE_FIRST_MS = 3000;
 const RECENT_MS = 1000;
 
-export interface GatewayOptions extends Omit<ShardOptions, 'topology' | 'ca'> {
+export interface GatewayOptions extends Omit<ShardOptions, 'topology' | 'epochLeases' | 'ca'> {
   /** The TLS certificate for client connections. */
   readonly tls: ServedCertificate | undefined;
 }
@@ -52,12 +52,16 @@ export class Gateway {
   }
 
   /** Adds the next shard, in the order of shard numbers. May be called while clients are served. */
-  addShard(own: Pick<ShardOptions, 'topology' | 'ca' | 'log'>): void {
+  addShard(own: Pick<ShardOptions, 'topology' | 'epochLeases' | 'ca' | 'log'>): void {
     const count = (): number => this.#shards.length;
     const shard = new Shard({ ...this.#options, ...own }, count(), count);
     this.#shards.push(shard);
     this.#gatewayContext.router.add(shard);
     if (this.#version() !== undefined) void shard.readVersion();
+  }
+
+  get shards(): readonly Shard[] {
+    return this.#shards;
   }
 
   get sessions(): readonly GatewaySession[] {

@@ -74,7 +74,7 @@ async function main(): Promise<void> {
   const ports = new SqlPorts(gateway, config, log);
   await ports.open();
   const selfTest = selfTestRoutes({
-    topologies: () => topologies.all,
+    shards: () => gateway.shards.map(({ context }) => context),
     password: () => settings.variables[passwordVariable(0)] ?? '',
     setInService: (isInService) => ports.setInService(isInService),
     closeIdleClients: () => gateway.closeIdleClients(),

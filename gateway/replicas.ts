@@ -13,7 +13,7 @@ import { StandIns } from './stand-ins.ts';
 const POLL_MS = 250;
 const QUERY = { deadlineMs: 1500 };
 /** The maximum replication lag of a replica that serves reads, in milliseconds. */
-const MAX_LAG_MS = 2000;
+export const MAX_LAG_MS = 2000;
 /** Polling stops when the read port has been unused for this long. */
 const IDLE_MS = 10_000;
 /**

@@ -1,8 +1,8 @@
 import { SelfTestRoutes } from '../common/health/self-test-routes.ts';
 import type { SelfReport, Verdict } from '../common/health/self-test.ts';
 import { unreachablePrimary } from '../mysql-client/reachability.ts';
-import type { Topology } from '../mysql-client/topology.ts';
 import { LIST_ACCOUNTS } from './procedures/lists.ts';
+import type { Context } from './session/context.ts';
 
 const READ_MS = 2000;
 /**
@@ -11,8 +11,17 @@ const READ_MS = 2000;
  */
 const GIVE_UP_MS = 5000;
 
+/**
+ * A gateway whose primary is unconfirmed for this long withdraws itself, unless it gets verdicts.
+ * Whoever would send them is then on the other side of the partition.
+ */
+const ISOLATED_MS = 5000;
+const ISOLATION_CHECK_MS = 1000;
+
+type TestedShard = Pick<Context, 'topology' | 'guard'>;
+
 export interface SelfTestDependencies {
-  readonly topologies: () => readonly Topology[];
+  readonly shards: () => readonly TestedShard[];
   /** The current MySQL password for shard 0. */
   readonly password: () => string;
   /** Called with each verdict on whether new clients should come to this gateway. */
@@ -20,27 +29,43 @@ export interface SelfTestDependencies {
   readonly closeIdleClients: () => void;
 }
 
+const isUnconfirmed = ({ guard }: TestedShard): boolean => guard.unconfirmedMs > 0;
+
+/** Why the gateway cannot serve a shard, worded to follow the gateway's name. */
+function problemOf(shards: readonly TestedShard[]): string | undefined {
+  const unreachable = unreachablePrimary(shards.map(({ topology }) => topology));
+  const shard = shards.findIndex(isUnconfirmed);
+  if (unreachable !== undefined || shard < 0) return unreachable;
+  const which = shards.length === 1 ? '' : ` of shard ${shard}`;
+  return `reaches no replica that confirms the MySQL primary${which}`;
+}
+
 /** Reads from each shard's primary, with one of the procedures that sessions depend on. */
-async function read(topologies: readonly Topology[]): Promise<void> {
-  const problem = unreachablePrimary(topologies);
+async function read(shards: readonly TestedShard[]): Promise<void> {
+  const problem = problemOf(shards);
   if (problem !== undefined) throw new Error(`it ${problem}`);
-  for (const topology of topologies)
+  for (const { topology } of shards)
     await topology.primary()?.pool.run(`CALL ${LIST_ACCOUNTS}()`, [], { deadlineMs: READ_MS });
 }
 
 /** Creates the gateway's self-test routes. */
 export function selfTestRoutes(dependencies: SelfTestDependencies): SelfTestRoutes {
-  const { topologies, password, setInService, closeIdleClients } = dependencies;
+  const { shards, password, setInService, closeIdleClients } = dependencies;
   const report = (): SelfReport => {
-    const problem = unreachablePrimary(topologies());
+    const problem = problemOf(shards());
     return problem === undefined ? { canServe: true } : { canServe: false, problem };
   };
   let cutOffSince: number | undefined;
   const onVerdict = (verdict: Verdict): void => {
     setInService(verdict === 'return');
-    const isCutOff = verdict === 'withdraw' && !topologies().some((one) => one.primary());
+    const isCutOff = verdict === 'withdraw' && shards().every((one) => problemOf([one]));
     cutOffSince = isCutOff ? (cutOffSince ?? performance.now()) : undefined;
     if (performance.now() - (cutOffSince ?? Infinity) >= GIVE_UP_MS) closeIdleClients();
   };
-  return new SelfTestRoutes({ report, read: () => read(topologies()), password, onVerdict });
+  const routes = new SelfTestRoutes({ report, read: () => read(shards()), password, onVerdict });
+  setInterval(() => {
+    const isIsolated = shards().some(({ guard }) => guard.unconfirmedMs >= ISOLATED_MS);
+    routes.decideAlone(isIsolated ? 'withdraw' : 'return');
+  }, ISOLATION_CHECK_MS).unref();
+  return routes;
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { EpochLeases } from '../mysql-client/epoch-leases.ts';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
 import { DependentTables } from './dependent-tables.ts';
@@ -9,6 +10,7 @@ import { Lease } from './lease.ts';
 import { LogMemory } from './log-memory.ts';
 import { Credentials } from './login/credentials.ts';
 import { LoginQueue } from './login/queue.ts';
+import { PrimaryGuard } from './primary-guard.ts';
 import { StoredPrograms } from './programs.ts';
 import { ReplayOrder } from './replay-order.ts';
 import { FreshReplicas } from './replicas.ts';
@@ -24,6 +26,7 @@ export interface ShardOptions extends Pick<
   Context,
   'index' | 'ca' | 'topology' | 'metrics' | 'log'
 > {
+  readonly epochLeases: EpochLeases;
   /** The settings in effect, which can change at any time. */
   readonly config: () => GatewayConfig;
 }
@@ -48,10 +51,15 @@ export class Shard {
   #reading: Promise<void> | undefined;
 
   /** @param count returns the number of shards, which share the memory for replay logs */
-  constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
+  constructor(
+    { config, epochLeases, ...options }: ShardOptions,
+    shard: number,
+    count: () => number,
+  ) {
     this.number = shard;
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
+    const staleReadMs = (): number => config().staleReadSeconds * 1000;
     const detached = new DetachedSessions(topology, () => this.context.switchover.isReleasing);
     const lease = new Lease(options, detached);
     this.context = {
@@ -60,7 +68,8 @@ export class Shard {
         return holdMs();
       },
       usesTags: () => config().tags === 'yes',
-      replicas: new FreshReplicas(topology, () => config().staleReadSeconds * 1000),
+      guard: new PrimaryGuard({ ...options, epochLeases, holdMs, staleReadMs }),
+      replicas: new FreshReplicas(topology, staleReadMs),
       credentials: new Credentials(topology),
       logMemory: new LogMemory(count),
       barrier: new ReplayBarrier(

@@ -1,12 +1,15 @@
 import type { Logger } from 'pino';
 import type { ShardAccess } from '../config/shard-access.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
+import { EpochLeases } from '../mysql-client/epoch-leases.ts';
 import { WatchedTopology } from '../mysql-client/topology.ts';
+import { CONFIRMING_COMMIT } from './procedures/confirmation.ts';
 
 interface WatchedShard {
   readonly ca: string;
   readonly log: Logger;
   readonly topology: WatchedTopology;
+  readonly epochLeases: EpochLeases;
 }
 
 /** Watches the members of each shard. */
@@ -20,11 +23,6 @@ export class Topologies {
     this.#log = log;
   }
 
-  /** The topology of each shard. */
-  get all(): readonly WatchedTopology[] {
-    return this.#shards.map(({ topology }) => topology);
-  }
-
   /**
    * Updates the password and log level of known shards, and starts watching new shards. Changes to
    * a known shard's members or CA are ignored, so that an open session can never move to a
@@ -34,8 +32,9 @@ export class Topologies {
   update(all: readonly ShardAccess[]): readonly WatchedShard[] {
     const known = this.#shards.length;
     for (const [shard, access] of all.entries()) {
-      const { topology, log } = (this.#shards[shard] ??= this.#watch(access));
+      const { topology, epochLeases, log } = (this.#shards[shard] ??= this.#watch(access));
       topology.setPassword(access.password);
+      epochLeases.setPassword(access.password);
       log.level = this.#log.level;
       if (all.length > 1 && !('shard' in log.bindings())) log.setBindings({ shard });
     }
@@ -46,6 +45,8 @@ export class Topologies {
     const log = this.#log.child({});
     const login = { user, password, encryption: encryptionBy(ca) };
     const targets = members.map((member) => ({ member, ...login }));
-    return { ca, log, topology: new WatchedTopology({ targets, poolSize: this.#poolSize, log }) };
+    const topology = new WatchedTopology({ targets, poolSize: this.#poolSize, log });
+    const epochLeases = new EpochLeases(topology, targets, () => CONFIRMING_COMMIT);
+    return { ca, log, topology, epochLeases };
   }
 }

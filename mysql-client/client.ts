@@ -3,6 +3,7 @@
  * write exactly once, and reads from replicas with read-your-writes consistency.
  *
  * - topology.ts, status.ts, roles.ts: poll the members to find the primary
+ * - epoch-lease.ts: proves that the primary has not been replaced
  * - retry.ts, once.ts: retry writes under an idempotency key
  * - admission.ts, watchdog.ts: start an attempt only if it is needed, and wait while it runs
  * - insert.ts, transaction.ts: batched inserts and interactive transactions
@@ -13,16 +14,24 @@
 import { Deadline, systemClock, unlessAborted } from './async.ts';
 import type { Member, Row } from './connections.ts';
 import { type Encryption, encryptionBy } from './encryption.ts';
+import { EpochLeases } from './epoch-leases.ts';
 import { ClientClosed, InvalidInput, Unavailable, Unconfirmed } from './errors.ts';
 import { Inserts } from './insert.ts';
 import { type Log, SILENT } from './log.ts';
 import { type MigrateOptions, type Migration, isMigrated, migrate } from './migrate.ts';
-import { type Returning, type Written, claim, purgeKeys, toJsonObject } from './once.ts';
+import {
+  type Returning,
+  type Written,
+  claim,
+  confirmingCommit,
+  purgeKeys,
+  toJsonObject,
+} from './once.ts';
 import { LOWEST, comparePositions } from './position.ts';
-import { Reader } from './read-routing.ts';
+import { type Question, Reader } from './read-routing.ts';
 import { type Call, MAX_TIMER_MS, type WriteEvents, Writer } from './retry.ts';
 import { checkStatements } from './statements.ts';
-import { type Topology, WatchedTopology } from './topology.ts';
+import { READ_MS, type Topology, WatchedTopology } from './topology.ts';
 import { type Transaction, runTransaction } from './transaction.ts';
 import { toParameters, toRow } from './values.ts';
 
@@ -143,6 +152,7 @@ export class Client {
   readonly #options: ClientOptions;
   readonly #encryption: Encryption | undefined;
   readonly #log: Log;
+  readonly #epochLeases: EpochLeases;
   readonly #writer: Writer;
   readonly #inserts: Inserts;
   readonly #closing = new AbortController();
@@ -155,8 +165,9 @@ export class Client {
     const { poolSize = 10, shareConnections = false, log = SILENT, events = {} } = options;
     this.#encryption = encryptionBy(ca, { allowPlaintext });
     const account = { user, password, database, encryption: this.#encryption };
+    const targets = members.map((member) => ({ member: toMember(member), ...account }));
     const topology = new WatchedTopology({
-      targets: members.map((member) => ({ member: toMember(member), ...account })),
+      targets,
       poolSize,
       shareConnections,
       log,
@@ -166,6 +177,7 @@ export class Client {
     this.reader = new Reader(topology, systemClock, log);
     this.#options = options;
     this.#log = log;
+    this.#epochLeases = new EpochLeases(topology, targets, confirmingCommit);
     this.#writer = new Writer({ topology, log, events });
     this.#inserts = new Inserts(this.#writer);
     const { keepKeysHours: keepHours = 24 } = options;
@@ -194,15 +206,15 @@ export class Client {
     );
     const { signal = deadline.signal } = options;
     while (true) {
-      const found = await unlessAborted(
-        this.reader.upTo(this.#seen, { sql, values: parameters, signal }),
+      const rows = await unlessAborted(
+        this.#readOnce({ sql, values: parameters, signal }),
         signal,
       ).catch((error: unknown) => {
         signal.throwIfAborted();
         if (!(error instanceof Unavailable)) throw error;
-        cause = (error.cause as AggregateError).errors.at(-1);
+        cause = error.cause instanceof AggregateError ? error.cause.errors.at(-1) : error;
       });
-      if (found !== undefined) return found.rows as readonly R[];
+      if (rows !== undefined) return rows as readonly R[];
       await systemClock.sleep(READ_PAUSE_MS, signal);
     }
   }
@@ -276,7 +288,11 @@ export class Client {
     const { once, request = null } = options;
     const named = { work, claim: claim(once, request, options.alias) };
     return this.#confirmed(options, (call) =>
-      this.#writer.untilDone((attempt) => runTransaction(this.#writer, named, attempt), call),
+      this.#writer.untilDone(
+        (attempt) =>
+          runTransaction(this.#writer, named, attempt, this.#epochLeases.of(attempt.primary)),
+        call,
+      ),
     );
   }
 
@@ -309,7 +325,20 @@ export class Client {
   /** Closes all connections. Calls in flight fail, so await them first. */
   async close(): Promise<void> {
     this.#closing.abort(new ClientClosed());
+    this.#epochLeases.close();
     await Promise.all([this.topology.stop(), this.#purge]);
+  }
+
+  /** @throws Unavailable if no member responds, or only a primary that may have been replaced */
+  async #readOnce(query: Question): Promise<readonly Row[]> {
+    const primary = this.topology.primary();
+    const { rows, source } = await this.reader.upTo(this.#seen, query);
+    if (source === 'replica') return rows;
+    if (primary && (await this.#epochLeases.of(primary).cover(performance.now(), READ_MS)))
+      return rows;
+    throw new Unavailable(
+      'No replica has confirmed the primary. Check the network to the replicas',
+    );
   }
 
   /** Runs a write within the caller's limits, or the client's default timeout if there are none. */

@@ -92,6 +92,10 @@ export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: 
     SELECT epoch FROM ${epochTable} WHERE id = 1 AND server_uuid = @@server_uuid
       AND (UNIX_TIMESTAMP(SYSDATE(6)) > @holdfast_deadline) IS NOT TRUE)); ${END}`;
 
+/** Renews the epoch lease while no replica can be queried, as a retry of one reserved key. */
+export const confirmingCommit = (primary: Pick<Primary, 'epochTable'>): string =>
+  `START TRANSACTION; ${commitOnce(primary, "REPEAT(x'00', 32), REPEAT(x'00', 32), 'null'")}`;
+
 /** The SHA-256 hashes of a write's idempotency key and of its request fingerprint. */
 export interface Claim {
   readonly key: Buffer;

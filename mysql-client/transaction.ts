@@ -1,6 +1,7 @@
 import { admit, denialOf } from './admission.ts';
 import type { Results, Row, Session } from './connections.ts';
-import { InvalidInput, AttemptAbandoned, isRefusal } from './errors.ts';
+import type { EpochLease } from './epoch-lease.ts';
+import { InvalidInput, AttemptAbandoned, Superseded, isRefusal } from './errors.ts';
 import { type Claim, type Commit, type Written, commitClaim, readCommit } from './once.ts';
 import { type Attempt, type Writer, readWritten } from './retry.ts';
 import { checkStatements } from './statements.ts';
@@ -37,11 +38,20 @@ export async function runTransaction<T>(
   writer: Writer,
   { work, claim }: Work<T>,
   attempt: Attempt,
+  lease: EpochLease,
 ): Promise<Written<T>> {
   const deadline = Math.min(attempt.deadline, performance.now() + TRANSACTION_MS);
   const limited = { ...attempt, deadline };
+  const confirm = async (): Promise<void> => {
+    const now = performance.now();
+    lease.keep(now);
+    if (await lease.cover(now, deadline - now)) return;
+    throw new Superseded(
+      `No replica has confirmed the primary ${attempt.primary.pool.member.name}`,
+    );
+  };
   const execute = async (session: Session): Promise<Commit | { readonly denied: unknown }> => {
-    const statements = new Statements((packet) => writer.send(session, limited, packet));
+    const statements = new Statements((packet) => writer.send(session, limited, packet), confirm);
     try {
       await statements.send(admit(session, deadline, { claim, looksUp: true }), []);
     } catch (error) {
@@ -68,12 +78,15 @@ export async function runTransaction<T>(
 /** Sends the statements of one transaction, and remembers the first error that aborts it. */
 class Statements {
   readonly #send: (packet: Packet) => Promise<Results>;
+  readonly #confirm: () => Promise<void>;
   #broken: unknown;
   /** Settles when all statements that were sent so far have ended. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(send: (packet: Packet) => Promise<Results>) {
+  /** @param confirm rejects if the primary may have been replaced */
+  constructor(send: (packet: Packet) => Promise<Results>, confirm: () => Promise<void>) {
     this.#send = send;
+    this.#confirm = confirm;
   }
 
   /**
@@ -92,7 +105,10 @@ class Statements {
       if (!isOpen)
         throw new InvalidInput('The transaction has ended. Await every query() inside it');
       checkStatements(sql, 'query');
-      return ((await this.send(sql, toParameters(values))).sets.at(-1) ?? []) as readonly R[];
+      const results = this.send(sql, toParameters(values));
+      await results.catch(() => undefined);
+      await this.#confirmPrimary();
+      return ((await results).sets.at(-1) ?? []) as readonly R[];
     };
     try {
       const result = await work({ query });
@@ -115,6 +131,13 @@ class Statements {
     const results = this.#queue.then(() => this.#sendNow(sql, values));
     this.#queue = results.catch(() => undefined);
     return results;
+  }
+
+  /** Keeps the rows and errors of a deposed primary from the caller's callback. */
+  async #confirmPrimary(): Promise<void> {
+    if (this.#broken === undefined)
+      await this.#confirm().catch((error: unknown) => (this.#broken ??= error));
+    if (this.#broken !== undefined) throw this.#broken;
   }
 
   async #sendNow(sql: string, values: readonly unknown[]): Promise<Results> {

@@ -30,13 +30,16 @@ export interface TestedProcess {
 export async function testUntil(signal: AbortSignal, process: TestedProcess): Promise<void> {
   const { name, layer, test, onResult } = process;
   let withdrawnAt = -Infinity;
+  let cannotServe = false;
   while (!signal.aborted) {
     const isWithdrawn = layer.stateOf(name).inService === false;
     if (isWithdrawn) withdrawnAt = performance.now();
     const mayLinger = performance.now() - withdrawnAt < WITHDRAWAL_MS;
-    const verdict = isWithdrawn ? 'withdraw' : mayLinger ? 'return' : undefined;
-    const result = await test(verdict).catch(() => undefined);
+    // A process that cannot serve is told to stay, because it may otherwise withdraw itself.
+    const verdict = isWithdrawn ? 'withdraw' : mayLinger || cannotServe ? 'return' : undefined;
+    const result: SelfTest | undefined = await test(verdict).catch(() => undefined);
     if (signal.aborted) return;
+    cannotServe = result?.canServe === false;
     const events = layer.record(name, result, performance.now());
     await onResult(events);
     // Deliver a new verdict without delay.

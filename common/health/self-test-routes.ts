@@ -26,6 +26,7 @@ export interface SelfTestOptions {
 export class SelfTestRoutes {
   readonly #options: SelfTestOptions;
   #expiry: NodeJS.Timeout | undefined;
+  #verdictAt = -Infinity;
   /** The test read in flight. Requests share it, because they are not authenticated. */
   #reading: Promise<SelfReport> | undefined;
 
@@ -35,6 +36,12 @@ export class SelfTestRoutes {
 
   get isWithdrawn(): boolean {
     return this.#expiry !== undefined;
+  }
+
+  /** Applies the process's own verdict, unless it has received one recently. */
+  decideAlone(verdict: Verdict): void {
+    const isAlone = performance.now() - this.#verdictAt >= WITHDRAWAL_MS;
+    if (isAlone && (verdict === 'withdraw' || this.isWithdrawn)) this.#apply(verdict);
   }
 
   /** @returns false if the request is for another route */
@@ -61,8 +68,9 @@ export class SelfTestRoutes {
     const given = Buffer.from(header);
     for (const verdict of ['withdraw', 'return'] as const) {
       const expected = Buffer.from(signedVerdict(verdict, this.#options.password()));
-      if (given.length === expected.length && timingSafeEqual(given, expected))
-        this.#apply(verdict);
+      if (given.length !== expected.length || !timingSafeEqual(given, expected)) continue;
+      this.#verdictAt = performance.now();
+      this.#apply(verdict);
     }
   }
 

@@ -1,5 +1,6 @@
 import { USERS } from '../../common/names.ts';
 import { BARRIER_ROUTINES, EXCHANGE_POSITIONS, RECORD_EPOCH, WITHDRAW } from './barrier.ts';
+import { CONFIRM_EPOCH, CONFIRMATION_ROUTINES } from './confirmation.ts';
 import { INSPECT, INSPECTION_ROUTINES } from './inspection.ts';
 import { ACQUIRE_LEASE, LEASE_ROUTINES, REVOKE_LEASE, SURVEY } from './leases.ts';
 import { LIST_ACCOUNTS, LIST_DEPENDENT_TABLES, LIST_PROGRAMS, LIST_ROUTINES } from './lists.ts';
@@ -47,6 +48,7 @@ export const ROUTINES: Routines = {
   ...RESULT_ROUTINES,
   ...INSPECTION_ROUTINES,
   ...BARRIER_ROUTINES,
+  ...CONFIRMATION_ROUTINES,
   ...LEASE_ROUTINES,
   ...LIST_ROUTINES,
   [ADMIT]: CREATE_ADMIT,
@@ -67,6 +69,7 @@ export const GRANTS_TO_GATEWAY: readonly string[] = [
     RECORD_EPOCH,
     WITHDRAW,
     EXCHANGE_POSITIONS,
+    CONFIRM_EPOCH,
     ACQUIRE_LEASE,
     REVOKE_LEASE,
     ADMIT,

@@ -11,6 +11,7 @@ import type { LogMemory } from '../log-memory.ts';
 import type { Credentials } from '../login/credentials.ts';
 import type { LoginQueue } from '../login/queue.ts';
 import type { GatewayMetrics } from '../metrics.ts';
+import type { PrimaryGuard } from '../primary-guard.ts';
 import type { StoredPrograms } from '../programs.ts';
 import type { ReplayOrder } from '../replay-order.ts';
 import type { FreshReplicas } from '../replicas.ts';
@@ -29,6 +30,7 @@ export interface Context {
   /** Whether a session that connects to a member now gets a GTID tag. */
   readonly usesTags: () => boolean;
   readonly topology: Topology;
+  readonly guard: PrimaryGuard;
   readonly replicas: FreshReplicas;
   readonly credentials: Credentials;
   readonly loginsOn: (member: Member) => LoginQueue;

@@ -153,7 +153,7 @@ function confirm(
 function promotionOf(
   context: Context,
   { accept }: Failover,
-  { epoch, members }: Fenced,
+  { epoch, members }: Pick<Fenced, 'epoch' | 'members'>,
   name: string,
 ): Promotion {
   const primary = members.find((member) => member.name === name);

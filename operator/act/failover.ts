@@ -20,7 +20,7 @@ export async function failover(context: Context, decided: Failover): Promise<str
   const responding = await look(context, plan);
   const fenced = await fence(context, plan, responding);
   const winner = await elect(context, plan, fenced);
-  await promote(context, winner);
+  await promote(context, winner, fenced.leasesExpireAt);
   if (winner.relayTo !== undefined)
     return failover(context, await afterRelay(context, plan, winner));
   const ms = Math.round(context.clock.now() - began);

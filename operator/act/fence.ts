@@ -1,4 +1,5 @@
 import { contains } from '../../common/gtid/set.ts';
+import { EPOCH_LEASE_MS } from '../../mysql-client/epoch-lease.ts';
 import type { Failover } from '../decide/decision.ts';
 import { epochAfterLoss, nextEpoch } from '../decide/epoch.ts';
 import { everything, type ReachableMember } from '../decide/observation.ts';
@@ -14,6 +15,9 @@ import {
 } from './context.ts';
 import { closeClients } from './demote.ts';
 
+/** How much faster than a client's clock the operator's clock may run. */
+const CLOCK_RATE = 1.05;
+
 /**
  * The result of fencing: members that are detached from the old primary and have durably recorded
  * the new epoch number.
@@ -22,6 +26,8 @@ export interface Fenced {
   readonly epoch: number;
   /** The fenced members, each with its status as read after fencing. */
   readonly members: readonly ReachableMember[];
+  /** From this time on, no client accepts a result from an earlier primary. */
+  readonly leasesExpireAt: number;
 }
 
 /**
@@ -61,7 +67,20 @@ export async function fence(
     `${names.join(' and ')} fenced: the old primary can no longer get a commit acknowledged`,
     { members: names, durationMs: context.clock.now() - began },
   );
-  return { epoch, members };
+  // A fenced primary has no clients left. Any other member may be a primary that is only cut off,
+  // even if it seems to refuse connections.
+  const areAllFenced = counting === context.controls.size;
+  const leaseMs = areAllFenced ? 0 : EPOCH_LEASE_MS * CLOCK_RATE;
+  return { epoch, members, leasesExpireAt: context.clock.now() + leaseMs };
+}
+
+/**
+ * Whether a member may have sessions that take it for the primary. They outlast a `read_only` that
+ * an administrator has set.
+ */
+function mayHaveWriters(member: ReachableMember): boolean {
+  const { offline, source, row, serverUuid } = member.status;
+  return isOpen(member) || (!offline && source && row?.serverUuid === serverUuid);
 }
 
 /**
@@ -79,7 +98,7 @@ export async function fenceMember(
   epoch: number,
 ): Promise<ReachableMember> {
   const control = controlOf(context, member.name);
-  if (isOpen(member)) await closeClients(context, control);
+  if (mayHaveWriters(member)) await closeClients(context, control);
   await control.fence(member.status);
   await control.promise(epoch, undefined);
   const status = await control.status();

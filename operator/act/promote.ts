@@ -17,9 +17,14 @@ import { rotateLongBinlog } from './rotate-binlog.ts';
  * new epoch (promotion number), while the replicas connect. The member accepts clients only after a
  * replica acknowledges that commit, which proves that the replica also has all earlier
  * transactions.
+ * @param opensAt the earliest time at which it may accept clients
  * @throws Error if the commit is not acknowledged in time. The next failover finishes the work.
  */
-export async function promote(context: Context, promotion: Promotion): Promise<void> {
+export async function promote(
+  context: Context,
+  promotion: Promotion,
+  opensAt = -Infinity,
+): Promise<void> {
   const { name, status, epoch, followers, acknowledgments } = promotion;
   const { clock, journal } = context;
   const began = clock.now();
@@ -65,6 +70,8 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     // Remember the epoch now, because the members could lose their data before the next poll.
     context.watch.knowEpoch(epoch);
     if (promotion.relayTo !== undefined) return;
+    // A timer can fire early.
+    while (clock.now() < opensAt) await clock.sleep(Math.ceil(opensAt - clock.now()));
     await control.openAsPrimary();
     journal.note('PRIMARY_WRITABLE', `${name} now accepts writes`, {
       durationMs: clock.now() - recordedAt,

@@ -34,8 +34,7 @@ export class SafetyChecks implements Checks {
   readonly #open = new Set<ModelMember>();
   /** How far each member's binlog has been acknowledged. */
   readonly #keptUntil = new Map<ModelMember, number>();
-  /** The latest epoch whose primary has become writable. */
-  #newestOpened = 0;
+  newestOpened = 0;
   #newest: ModelMember | undefined;
   /**
    * The server_uuid that the latest primary had when it became writable. A different UUID on that
@@ -90,17 +89,17 @@ export class SafetyChecks implements Checks {
         'epochs only increase',
         `${member.name} accepts writes, but its epoch row ${epoch} names another member`,
       );
-    if (epoch < this.#newestOpened) {
+    if (epoch < this.newestOpened) {
       // When a frozen member resumes, it can run a delayed operator command and become writable,
       // although a newer primary exists. This is a violation only if a replica could acknowledge
       // that member's writes.
       if (!this.#canAcknowledge(member)) return;
       this.broken(
         'epochs only increase',
-        `${member.name} becomes writable in epoch ${epoch}, after ${this.#newestOpened}`,
+        `${member.name} becomes writable in epoch ${epoch}, after ${this.newestOpened}`,
       );
     }
-    this.#newestOpened = epoch;
+    this.newestOpened = epoch;
     this.#newest = member;
     this.#newestUuid = uuid;
     const promoted = member.disk.log.findLast((one) => one.row?.epoch === epoch);
@@ -141,12 +140,12 @@ export class SafetyChecks implements Checks {
     // only after the failover. This is a violation only if the new primary lacks the acknowledged
     // transaction.
     const overtaken =
-      epoch < this.#newestOpened && this.#newest !== undefined && !has(this.#newest, transaction);
+      epoch < this.newestOpened && this.#newest !== undefined && !has(this.#newest, transaction);
     if (overtaken)
       this.broken(
         'a deposed primary has no effect',
         `${member.name} of epoch ${epoch} acknowledges ${describe(transaction)}, which the ` +
-          `primary of epoch ${this.#newestOpened} does not have`,
+          `primary of epoch ${this.newestOpened} does not have`,
       );
     if (!this.#keptUntil.has(member)) for (const one of member.disk.base) this.#keep(one);
     for (let at = this.#keptUntil.get(member) ?? 0; at <= index; at += 1) {
@@ -257,7 +256,7 @@ export class SafetyChecks implements Checks {
       this.broken(
         'no reads before the GTID check',
         `${member.name} serves reads with ${describe(strange)}, which ${newest.name}, the ` +
-          `primary of epoch ${this.#newestOpened}, does not have`,
+          `primary of epoch ${this.newestOpened}, does not have`,
       );
   }
 
@@ -292,7 +291,7 @@ export class SafetyChecks implements Checks {
       this.broken(
         'errant transactions are not cloned',
         `${member.name} is cloned from ${donor.name}, which has ${describe(errant)}, and ` +
-          `${newest.name}, the primary of epoch ${this.#newestOpened}, does not`,
+          `${newest.name}, the primary of epoch ${this.newestOpened}, does not`,
       );
   }
 

@@ -416,6 +416,8 @@ export interface Checks {
    * a write that is acknowledged after that failover still violates an invariant.
    */
   lossAccepted: boolean;
+  /** The latest epoch whose primary has become writable. */
+  readonly newestOpened: number;
   /** The administrator's decision about rows that were written without binary logging. */
   unlogged: 'undecided' | 'kept' | 'discarded';
   /** Called when a member's variables, receiver or process state have changed. */

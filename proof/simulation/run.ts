@@ -4,6 +4,7 @@ import { errantPromiserOf } from '../../operator/mysql/status.ts';
 import { Random } from '../random.ts';
 import { Clients } from './environment/clients.ts';
 import { Faults } from './environment/faults.ts';
+import { startGateways } from './environment/gateways.ts';
 import { N } from './environment/network.ts';
 import { OperatorHost } from './environment/operators.ts';
 import { newWorld, type Tell } from './environment/world.ts';
@@ -152,6 +153,7 @@ export class Simulation {
     for (const operator of operators)
       timeline.after(random.between(0, 500), () => operator.start());
     this.clients = new Clients(this.world, new Random(seed, 3), schedule.load);
+    if (schedule.gateways === true) startGateways(this.world);
     this.#faults = new Faults(this.world, operators, schedule);
   }
 

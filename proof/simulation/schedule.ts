@@ -130,6 +130,8 @@ export interface Schedule {
    */
   readonly lease: boolean;
   readonly load: Load;
+  /** Whether gateways read from the primary. They make a run slower. */
+  readonly gateways?: boolean;
   readonly faults: readonly Fault[];
   /**
    * The index of a member with relay_log_recovery = ON, which discards its relay log at each start.

@@ -85,6 +85,8 @@ const INCOMPLETE = 0.25;
 /** The shares of schedules with members that have no sync proxy, and with tiny relay logs. */
 const UPGRADING = 0.1;
 const ROTATING = 0.15;
+/** The share of schedules in which gateways read from the primary. */
+const WITH_GATEWAYS = 0.05;
 /** The share of schedules in which clients do not retry failed writes. */
 const NO_RETRIES = 0.3;
 /**
@@ -149,6 +151,7 @@ function syncedSchedule(seed: number): Schedule {
     ...(random.chance(NO_REWINDS) && { rewind: 'unsupported' }),
     ...(random.chance(UPGRADING) && { withoutProxy: random.pick([[0], [1], [0, 1], [0, 1, 2]]) }),
     ...(random.chance(ROTATING) && { relayLogSize: random.whole(2, 6) }),
+    ...(random.chance(WITH_GATEWAYS) && { gateways: true }),
   };
 }
 

@@ -6,6 +6,7 @@ export type Rule =
   | 'no acknowledged write is lost'
   | 'epochs only increase'
   | 'a deposed primary has no effect'
+  | 'no result from a deposed primary'
   | 'commands require the lock'
   | 'only the lease holder kills sessions'
   | 'no fencing without a quorum'

@@ -186,11 +186,12 @@ export class Runner {
     const digest = new Digest();
     const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
     const beganAt = performance.now();
+    if (link.entry.isWriter) this.#context.guard.expect(link.primary, beganAt);
     const response = await link.exchange(command, state, {
       before: ends ? recorder.beforeEnd(steps.clock) : steps.clock,
       setup: steps.setup,
       confirm: this.#confirmationOf(statement),
-      sink: this.#sink(mayBeRepeated ? digest : undefined),
+      sink: this.#sink(link, mayBeRepeated ? digest : undefined),
       detail: evaluation === undefined ? state.tracking.detail : 'all',
     });
     const elapsedMs = performance.now() - beganAt;
@@ -204,6 +205,8 @@ export class Runner {
     const finding = this.#needsInspection(command, response)
       ? await this.#inspector.after(link, command, response)
       : undefined;
+    const unconfirmed = this.#isAcknowledged(response) ? undefined : this.#confirmPrimary(link);
+    if (unconfirmed !== undefined) await unconfirmed;
 
     this.#count(link, response);
     this.meter.observe(command, response, elapsedMs);
@@ -282,6 +285,7 @@ export class Runner {
     });
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
+    if (!this.#isAcknowledged(end)) await this.#confirmPrimary(link);
     this.#count(link, end);
     for (const gtid of end.tracked.gtids) state.tracking.committed(gtid);
     this.meter.observe(commits ? COMMIT : ROLLBACK, end);
@@ -289,6 +293,20 @@ export class Runner {
     if (end.error === undefined) return finish(response, warnings);
     link.commits.isExact = false;
     return finish(end);
+  }
+
+  /**
+   * Whether a response reports nothing but a commit that a replica has acknowledged, which a deposed
+   * primary cannot do. A pinned session may track GTIDs other than its own.
+   */
+  #isAcknowledged({ error, tracked }: Response): boolean {
+    const isCommit = this.inFlight === 'commit' && error === undefined && tracked.gtids.length > 0;
+    return isCommit && this.#recorder.state.pin === undefined;
+  }
+
+  /** See `PrimaryGuard.confirm`. */
+  #confirmPrimary({ isOnPrimary, primary, entry }: Link): Promise<void> | undefined {
+    return isOnPrimary ? this.#context.guard.confirm(primary, entry.isWriter) : undefined;
   }
 
   #needsInspection(command: Command, response: Response): boolean {
@@ -394,8 +412,10 @@ export class Runner {
     }
   }
 
-  #sink(digest?: Digest): Sink {
+  #sink(link: Link, digest?: Digest): Sink {
     return async (packets, reports) => {
+      const unconfirmed = this.#confirmPrimary(link);
+      if (unconfirmed !== undefined) await unconfirmed;
       this.inFlight = 'streaming';
       digest?.add(packets);
       this.#client.forward(this.#recorder.state.tracking.report(packets, reports));

@@ -262,8 +262,10 @@ export class Connector {
    * @throws ServerError
    */
   async #choose(primary: Primary): Promise<Member> {
-    const { replicas, tags, tickets } = this.context;
+    const { guard, replicas, tags, tickets } = this.context;
     if (!this.identity.isReadOnly) {
+      // The outcome of a client's login depends on data too: its account and its database.
+      if (!this.#hasConnected) await guard.confirm(primary, true);
       // These calls open the gateway's own connection to the primary. Make them first, before
       // client sessions can use up `max_connections`.
       await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);

@@ -1,4 +1,5 @@
 import { DURABILITY_MUTANTS } from './durability.ts';
+import { GATEWAY_MUTANTS } from './gateways.ts';
 import { GROUP_SYNC_MUTANTS } from './group-sync.ts';
 import { HUNG_FILE_MUTANTS } from './hung-files.ts';
 import type { Edit } from './mutate.ts';
@@ -84,7 +85,9 @@ const FENCES: readonly Mutant[] = [
     name: 'deposed-and-open',
     scenario: 'chain-without-its-primary',
     rule: 'A deposed primary that still lets clients in is closed when it is fenced.',
-    edits: [act('fence', '  if (isOpen(member)) await closeClients(context, control);\n', '')],
+    edits: [
+      act('fence', '  if (mayHaveWriters(member)) await closeClients(context, control);\n', ''),
+    ],
   },
   {
     name: 'shown-too-early',
@@ -553,6 +556,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EPOCHS,
   ...LOCKS,
   ...DEMOTIONS,
+  ...GATEWAY_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...HUNG_FILE_MUTANTS,
   ...REWIND_MUTANTS,

@@ -35,6 +35,7 @@ import {
 import { addPurged } from './bypass.ts';
 import { clone, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
+import { latestEpoch, read } from './gateway-reads.ts';
 import { afterTable, listWaits, pageCounters } from './hung-files.ts';
 import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
@@ -244,6 +245,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [PAGE_IO_STATEMENT, pageCounters],
   [THREADS_STATEMENT, respond(({ sessions }) => ({ threads: sessions.size }))],
   ['FIND', find],
+  ['READ', read],
+  ['LATEST EPOCH', latestEpoch],
 ];
 
 /**

@@ -1,5 +1,6 @@
 import type { Fault, Schedule } from '../schedule.ts';
 import { DURABILITY } from './durability.ts';
+import { GATEWAY_SCENARIOS } from './gateways.ts';
 import { GROUP_SYNC } from './group-sync.ts';
 import { HUNG_FILES } from './hung-files.ts';
 import { OVERLOADS } from './overload.ts';
@@ -740,6 +741,7 @@ export const BYPASSES: readonly Scenario[] = [
 /** All scripted scenarios. */
 export const SCENARIOS: readonly Scenario[] = [
   ...PRIMARY_DIES,
+  ...GATEWAY_SCENARIOS,
   ...OVERLOADS,
   ...HUNG_FILES,
   ...REWINDS,

@@ -1,0 +1,75 @@
+import type { EpochLeases } from '../mysql-client/epoch-leases.ts';
+import type { Primary, Topology } from '../mysql-client/topology.ts';
+import { ConnectionLost, SessionEnded } from './errors.ts';
+import type { GatewayMetrics } from './metrics.ts';
+import { isReplaced } from './primary.ts';
+import { MAX_LAG_MS } from './replicas.ts';
+
+/** The interval at which an idle gateway confirms the primary, ms. */
+const CHECK_MS = 1000;
+
+export interface PrimaryGuardOptions {
+  readonly topology: Topology;
+  readonly epochLeases: EpochLeases;
+  readonly metrics: GatewayMetrics;
+  readonly holdMs: () => number;
+  readonly staleReadMs: () => number;
+}
+
+/**
+ * Withholds the results of a primary that may have been replaced without this gateway's knowledge.
+ * See docs/internals/consistency.md.
+ */
+export class PrimaryGuard {
+  readonly #options: PrimaryGuardOptions;
+  #failedChecks = 0;
+
+  constructor(options: PrimaryGuardOptions) {
+    this.#options = options;
+    setInterval(() => void this.#check(), CHECK_MS).unref();
+  }
+
+  /** For how long the gateway has reached a primary that no replica confirms, ms. */
+  get unconfirmedMs(): number {
+    return this.#failedChecks * CHECK_MS;
+  }
+
+  /** Call it when a command starts, so that the lease is renewed while the command runs. */
+  expect(primary: Primary, now: number): void {
+    this.#options.epochLeases.of(primary).keep(now);
+  }
+
+  /**
+   * Decides whether a client may get what the primary has returned until now.
+   * @param isWriter false on the read port, which allows stale data
+   * @returns undefined if it may. Otherwise a promise that resolves when it may, and rejects with
+   * ConnectionLost if there is a later primary, or with SessionEnded after `gateway.holdSeconds`
+   */
+  confirm(primary: Primary, isWriter: boolean): Promise<void> | undefined {
+    const { epochLeases, staleReadMs } = this.#options;
+    const time = performance.now() - (isWriter ? 0 : Math.max(MAX_LAG_MS, staleReadMs()));
+    return epochLeases.of(primary).covers(time) ? undefined : this.#hold(primary, time);
+  }
+
+  async #hold(primary: Primary, time: number): Promise<void> {
+    const { topology, epochLeases, metrics, holdMs } = this.#options;
+    metrics.held.inc();
+    const isCovered = await epochLeases.of(primary).cover(time, holdMs());
+    metrics.held.dec();
+    if (isCovered) return;
+    if (isReplaced(topology, primary.epoch)) throw new ConnectionLost();
+    throw new SessionEnded(
+      `no replica has confirmed the primary ${primary.pool.member.name} within ${holdMs() / 1000} s`,
+      'hold_timeout',
+    );
+  }
+
+  /** Also keeps the connections to the replicas open, so that no client waits for their logins. */
+  async #check(): Promise<void> {
+    const { topology, epochLeases } = this.#options;
+    const primary = topology.primary();
+    const isUnconfirmed =
+      primary !== undefined && !(await epochLeases.of(primary).cover(performance.now(), CHECK_MS));
+    this.#failedChecks = isUnconfirmed ? this.#failedChecks + 1 : 0;
+  }
+}
