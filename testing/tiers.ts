@@ -38,7 +38,7 @@ const RELEASE_FILES: readonly string[] = [
   'platform/kubernetes/doctor/*',
   'proof/{bench,compatibility,conformance,migration,site,suites,workloads}/**',
   'proof/drills/{alerts,upgrade}/**',
-  'proof/drills/partial/{matrix,network}.*',
+  'proof/drills/partial/{matrix,network,split-brain}.*',
   'proof/drills/rewind/load.*',
   'proof/drills/shards/operating.*',
 ];

@@ -130,8 +130,8 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'mysql-read', containerPort: PORTS.gatewayRead },
     { name: 'metrics', containerPort: PORTS.gatewayMetrics },
   ],
-  // During a failover, new clients must be held, not refused. So the probe fails only when the
-  // operator has withdrawn this gateway, which must take effect at once, or after a long silence.
+  // During a failover, new clients must be held, not refused. So the probe fails only when this
+  // gateway is withdrawn, which must take effect at once, or after a long silence.
   readinessProbe: httpProbe('/readyz', 'metrics', {
     periodSeconds: 1,
     timeoutSeconds: 9,

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { V1EndpointSlice } from '@kubernetes/client-node';
 import { backupSecret, startS3Pod } from '../../../backup/testing/s3-pod.ts';
@@ -16,6 +15,7 @@ import { Application } from '../kubernetes/testing/application.ts';
 import { NAMESPACE, VIRTUAL_IP } from '../kubernetes/testing/drill.ts';
 import { IMAGE, Installation } from '../kubernetes/testing/installation.ts';
 import { cutOffNamespace, NEEDS_ROOT } from './testing/faults.ts';
+import { pidIn } from './testing/pods.ts';
 import { untilHealed, untilNamed } from './testing/status.ts';
 
 /* The network rows of matrix.integration.test.ts. The nodes must run on this machine. */
@@ -36,22 +36,6 @@ const ROWS = [
   { kind: 'sentinel', port: PORTS.redis, cause: 'cannot reach the Redis master' },
   { kind: 'backup', port: PORTS.mysql, cause: 'cannot reach any MySQL member' },
 ];
-
-/** Finds a process of a pod, by the pod's UID in the source of a mount. */
-function pidIn(uid: string): number {
-  const mount = new RegExp(`${uid}/containers/\\S+ /dev/termination-log `);
-  const pids = globSync('/proc/[0-9]*/mountinfo').flatMap((file) => {
-    try {
-      return mount.test(readFileSync(file, 'utf8')) ? [Number(file.split('/')[2])] : [];
-    } catch {
-      // The process has exited.
-      return [];
-    }
-  });
-  return (
-    pids.toSorted((a, b) => a - b)[0] ?? assert.fail(`No process of the pod ${uid} is visible`)
-  );
-}
 
 test(
   'a pod that is cut off from the next layer',
