@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from '../../common/mysql/members.ts';
+import { Frames } from './frames.ts';
 import type { SyncMonitor } from './monitor.ts';
 import { RelayLog } from './relay-log.ts';
 
@@ -16,7 +17,7 @@ export interface Forwarding {
 /**
  * Forwards one replication connection until either side closes it. The source's bytes pass at once.
  * The replica's bytes pass only after the relay log, as of their arrival, is durable. Whatever
- * arrives during a sync shares the next one. Nothing is parsed, so TLS passes through.
+ * arrives during a sync shares the next one. Only whole packets or TLS records are forwarded.
  * @throws Error if the relay log cannot be synced. The bytes that waited for it are dropped
  */
 export async function forward(
@@ -27,10 +28,13 @@ export async function forward(
   const upstream = connectTo(source, replica);
   const relayLog = new RelayLog(directory, monitor);
   replica.on('close', () => upstream.destroy());
+  const frames = new Frames();
   let isSyncing = false;
   try {
-    // Each iteration takes all the bytes that have arrived since the previous one.
-    for await (const bytes of replica as AsyncIterable<Buffer>) {
+    // Each iteration takes the bytes that have arrived since the previous one.
+    for await (const received of replica as AsyncIterable<Buffer>) {
+      const bytes = frames.complete(received);
+      if (bytes.length === 0) continue;
       isSyncing = true;
       await relayLog.sync();
       const syncError = monitor.failures.current();

@@ -4,6 +4,7 @@
  * one sync: see docs/internals/group-sync.md.
  *
  * - connection.ts: forwards one replication connection
+ * - frames.ts: finds the end of the last whole acknowledgment
  * - relay-log.ts: syncs the relay log's files
  * - monitor.ts, failures.ts: sync latency and failures, which the operator polls
  *
