@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { Disks } from '../proof/drills/stack/disks.ts';
 import { anotherPrimary, epochOf, takeDown, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
@@ -131,6 +132,29 @@ test(
     await untilRoute([replica], 'ON proxy 0');
     await nothingLost(load);
     assert.doesNotMatch(events(), /A new primary is needed|Re-seeding/);
+  },
+);
+
+test(
+  'replicas that apply a commit long before they have synced it are not errant',
+  TRACED,
+  async () => {
+    const source = cluster.member(await waitUntilHealthy(operator));
+    await untilRoute(replicas(), 'ON proxy 0');
+    const epoch = epochOf(operator);
+    await using slow = new AsyncDisposableStack();
+    const delay = [`--trace=${SYNC_CALLS}`, `--inject=${SYNC_CALLS}:delay_enter=4s`];
+    for (const replica of replicas()) slow.use(await strace(proxyOf(replica).process.pid, delay));
+    const committed = insertOn(source, 'slow syncs').then(() => true);
+    let wasAhead = false;
+    while (!(await Promise.race([committed, sleep(50, false)]))) {
+      for (const { errantMs, work, status } of replicas().map(observed)) {
+        assert.deepEqual({ errantMs, work }, { errantMs: 0, work: undefined });
+        wasAhead ||= !isDeepStrictEqual(status?.executed, observed(source).status?.executed);
+      }
+    }
+    assert.ok(wasAhead);
+    assert.equal(epochOf(operator), epoch);
   },
 );
 

@@ -27,7 +27,7 @@ export type Comparison =
 export function compare(member: MemberStatus, primary: MemberStatus): Comparison {
   const own = everything({ status: member });
   const extra = subtract(own, primary.executed);
-  if (!areHung(extra, primary.executed, primary.serverUuid)) {
+  if (withoutPending(extra, primary.executed, primary.serverUuid).size > 0) {
     return { kind: 'errant', errant: extra };
   }
   const missing = subtract(primary.purged, own);
@@ -46,13 +46,17 @@ export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: s
 const lastNumber = (set: GtidSet, key: string): number => set.get(key)?.at(-1)?.last ?? 0;
 
 /**
- * Whether every GTID in `extra` is a commit that still awaits acknowledgment on the primary.
+ * Removes the GTIDs that can be unfinished commits of the primary.
  * @param extra the member's GTIDs that are not in the primary's executed set
  */
-function areHung(extra: GtidSet, primary: GtidSet, primaryUuid: string): boolean {
+export function withoutPending(extra: GtidSet, primary: GtidSet, primaryUuid: string): GtidSet {
   const own = ofServer(extra, primaryUuid);
-  return [...extra].every(
-    ([key, intervals]) =>
-      own.has(key) && intervals.every(({ first }) => first > lastNumber(primary, key)),
+  return new Map(
+    [...extra].flatMap(([key, intervals]) => {
+      const rest = intervals.filter(
+        ({ first }) => !own.has(key) || first <= lastNumber(primary, key),
+      );
+      return rest.length === 0 ? [] : [[key, rest] as const];
+    }),
   );
 }

@@ -44,9 +44,8 @@ export function repairsFor(
       repairs.push(...repairOfPrimary(member, needed));
       continue;
     }
-    // Do not stop a seemingly errant replica while the primary's commits hang. A hung commit
-    // reaches the replica before it appears in the primary's gtid_executed, so it looks like an
-    // errant transaction.
+    // Do not stop a seemingly errant replica while the primary's commits hang, because they may
+    // need its acknowledgment.
     const mayStop =
       member.errantMs === 0 ||
       (primary.stalledMs < LOST_ACKNOWLEDGMENT_MS &&

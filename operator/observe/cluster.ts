@@ -398,11 +398,12 @@ export class ClusterWatch {
       this.#errant.forget(name);
       return 0;
     }
-    const { serverUuid: uuid, executed } = source.status;
+    const { serverUuid: uuid, executed, waiting, awaitsAcknowledgment } = source.status;
+    const isCommitting = waiting > 0 || awaitsAcknowledgment;
     return this.#errant.lastingMs(name, {
       executed: status.executed,
       respondedAt: watcher.times.respondedAt,
-      primary: { uuid, executed, askedAt: source.times.askedAt },
+      primary: { uuid, executed, askedAt: source.times.askedAt, isCommitting },
       now,
     });
   }

@@ -63,3 +63,18 @@ test('suspected errant transactions are forgotten when the primary changes', () 
     [0, 0, 0],
   );
 });
+
+test('while commits wait, only the GTIDs that cannot be those commits are errant', () => {
+  const lastingWith = (executed: string): number | undefined => {
+    const errant = new ErrantTransactions();
+    const poll = (now: number): number =>
+      errant.lastingMs('mysql-1', {
+        executed: gtids(executed),
+        respondedAt: now,
+        now,
+        primary: { uuid: uuidOf(0), executed: gtids('0:2-5'), askedAt: now, isCommitting: true },
+      });
+    return [0, 250, 4250].map(poll).at(-1);
+  };
+  assert.deepEqual(['0:2-7', '0:2-7,1:1', '0:1-7'].map(lastingWith), [0, 4000, 4000]);
+});

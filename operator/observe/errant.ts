@@ -1,4 +1,5 @@
 import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
+import { withoutPending } from '../decide/compare.ts';
 
 /** Poll results of a member and the primary. Times are on the operator's monotonic clock, ms. */
 export interface Responses {
@@ -8,6 +9,8 @@ export interface Responses {
     readonly uuid: string;
     readonly executed: GtidSet;
     readonly askedAt: number;
+    /** A commit is waiting for an acknowledgment or for the disk. */
+    readonly isCommitting?: boolean;
   };
   readonly now: number;
 }
@@ -28,8 +31,8 @@ interface Suspicion {
 /**
  * Finds members with errant transactions, which are transactions that the primary lacks. A
  * difference counts only if a later poll confirms it, because a brief one is normal: the members
- * are polled at different times, and a replica may apply a transaction before the primary has
- * finished committing it.
+ * are polled at different times. A replica can also apply a commit long before it has synced and
+ * acknowledged it, so the primary's unfinished commits never count.
  */
 export class ErrantTransactions {
   readonly #suspicions = new Map<string, Suspicion>();
@@ -39,7 +42,10 @@ export class ErrantTransactions {
     const known = this.#suspicions.get(member);
     const before = known?.primary === primary.uuid ? known : undefined;
     const suspected = before === undefined ? executed : intersection(before.extra, executed);
-    const extra = subtract(suspected, primary.executed);
+    const ahead = subtract(suspected, primary.executed);
+    const extra = primary.isCommitting
+      ? withoutPending(ahead, primary.executed, primary.uuid)
+      : ahead;
     if (extra.size === 0) {
       this.#suspicions.delete(member);
       return 0;

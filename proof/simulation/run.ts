@@ -155,6 +155,18 @@ export class Simulation {
     this.clients = new Clients(this.world, new Random(seed, 3), schedule.load);
     if (schedule.gateways === true) startGateways(this.world);
     this.#faults = new Faults(this.world, operators, schedule);
+    if (schedule.slowSyncMs !== undefined) this.#checkNotErrant();
+  }
+
+  /** A slow replica applies commits that the primary has not finished, which are not errant. */
+  #checkNotErrant(): void {
+    const isFirstEpoch = this.world.members.every(({ disk }) => disk.row?.epoch === 1);
+    for (const { loop } of this.operators) {
+      const reason = loop?.decided?.reason ?? '';
+      if (isFirstEpoch && reason.includes('errant'))
+        throw new Violation('overload is not failure', reason);
+    }
+    this.world.timeline.after(5, () => this.#checkNotErrant());
   }
 
   #checkFailovers(): void {

@@ -152,6 +152,8 @@ export interface Schedule {
   readonly durability?: 'received' | 'to-received' | 'to-synced';
   /** The maximum allowed time without an acknowledged write. */
   readonly gapMs?: number;
+  /** The mean duration of a sync during `proxy-slow`. Default: random, up to 1.5 s. */
+  readonly slowSyncMs?: number;
   /** The maximum allowed number of failovers. */
   readonly failovers?: number;
   /**

@@ -41,10 +41,12 @@ interface FaultSite {
 export class Faults {
   readonly #world: World;
   readonly #operators: readonly OperatorHost[];
+  readonly #slowSyncMs: number | undefined;
   /** Faults that wait for a trigger statement, with the number of matches still needed. */
   readonly #waiting: { readonly fault: Fault; readonly on: Trigger; left: number }[] = [];
 
-  constructor(world: World, operators: readonly OperatorHost[], { faults }: Schedule) {
+  constructor(world: World, operators: readonly OperatorHost[], { faults, slowSyncMs }: Schedule) {
+    this.#slowSyncMs = slowSyncMs;
     this.#world = world;
     this.#operators = operators;
     for (const fault of faults) {
@@ -180,7 +182,7 @@ export class Faults {
     },
     'proxy-stall': ({ member, forMs }) => this.#freeze(member.proxy.process, forMs),
     'proxy-slow': ({ member: { proxy }, forMs }) => {
-      proxy.syncMs = this.#world.random.spread(...SLOW_SYNC_MS);
+      proxy.syncMs = this.#slowSyncMs ?? this.#world.random.spread(...SLOW_SYNC_MS);
       this.#later(forMs, () => (proxy.syncMs = SYNC_MS));
     },
     'sync-fails': ({ member, forMs }) =>

@@ -87,6 +87,12 @@ export const GROUP_SYNC_MUTANTS = [
     edits: [editOf('operator/decide/sync-proxy')('mayTryProxy(member, members)', 'true')],
   },
   {
+    name: 'unfinished-commit-is-errant',
+    scenario: 'applied-long-before-synced',
+    rule: 'A commit that the primary has not finished is not errant.',
+    edits: [editOf('operator/observe/errant')('primary.isCommitting', 'false')],
+  },
+  {
     name: 'pending-epoch-remembered',
     scenario: 'applied-but-unacknowledged',
     rule: 'The loss of an unacknowledged epoch row does not block a failover.',

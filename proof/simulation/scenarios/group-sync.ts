@@ -107,6 +107,12 @@ export const GROUP_SYNC: readonly Scenario[] = [
     ),
   ]),
   scenario(
+    'applied-long-before-synced',
+    'Syncs take 4 s on both replicas, which apply each commit before P finishes it.',
+    [fault(5000, 'proxy-slow', 1, 15_000), fault(5000, 'proxy-slow', 2, 15_000)],
+    { slowSyncMs: 4000, failovers: 0 },
+  ),
+  scenario(
     'failover-with-frozen-proxies',
     'P dies just after both proxies have frozen, so the operator still trusts them.',
     [
