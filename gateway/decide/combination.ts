@@ -51,6 +51,8 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
     usesNamedLock: either('usesNamedLock'),
     choosesRows: either('choosesRows'),
     isQuery: either('isQuery'),
+    calculatesFoundRows: either('calculatesFoundRows'),
+    hasOffset: either('hasOffset'),
     isSavepoint: next.kind !== 'commit' && next.kind !== 'rollback' && either('isSavepoint'),
     isDiagnostic: before.isDiagnostic === true && next.isDiagnostic === true,
     kill: (before.kill ?? next.kill) && { scope: 'CONNECTION', id: undefined },

@@ -84,7 +84,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
       (uses.includes('rowCount') || uses.includes('foundRows')) &&
       !words.isDisjointFrom(CONDITIONS),
     choosesRows: form.kind === 'write' && !words.isDisjointFrom(CHOICES),
-    calculatesFoundRows: form.isQuery === true && words.has('sql_calc_found_rows'),
+    calculatesFoundRows: words.has('sql_calc_found_rows'),
+    hasOffset: outline.hasOffset,
     setsLastInsertId,
   };
 }

@@ -93,6 +93,8 @@ export class Outline {
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;
+  /** Whether a LIMIT clause has two arguments. */
+  hasOffset = false;
   /** Whether the statement has an invalid token or too many names. */
   isUnreadable = false;
   #previous = '';
@@ -102,6 +104,8 @@ export class Outline {
   /** If the previous token is the `(` of a function call, the name of that function. */
   #opened: string | undefined;
   #depth = 0;
+  /** The position of the last LIMIT keyword. */
+  #limitAt = -Infinity;
   #isInSystemVariable = false;
 
   /**
@@ -129,6 +133,7 @@ export class Outline {
 
     if (this.#opened !== undefined) this.#addFirstArgument(this.#opened, text);
     this.insert?.add(text);
+    this.#findOffset(text);
     const isName = kind === 'word' || kind === 'identifier';
     if (isName) this.#addName(text);
     else if (kind === 'symbol') this.#addSymbol(text);
@@ -151,6 +156,12 @@ export class Outline {
    */
   rangeOf(first: number, last: number): readonly [start: number, end: number] {
     return [this.#offsets[2 * first] ?? 0, this.#offsets[2 * last + 1] ?? 0];
+  }
+
+  #findOffset(text: string): void {
+    if (text === 'limit') this.#limitAt = this.length;
+    else if (this.length === this.#limitAt + 2)
+      this.hasOffset ||= text === ',' || text === 'offset';
   }
 
   #addName(text: string): void {

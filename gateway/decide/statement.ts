@@ -172,6 +172,8 @@ export interface Statement extends Form {
    */
   readonly choosesRows?: boolean;
   readonly calculatesFoundRows?: boolean;
+  /** The statement may have a LIMIT clause that skips rows. */
+  readonly hasOffset?: boolean;
   /** The statement calls `LAST_INSERT_ID()` with an argument. */
   readonly setsLastInsertId?: boolean;
   /** The statement has a versioned comment that another MySQL version may read differently. */

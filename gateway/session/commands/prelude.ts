@@ -1,11 +1,11 @@
 import type { Catalog } from '../../decide/programs.ts';
-import { onlyReads } from '../../decide/replay.ts';
 import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { StoredPrograms } from '../../programs.ts';
 import { COM } from '../../protocol/constants.ts';
+import { LARGE_BYTES } from '../../protocol/large-command.ts';
 import type { Link } from '../connection/link.ts';
-import { repeat } from '../recovery/replay.ts';
+import { restoreFoundRows } from '../state/found-rows.ts';
 import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import type { Command } from './command.ts';
@@ -62,19 +62,30 @@ export class Prelude {
   }
 
   #planWithCatalog(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
-    const { state, foundRowsQuery } = this.#recorder;
+    const { state } = this.#recorder;
     const { catalog } = this.#programs;
     let uses = usesOf(statement, catalog, state.schema);
-    // Assume that dynamic SQL reads `FOUND_ROWS()`, because the statement's text would not show
-    // such a call.
-    if (foundRowsQuery !== undefined && runsHiddenSql(statement)) uses = [...uses, 'foundRows'];
+    const isUnlisted = mayCallUnlisted(statement, catalog, state.schema);
+    if ((isUnlisted || runsHiddenSql(statement)) && this.#mayNeedFoundRows(command))
+      uses = [...uses, 'foundRows'];
     const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
     const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
-    const needs = { uses, clock, isUnlisted: mayCallUnlisted(statement, catalog, state.schema) };
+    const needs = { uses, clock, isUnlisted };
     if (uses.length === 0) return this.#course(link, command, statement, needs);
     return this.#fetchResults(link, needs).then(() =>
       this.#course(link, command, statement, needs),
     );
+  }
+
+  /**
+   * Whether SQL that the gateway cannot see is assumed to read a `FOUND_ROWS()` that the member
+   * lacks: if the value was saved, or if a string in the command names the function.
+   */
+  #mayNeedFoundRows({ packet }: Command): boolean {
+    const { previous, foundRows } = this.#recorder;
+    if (!previous.isFoundRowsLost) return false;
+    if (foundRows !== undefined) return true;
+    return /\bfound_rows\s*\(/i.test(packet.toString('latin1', 0, LARGE_BYTES));
   }
 
   /**
@@ -86,8 +97,7 @@ export class Prelude {
     const { state, previous } = this.#recorder;
     if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
       await previous.checkLastInsertId(link.backend, state);
-    if (previous.isFoundRowsLost && uses.includes('foundRows'))
-      await this.#recalculateFoundRows(link);
+    if (previous.isFoundRowsLost && uses.includes('foundRows')) await this.#restoreFoundRows(link);
     if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
   }
 
@@ -134,12 +144,10 @@ export class Prelude {
     return time === undefined && readsResults ? [] : clock.resume();
   }
 
-  async #recalculateFoundRows(link: Link): Promise<void> {
-    const { state, previous, foundRowsQuery: query } = this.#recorder;
-    const statement = query?.command.statement;
-    if (query === undefined || statement === undefined || !state.isPlainAutocommit) return;
-    const programs = this.#programs.catalog.namedBy(statement.names, state.schema.toString());
-    if (!onlyReads(statement, programs) || statement.uses.length > 0) return;
-    if ((await repeat(link, state, query)).isSame) previous.isFoundRowsLost = false;
+  async #restoreFoundRows({ backend }: Link): Promise<void> {
+    const { state, previous, foundRows } = this.#recorder;
+    if (foundRows === undefined || !state.isPlainAutocommit) return;
+    await previous.keep(backend);
+    previous.isFoundRowsLost = !(await restoreFoundRows(backend, foundRows));
   }
 }

@@ -8,6 +8,7 @@ import { clearInsertId } from '../commands/scratch.ts';
 import type { Step } from '../commands/step.ts';
 import type { Link } from '../connection/link.ts';
 import type { Clock } from '../state/clock.ts';
+import { hidesFoundRows, readFoundRows } from '../state/found-rows.ts';
 import { inspect } from '../state/inspection.ts';
 import { isExplained } from '../state/inspector.ts';
 import { haveSameVariables } from '../state/inventory.ts';
@@ -27,7 +28,7 @@ const SLOW_MS = 500;
  * @returns the response, and whether the client would have received the same bytes
  * @throws ServerError, ConnectionLost or SessionEnded if the command cannot be replayed
  */
-export async function repeat(
+async function repeat(
   link: Link,
   state: SessionState,
   { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
@@ -195,6 +196,20 @@ export class Replay {
     return repeated;
   }
 
+  /** Compares a `FOUND_ROWS()` that the response hides. Without the original value, it is lost. */
+  async #findsSameRows(
+    { statement, foundRows }: LoggedCommand,
+    response: Response,
+  ): Promise<boolean> {
+    const { backend } = this.#options.link;
+    if (foundRows === undefined) {
+      this.previous.isFoundRowsLost ||= response.hasCursor || hidesFoundRows(statement, response);
+      return true;
+    }
+    await this.previous.keep(backend);
+    return (await readFoundRows(backend)) === foundRows;
+  }
+
   async #runOne(entry: LoggedCommand): Promise<AbortReason | undefined> {
     const { link, state, catalog, clock } = this.#options;
     const { previous } = this;
@@ -223,7 +238,7 @@ export class Replay {
         throw new SessionEnded('a replayed statement has set other variables', 'session_state');
       this.mayHaveLeftState ||= !isExplained(statement, response);
       if (isSame) previous.observe(command, response);
-      else failure = 'replay_differed';
+      if (!isSame || !(await this.#findsSameRows(entry, response))) failure = 'replay_differed';
     }
     // Clear the `SET insert_id`, which is still pending if the statement had an explicit ID or
     // failed.

@@ -8,6 +8,8 @@ import type { Warnings } from './warnings.ts';
 export interface Finding {
   /** Undefined if the session's state stays unknown until a later command. */
   readonly inspection?: Inspection | undefined;
+  /** Set if the command changed no such state, and the gateway has read only `FOUND_ROWS()`. */
+  readonly only?: { readonly foundRows: string | undefined };
   /**
    * Set if the gateway's own queries have overwritten the diagnostics of the client's last command,
    * such as the warnings.

@@ -6,6 +6,7 @@ import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { TransactionLog } from '../transaction/log.ts';
 import type { Finding } from './finding.ts';
+import { hidesFoundRows, readFoundRows } from './found-rows.ts';
 import { handlesAfter, heldBy } from './handles.ts';
 import { inspect } from './inspection.ts';
 import { UNINSPECTED } from './inventory.ts';
@@ -29,6 +30,8 @@ export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean
 export class Inspector {
   readonly #state: SessionState;
   readonly #log: TransactionLog;
+  /** Whether the command that {@link isNeededAfter} last saw needs a full inspection. */
+  #mayHaveChanged = true;
 
   constructor(state: SessionState, log: TransactionLog) {
     this.#state = state;
@@ -36,6 +39,19 @@ export class Inspector {
   }
 
   isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
+    this.#mayHaveChanged = this.#mayChangeState(command, response, catalog);
+    return this.#mayHaveChanged || this.#needsFoundRows(command, response);
+  }
+
+  /** Nothing is read after a commit, because a failure meanwhile would cost the client its response. */
+  #needsFoundRows({ statement }: Command, response: Response): boolean {
+    if (statement === undefined || !hidesFoundRows(statement, response)) return false;
+    if (this.#state.pin !== undefined || this.#log.state === 'unreplayable') return false;
+    const isLogged = !this.#state.isPlainAutocommit && ['write', 'batch'].includes(statement.kind);
+    return (statement.kind === 'read' || isLogged) && response.tracked.gtids.length === 0;
+  }
+
+  #mayChangeState(command: Command, response: Response, catalog: Catalog): boolean {
     const { isPinnedForGood, inventory, schema } = this.#state;
     if (isPinnedForGood) return false;
     // Query the session's state after the client prepares a statement that assigns a user variable.
@@ -61,8 +77,8 @@ export class Inspector {
   }
 
   /**
-   * Queries the session's state on the member after a command. Call this method before updating
-   * `SessionState` with the command's response.
+   * Queries the session's state on the member after a command. Call this method after
+   * {@link isNeededAfter}, and before updating `SessionState` with the command's response.
    * @throws ConnectionLost if the connection to the member fails
    * @throws ServerError if MySQL rejects a query
    */
@@ -80,6 +96,8 @@ export class Inspector {
       backend,
       header === undefined ? response : { warnings: header.readUInt16LE(PREPARE_WARNINGS_OFFSET) },
     );
+    if (!this.#mayHaveChanged)
+      return { only: { foundRows: await readFoundRows(backend) }, overwritten: { warnings } };
     const hasEnded = statement?.kind === 'commit' || statement?.kind === 'rollback';
     const isPending =
       hasNextTransaction ||

@@ -64,6 +64,8 @@ export interface Execution {
   readonly statement: Statement;
   /** `ROW_COUNT()` before the statement, or undefined if it is unknown. */
   readonly rowCountBefore: bigint | undefined;
+  /** `FOUND_ROWS()` after the statement, if the gateway read it because the response hides it. */
+  readonly foundRows?: string | undefined;
   readonly elapsedMs: number;
   /** The session's state before the statement. */
   readonly before: Snapshot;
@@ -170,6 +172,7 @@ export class TransactionLog {
       command,
       statement,
       rowCountBefore,
+      foundRows: execution.foundRows,
       elapsedMs,
       before,
       time,

@@ -1,6 +1,5 @@
 import { executedForm, type Statement } from '../../decide/statement.ts';
 import { ERRNO, SESSION_STATUS, STATUS } from '../../protocol/constants.ts';
-import { LARGE_BYTES } from '../../protocol/large-command.ts';
 import { queryPacket } from '../../protocol/packets.ts';
 import type { Response } from '../../protocol/response.ts';
 import type { Command } from '../commands/command.ts';
@@ -8,6 +7,7 @@ import { together, type Assignment } from '../commands/step.ts';
 import type { Context } from '../context.ts';
 import { Clock } from '../state/clock.ts';
 import type { Finding } from '../state/finding.ts';
+import { hidesFoundRows } from '../state/found-rows.ts';
 import { TEMPORARY_TABLE } from '../state/inventory.ts';
 import {
   PreviousResults,
@@ -17,7 +17,7 @@ import {
 import type { SessionState, Snapshot } from '../state/state.ts';
 import { UsedNames } from '../state/used-names.ts';
 import type { Warnings } from '../state/warnings.ts';
-import { TransactionLog, type Digest, type Execution, type LoggedCommand } from './log.ts';
+import { TransactionLog, type Digest, type Execution } from './log.ts';
 
 const REPORT = queryPacket(REPORT_LAST_INSERT_ID);
 
@@ -39,8 +39,8 @@ export class Recorder {
   readonly usedNames: UsedNames;
   readonly previous = new PreviousResults();
   readonly clock = new Clock();
-  /** The previous statement, if it used `SQL_CALC_FOUND_ROWS` outside a transaction. */
-  foundRowsQuery: Pick<LoggedCommand, 'command' | 'digest'> | undefined;
+  /** `FOUND_ROWS()`, if the gateway read it after the previous statement. */
+  foundRows: string | undefined;
   /**
    * Whether the transaction may have created or dropped a temporary table. MySQL issues a warning
    * when such a transaction is rolled back.
@@ -65,7 +65,12 @@ export class Recorder {
     this.usedNames = new UsedNames(programs);
   }
 
-  record(command: Command, response: Response, { digest, elapsedMs, finding }: Observations): void {
+  record(
+    command: Command,
+    response: Response,
+    { digest, elapsedMs, finding: read }: Observations,
+  ): void {
+    const finding = read?.only === undefined ? read : undefined;
     const { state, log, previous, clock } = this;
     const statement = command.statement && executedForm(command.statement, response);
     const { isInTransaction: wasOpen, snapshot: before, schema, pin } = state;
@@ -75,7 +80,7 @@ export class Recorder {
     clock.observe(response);
     previous.observe(command, response);
     if (statement !== undefined) this.#noteEffects(statement, response, finding);
-    if (finding !== undefined) this.#noteFinding(finding);
+    if (read !== undefined) this.#noteFinding(read);
     if (!state.isInTransaction) this.#updateLastInsertId();
     if (wasOpen && !state.isInTransaction) log.clear();
     if (statement === undefined) return;
@@ -83,8 +88,8 @@ export class Recorder {
     if (!state.isInTransaction) this.hasTemporaryTables = false;
     else if (finding !== undefined)
       this.hasTemporaryTables ||= this.#mayUseTemporaryTable(statement, before);
-    if (statement.isDiagnostic !== true) this.foundRowsQuery = undefined;
-    const execution = { command, statement, rowCountBefore, elapsedMs, before, time };
+    const foundRows = this.#noteFoundRows(statement, response, read);
+    const execution = { command, statement, rowCountBefore, foundRows, elapsedMs, before, time };
     const hasEndedAnother =
       response.tracked.gtids.length > 0 || (wasOpen && statement.kind === 'begin');
     if (!state.isInTransaction) this.#recordOutside(execution, response, digest);
@@ -127,7 +132,7 @@ export class Recorder {
   /** Records that the transaction has committed or rolled back. */
   endTransaction(): void {
     this.log.clear();
-    this.foundRowsQuery = undefined;
+    this.foundRows = undefined;
     this.state.endTransaction(this.state.status & SESSION_STATUS);
     this.#updateLastInsertId();
   }
@@ -187,10 +192,18 @@ export class Recorder {
     );
   }
 
-  #noteFinding({ inspection, overwritten }: Finding): void {
+  #noteFoundRows(statement: Statement, response: Response, read?: Finding): string | undefined {
+    if (statement.isDiagnostic === true) return undefined;
+    const isRead = read !== undefined && hidesFoundRows(statement, response);
+    this.foundRows = isRead ? (read.only ?? read.inspection)?.foundRows : undefined;
+    return this.foundRows;
+  }
+
+  #noteFinding({ inspection, only, overwritten }: Finding): void {
     const { state, log, previous, usedNames } = this;
     if (overwritten !== undefined) previous.overwritten(overwritten.warnings);
-    previous.mayFindOneRow = inspection?.foundRows === '1';
+    previous.mayFindOneRow = (only ?? inspection)?.foundRows === '1';
+    if (only !== undefined) return;
     [this.#hasInserted, this.#reportedInsertId] = [true, inspection?.lastInsertId];
     // `usedNames` shows which stored programs may have changed the session's state unnoticed. The
     // gateway has just read that state, so the names are no longer needed. Keep them inside a
@@ -206,8 +219,8 @@ export class Recorder {
    * transaction may be saved for replay after a failover.
    */
   #recordOutside(execution: Execution, response: Response, digest: Digest): void {
-    const { command, statement } = execution;
-    const { kind, isSavepoint, calculatesFoundRows } = statement;
+    const { statement } = execution;
+    const { kind, isSavepoint } = statement;
     const isManual = !(response.status & STATUS.autocommit);
     const mayHaveEnded =
       kind === 'commit' || kind === 'rollback' || kind === 'ddl' || kind === 'other';
@@ -221,10 +234,6 @@ export class Recorder {
       this.log.clear();
     else if (mayHaveEnded && this.log.state !== 'none')
       this.log.abandon('its savepoints are unknown');
-    const isSmall = command.packet.length < LARGE_BYTES;
-    const isPure = response.error === undefined && execution.before === this.state.snapshot;
-    if (calculatesFoundRows === true && isPure && isSmall && !response.hasCursor)
-      this.foundRowsQuery = { command, digest: digest.add(response.packets).value() };
   }
 
   #noteEffects(statement: Statement, response: Response, finding: Finding | undefined): void {
