@@ -158,6 +158,38 @@ test(
   },
 );
 
+test(
+  'after a failed sync that is never reported, a replica applies its relay log before it connects directly',
+  TRACED,
+  async (t) => {
+    t.after(restoreProxies);
+    await waitUntilHealthy(operator);
+    const [replica] = replicas();
+    await untilRoute([replica], 'ON proxy 0');
+    const load = await runningLoad();
+    using blocker = await replica.connect('operator');
+    await blocker.query('LOCK TABLES holdfast.probe READ');
+    await load.more();
+    const { pid, ended } = proxyOf(replica).process;
+    proxyOf(replica).staysDown = true;
+    await using _ = await strace(pid, [
+      `--trace=${SYNC_CALLS}`,
+      `--inject=${SYNC_CALLS}:error=EIO:signal=KILL`,
+    ]);
+    await ended;
+    await within(20_000, 'the status to name the cause', () =>
+      /sync proxy does not respond/.test(operator.loop.decided?.reason ?? ''),
+    );
+    await load.more(300);
+    assert.match(await routeOf(replica), /^(OFF|CONNECTING) proxy/);
+    await blocker.query('UNLOCK TABLES');
+    await untilRoute([replica], 'ON direct 1');
+    await restoreProxies();
+    await untilRoute([replica], 'ON proxy 0');
+    await nothingLost(load);
+  },
+);
+
 slowTest('writes continue while every sync of both proxies fails', TRACED, async () => {
   const events = watchEvents();
   const load = await runningLoad();

@@ -1,6 +1,6 @@
 import { contains, EMPTY_GTID_SET, type GtidSet } from '../../common/gtid/set.ts';
 import { everything, type MemberObservation } from '../decide/observation.ts';
-import { hasFailedSync } from '../decide/sync-proxy.ts';
+import { isRelayLogIntact } from '../decide/sync-proxy.ts';
 import { controlOf, type Context } from './context.ts';
 
 /**
@@ -34,7 +34,7 @@ async function syncRelayLog(context: Context, member: string): Promise<GtidSet> 
   await context.locks.of(member).take();
   const status = await control.status();
   await control.flushRelayLog();
-  return hasFailedSync(await control.syncProxy?.refresh())
-    ? status.executed
-    : everything({ status });
+  const proxy = await control.syncProxy?.refresh();
+  // Read the receiver again, because a proxy that has just restarted knows of no failure.
+  return isRelayLogIntact(await control.status(), proxy) ? everything({ status }) : status.executed;
 }

@@ -12,6 +12,7 @@ const PURGE_MS = 600;
  * Moves a replica of the primary to its sync proxy, or to a direct connection, whichever it should
  * use now.
  * @throws Error if the replica's applier has stopped. A rejoin then repairs the replica
+ * @throws Error if the replica lags too much to leave its proxy, so that the next attempt is delayed
  */
 export async function reroute(
   context: Context,
@@ -33,6 +34,8 @@ export async function reroute(
   await changeSource(control, address, await control.status());
   const status = await control.status();
   if (!contains(everything({ status }), stopped.received)) await control.giveUp();
+  if (status.receiver.isProxied && status.syncPeriod !== 0)
+    throw new Error('it must apply its relay log before it leaves its sync proxy');
   if (status.receiver.isProxied)
     journal.note('SYNC_PROXY_CONNECTED', `${member} replicates through its sync proxy`);
   else if (!status.skipsSyncs)

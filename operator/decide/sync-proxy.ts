@@ -1,3 +1,4 @@
+import { FENCED_HOST } from '../../common/names.ts';
 import {
   responding,
   hasAppliedAll,
@@ -21,6 +22,26 @@ export const wantsProxy = ({ skipsSyncs }: MemberStatus, proxy: SyncProxy | unde
 export const hasFailedSync = (proxy: SyncProxy | undefined): boolean =>
   typeof proxy?.report?.syncError === 'string';
 
+/**
+ * Whether the relay log may hold transactions that arrived through a proxy. A sync of those may have
+ * failed without any report. A fence hides the previous route.
+ */
+export const mayHaveGap = (
+  { receiver, syncPeriod }: MemberStatus,
+  proxy: SyncProxy | undefined,
+): boolean =>
+  receiver.isProxied ||
+  (receiver.host === FENCED_HOST && (proxy !== undefined || syncPeriod === 0));
+
+/**
+ * Whether a relay log that was just synced has no gap. A proxy knows that only once the replica has
+ * connected through it.
+ * @param proxy the state from a poll after that sync
+ */
+export const isRelayLogIntact = (status: MemberStatus, proxy: SyncProxy | undefined): boolean =>
+  !hasFailedSync(proxy) &&
+  (!mayHaveGap(status, proxy) || (proxy?.responds === true && status.receiver.state === 'on'));
+
 /** Whether a replica is trying to connect through a proxy that has failed. */
 export const isBlockedByProxy = ({ status: { receiver }, syncProxy }: ReachableMember): boolean =>
   receiver.isProxied && receiver.state === 'connecting' && syncProxy?.problem !== undefined;
@@ -31,9 +52,14 @@ export function whyLeaveProxy(
   primary: MemberObservation,
 ): string | undefined {
   const { status, syncProxy } = member;
-  if (!status.receiver.isProxied || syncProxy?.problem === undefined) return undefined;
-  // The proxy forwards nothing after a failed sync, so the applier will reach the end of the log.
-  if (hasFailedSync(syncProxy) && !hasAppliedAll(status)) return undefined;
+  if (!status.receiver.isProxied) return undefined;
+  const mayLeave = status.skipsSyncs || hasAppliedAll(status);
+  if (syncProxy === undefined)
+    return mayLeave && status.receiver.error !== '' ? 'it has no sync proxy' : undefined;
+  if (syncProxy.problem === undefined) return undefined;
+  // Unless the proxy still forwards, the applier reaches the end of the relay log by itself.
+  const isForwarding = syncProxy.responds && !hasFailedSync(syncProxy) && hears(member, primary);
+  if (!mayLeave && !isForwarding) return undefined;
   // A proxy that only the operator cannot reach is left in place.
   const isWorking = !syncProxy.responds && hears(member, primary) && primary.stalledMs < BLAME_MS;
   return isWorking ? undefined : `its sync proxy ${syncProxy.problem}`;

@@ -2,7 +2,7 @@ import { isSameEndpoint, type Endpoint, type MemberAddress } from '../../common/
 import { USERS } from '../../common/names.ts';
 import { hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { follows } from '../decide/roles.ts';
-import { hasFailedSync, wantsProxy } from '../decide/sync-proxy.ts';
+import { mayHaveGap, wantsProxy } from '../decide/sync-proxy.ts';
 import type { MemberControl } from './control.ts';
 import { recordGuarantor } from './durability.ts';
 import { replicationTls } from './session.ts';
@@ -15,6 +15,9 @@ import { replicationTls } from './session.ts';
 /** The receiver's reconnect interval and heartbeat period, in seconds. */
 const RETRY_S = 1;
 const HEARTBEAT_S = 0.5;
+
+/** How many times a replica is polled until it has applied its relay log. */
+const APPLIED_POLLS = 100;
 
 /** Safe only once the replication channel points at the member's sync proxy. */
 const LEAVE_SYNCS_TO_PROXY = 'SET GLOBAL sync_relay_log = 0';
@@ -40,30 +43,35 @@ export async function follow(
   await control.startReceiver();
 }
 
-/** The port of the member's sync proxy that leads to `source`, if the member should use it now. */
-function proxyTo(
-  { syncProxy }: MemberControl,
-  source: Endpoint,
-  status: MemberStatus,
-): Endpoint | undefined {
-  if (!wantsProxy(status, syncProxy?.state)) return undefined;
-  return syncProxy?.routes.find((route) => isSameEndpoint(route.source, source))?.proxy;
-}
+/** The port of the member's sync proxy that leads to `source`. */
+const proxyTo = ({ syncProxy }: MemberControl, source: Endpoint): Endpoint | undefined =>
+  syncProxy?.routes.find((route) => isSameEndpoint(route.source, source))?.proxy;
 
 /**
- * Makes the relay log durable without the proxy.
- * @throws Error if a failed sync has left a gap in it. A power loss would truncate the log there
+ * Makes the relay log durable without the proxy. The receiver must be stopped.
+ * @returns false if the log may have a gap before unapplied transactions. A power loss would
+ * truncate it there, so the member must not connect directly yet
+ * @throws Error if the applier stops meanwhile, since a change of source would delete the log
  */
-async function prepareDirect(control: MemberControl, status: MemberStatus): Promise<void> {
-  if (status.skipsSyncs) return;
+async function prepareDirect(control: MemberControl, status: MemberStatus): Promise<boolean> {
+  if (status.skipsSyncs) return true;
   await syncEachEvent(control, status);
-  if (!hasAppliedAll(status) && hasFailedSync(await control.syncProxy?.refresh()))
-    throw new Error('a sync of its relay log has failed, so it must apply that log first');
+  if (!status.receiver.autoPosition || !mayHaveGap(status, control.syncProxy?.state)) return true;
+  for (let polls = 0; polls < APPLIED_POLLS; polls += 1) {
+    const now = await control.status();
+    if (hasAppliedAll(now)) return true;
+    if (now.applier.running) continue;
+    if (status.applier.running) throw new Error('its replication applier thread has stopped');
+    // The caller has accepted that the log is deleted.
+    return true;
+  }
+  return false;
 }
 
 /**
- * Connects the member to a source, through its sync proxy if that works. MySQL deletes the relay
- * log unless the applier is running. If GTID auto-positioning is still off, both replication
+ * Connects the member to a source, through its sync proxy if that works, or if a direct connection
+ * is not safe yet. MySQL deletes the relay log
+ * unless the applier is running. If GTID auto-positioning is still off, both replication
  * threads are stopped first, because MySQL cannot enable it while they run.
  */
 export async function changeSource(
@@ -73,11 +81,12 @@ export async function changeSource(
 ): Promise<void> {
   const { receiver, applier, wroteSinceStart } = status;
   const { autoPosition } = receiver;
-  const proxy = proxyTo(control, source, status);
-  const { host, port } = proxy ?? source;
+  const route = proxyTo(control, source);
+  const proxy = wantsProxy(status, control.syncProxy?.state) ? route : undefined;
   if (!autoPosition) await control.stopReplica();
   else if (receiver.state !== 'off') await control.stopReceiver();
-  if (proxy === undefined) await prepareDirect(control, status);
+  const isDirect = proxy === undefined && (await prepareDirect(control, status));
+  const { host, port } = isDirect ? source : (route ?? source);
   const login = [USERS.replication, control.replicationPassword];
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?,

@@ -4,8 +4,6 @@ import type { Clock, SyncProxyAccess } from '../ports.ts';
 
 /** The timeout of a poll, ms. It expires before hung commits would cause a failover. */
 const RESPONSE_MS = 700;
-/** The timeout of an extra poll, ms. It is short because commits may be waiting. */
-const REFRESH_MS = 100;
 /** How long a replica may fail to connect through its proxy to a member that responds, ms. */
 const CONNECT_MS = 3000;
 /** How long the proxy is avoided after that, ms. It doubles each time, up to the maximum. */
@@ -87,13 +85,14 @@ export class SyncProxyWatcher {
     if (this.state?.problem !== before) this.#nudge();
   }
 
-  /** Polls at once, since a sync may just have failed. Without a response, the state is unchanged. */
+  /** Polls at once, since a sync may just have failed. A timeout shows only in the result. */
   async refresh(): Promise<SyncProxy | undefined> {
-    await this.#access.poll(REFRESH_MS).then(
-      (report) => this.#record(report),
-      () => undefined,
-    );
-    return this.state;
+    try {
+      this.#record(await this.#access.poll(RESPONSE_MS));
+      return this.state;
+    } catch {
+      return { responds: false, report: this.#report, problem: 'does not respond' };
+    }
   }
 
   #record(report: SyncProxyReport | undefined): void {

@@ -6,6 +6,7 @@
  * - connection.ts: forwards one replication connection
  * - frames.ts: finds the end of the last whole acknowledgment
  * - relay-log.ts: syncs the relay log's files
+ * - read-back.ts: finds failed writes whose error the proxy has missed
  * - monitor.ts, failures.ts: sync latency and failures, which the operator polls
  *
  * It imports no packages, because its memory adds to that of every member.

@@ -4,6 +4,8 @@ import type { SyncFailures } from './failures.ts';
 /** Records the duration and the failures of a proxy's syncs, across connections. */
 export class SyncMonitor {
   readonly failures: SyncFailures;
+  /** How much of each relay log this process knows to be on the disk, by the log's name. */
+  readonly durable = new Map<string, { readonly identity: string; readonly bytes: number }>();
   /** When each sync in flight began, oldest first. */
   readonly #inFlight = new Map<Promise<void>, number>();
   #syncs = 0;

@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { SyncMonitor } from './monitor.ts';
+import { identityOf, readBack } from './read-back.ts';
 
 const syncData = promisify(fdatasync);
 const syncDirectory = promisify(fsync);
@@ -16,6 +17,7 @@ const BATCH = 32;
 interface OpenLog {
   readonly name: string;
   readonly descriptor: number;
+  readonly identity: string;
   /** The file's size when its last successful sync began. */
   syncedBytes: number;
 }
@@ -31,7 +33,8 @@ async function allSyncs(syncs: readonly Promise<void>[]): Promise<void> {
 /**
  * Syncs a replica's relay log from outside mysqld, for one replication connection. While a
  * connection lasts, mysqld only appends to the newest file, adds files, and purges applied ones.
- * Between connections, it may truncate or replace any file, so each starts by syncing them all.
+ * Between connections, it may truncate or replace any file, so each starts by syncing them all,
+ * and reads back what no earlier connection has synced.
  */
 export class RelayLog {
   readonly #directory: string;
@@ -85,6 +88,8 @@ export class RelayLog {
   async #syncListed(index: string): Promise<void> {
     const names = index.split('\n').flatMap((line) => (line === '' ? [] : [basename(line)]));
     if (names.length === 0) throw new Error(`${INDEX} lists no relay log`);
+    const { durable } = this.#monitor;
+    for (const name of new Set(durable.keys()).difference(new Set(names))) durable.delete(name);
     const added = names.slice(names.indexOf(this.#newest?.name ?? '') + 1);
     do await this.#syncAdded(added.splice(0, BATCH));
     while (added.length > 0);
@@ -104,7 +109,8 @@ export class RelayLog {
   /** A purged file needs no sync, because the applier has durably committed its transactions. */
   #openUnlessPurged(name: string): readonly OpenLog[] {
     try {
-      return [{ name, descriptor: openSync(join(this.#directory, name), 'r'), syncedBytes: -1 }];
+      const descriptor = openSync(join(this.#directory, name), 'r');
+      return [{ name, descriptor, identity: identityOf(descriptor), syncedBytes: -1 }];
     } catch (error) {
       if (isMissing(error)) return [];
       throw error;
@@ -116,11 +122,22 @@ export class RelayLog {
     if (size === log.syncedBytes) return;
     try {
       await syncData(log.descriptor);
+      if (this.#index === undefined) await this.#readBack(log, size);
     } catch (error) {
       this.#monitor.failures.record(join(this.#directory, log.name), error as Error);
       throw error;
     }
     log.syncedBytes = size;
+    this.#monitor.durable.set(log.name, { identity: log.identity, bytes: size });
+  }
+
+  #readBack({ name, identity }: OpenLog, size: number): Promise<void> {
+    const known = this.#monitor.durable.get(name);
+    return readBack(
+      join(this.#directory, name),
+      known?.identity === identity ? known.bytes : 0,
+      size,
+    );
   }
 
   /** Syncs the index and the directory, without which a new file could vanish in a power loss. */

@@ -8,6 +8,8 @@ import { buffer, text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
+import { run } from '../../common/system/run.ts';
+import { Disks } from '../../proof/drills/stack/disks.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import { startGuardian } from '../../proof/harness/process.ts';
 import { failSyncs, NEEDS_STRACE, strace, SYNC_CALLS } from '../../proof/harness/strace.ts';
@@ -139,6 +141,43 @@ test(
     createLogs('relay.2');
     await (await open(t)).acknowledge();
     assert.equal((await report()).syncError, null);
+  },
+);
+
+const missing = Disks.missingPrerequisite();
+
+test(
+  'forwards nothing after a failed write whose error another process has consumed',
+  { skip: missing !== undefined && `requires ${missing}` },
+  async (t) => {
+    // The disk's image is a sparse file on a small file system. While that is full, writes fail.
+    const backing = join(guardian.directory, 'backing');
+    mkdirSync(backing);
+    await using mounts = new AsyncDisposableStack();
+    const mount = async (at: string, ...options: string[]) => {
+      await run(['mount', ...options, at]);
+      mounts.defer(async () => void (await run(['umount', '--lazy', at])));
+    };
+    await mount(backing, '-t', 'tmpfs', '-o', 'size=16M', 'tmpfs');
+    const [image, filler] = [join(backing, 'image'), join(backing, 'filler')];
+    await run(['mkfs.ext4', '-q', '-b', '4096', '-O', '^has_journal', image, '64M']);
+    createLogs();
+    await mount(dataDir, '-o', 'loop,dioread_lock,nodelalloc', image);
+    const write = () =>
+      appendFileSync(join(dataDir, 'relay.7'), randomBytes(300_000), { flush: true });
+    write();
+    list('relay.7');
+    const first = await open(t);
+    await first.acknowledge();
+    first.replica.destroy();
+    assert.throws(() => writeFileSync(filler, Buffer.alloc(2 ** 24)), { code: 'ENOSPC' });
+    assert.throws(() => [write(), write()], { syscall: 'fsync' });
+    rmSync(filler);
+    write();
+    const { replica, source } = await open(t);
+    replica.write('ACK');
+    await Promise.race([text(source), once(source, 'data').then(() => assert.fail('forwarded'))]);
+    assert.match((await report()).syncError ?? '', /^syncing relay\.7 failed: the disk lacks/);
   },
 );
 

@@ -1,6 +1,5 @@
 import type { SyncProxyAccess } from '../../../operator/ports.ts';
 import type { ModelMember } from '../model.ts';
-import { closeGap } from '../mysql/relay-log.ts';
 import type { Process } from './timeline.ts';
 
 const REFUSED = new Error('ECONNREFUSED');
@@ -21,18 +20,11 @@ export function proxyAccess(member: ModelMember, host: number, process: Process)
     timeline.now < proxy.silentUntil ||
     network.isCut(host, index) ||
     network.isCut(index, host);
-  let isGapReported = false;
   const poll: SyncProxyAccess['poll'] = async (timeoutMs) => {
     if (!proxy.isDeployed) return undefined;
     if (isSilent())
       await new Promise<void>((resolve) => void timeline.after(timeoutMs, resolve, process));
-    if (!isSilent() && proxy.isListening) {
-      isGapReported = member.disk.gap !== undefined;
-      return proxy.report();
-    }
-    // A failed sync that the proxy cannot report is outside the guarantee: see "Limits" in
-    // docs/internals/group-sync.md.
-    if (!isGapReported) closeGap(member);
+    if (!isSilent() && proxy.isListening) return proxy.report();
     throw isSilent() ? TIMED_OUT : REFUSED;
   };
   return { routes: proxy.routes, poll };

@@ -11,6 +11,18 @@ const editOf =
 const proxy = editOf('proof/simulation/mysql/sync-proxy');
 const source = editOf('operator/mysql/source');
 
+/** @param condition an expression in which PROXY is the state of the replica's proxy */
+const leavesUnappliedIf = (condition: string): Edit[] => [
+  source(
+    '!mayHaveGap(status, control.syncProxy?.state)',
+    condition.replace('PROXY', 'control.syncProxy?.state'),
+  ),
+  editOf('operator/decide/sync-proxy')(
+    'const mayLeave =',
+    `const mayLeave = ${condition.replace('PROXY', 'syncProxy')} ||`,
+  ),
+];
+
 export const GROUP_SYNC_MUTANTS = [
   {
     name: 'joins-a-running-sync',
@@ -39,16 +51,31 @@ export const GROUP_SYNC_MUTANTS = [
     name: 'sync-retried',
     scenario: 'second-sync-succeeds',
     rule: 'After a failed sync, the proxy forwards nothing until the file is purged.',
-    edits: [proxy('this.#member.disk.gap !== undefined', 'false')],
+    edits: [proxy('if (knowsGap(this.#member))', 'if (false)')],
   },
   {
     name: 'connects-after-a-gap',
     scenario: 'gap-in-the-relay-log',
     rule: 'After a failed sync, a replica applies its relay log before it connects directly.',
-    edits: [
-      source('!hasAppliedAll(status) && hasFailedSync(', 'false && hasFailedSync('),
-      editOf('operator/decide/sync-proxy')('&& !hasAppliedAll(status)', '&& false'),
-    ],
+    edits: leavesUnappliedIf('true'),
+  },
+  {
+    name: 'silence-means-synced',
+    scenario: 'unreported-gap',
+    rule: 'A replica applies its relay log before it connects directly, even if no failure was reported.',
+    edits: leavesUnappliedIf('!PROXY?.report?.syncError'),
+  },
+  {
+    name: 'fence-hides-a-gap',
+    scenario: 'unreported-gap-in-a-failover',
+    rule: 'A fenced replica may have used its proxy.',
+    edits: [editOf('operator/decide/sync-proxy')('receiver.host === FENCED_HOST', 'false')],
+  },
+  {
+    name: 'no-read-back',
+    scenario: 'forgotten-gap',
+    rule: 'A new connection reads the relay log back from the disk.',
+    edits: [proxy('if (readsBack)', 'if (false)')],
   },
   {
     name: 'no-syncs-without-proxy',
@@ -66,11 +93,12 @@ export const GROUP_SYNC_MUTANTS = [
     name: 'direct-without-flush',
     scenario: 'fallback-with-unsynced-tail',
     rule: 'The relay log is synced before a direct connection.',
-    edits: [source('await control.flushRelayLog()', '')],
+    // Applying the relay log also makes it durable, so that rule is removed too.
+    edits: [source('await control.flushRelayLog()', ''), ...leavesUnappliedIf('true')],
   },
   {
     name: 'reroute-drops-relay-log',
-    scenario: 'applier-stops-in-a-reroute',
+    scenario: 'applier-stops-in-a-return',
     rule: 'A route changes only while the applier runs, or has applied everything.',
     edits: [editOf('operator/act/reroute')('!hasAppliedAll(stopped) &&', 'false &&')],
   },

@@ -25,7 +25,7 @@ export function failSync({ disk }: ModelMember): void {
 }
 
 /** Removes the gap, which makes the transactions in and after it durable. */
-export function closeGap({ disk, bit }: ModelMember): void {
+function closeGap({ disk, bit }: ModelMember): void {
   if (disk.gap === undefined) return;
   for (const transaction of [...disk.gap.dropped, ...disk.gap.later]) transaction.holders |= bit;
   disk.gap = undefined;

@@ -13,6 +13,11 @@ export const SYNC_MS = 2;
 /** The interval at which a blocked sync checks whether the disk still hangs, ms. */
 const HUNG_MS = 50;
 
+/** The gaps that a running proxy knows of. In the worst case, a restart loses its record of them. */
+const knownGaps = new WeakMap<Process, object | undefined>();
+const knowsGap = ({ disk, proxy }: ModelMember): boolean =>
+  disk.gap !== undefined && knownGaps.get(proxy.process) === disk.gap;
+
 export class SimulatedProxy implements ModelProxy {
   readonly routes: readonly ProxyRoute[];
   process = newModel('sync proxy');
@@ -43,11 +48,11 @@ export class SimulatedProxy implements ModelProxy {
   }
 
   report(): SyncProxyReport {
-    const { disk, world } = this.#member;
+    const { world } = this.#member;
     let since = Infinity;
     for (const { syncingSince } of this.#connections) since = Math.min(since, syncingSince);
     return {
-      syncError: disk.gap === undefined ? null : 'syncing the relay log failed: EIO',
+      syncError: knowsGap(this.#member) ? 'syncing the relay log failed: EIO' : null,
       isStopping: false,
       syncingMs: since === Infinity ? null : world.timeline.now - since,
       syncs: 0,
@@ -112,6 +117,8 @@ class Forwarding implements ProxyConnection {
     const { disk, proxy, world } = this.#member;
     const group = this.#held.splice(0);
     if (this.#file === disk.relayFile && disk.unsynced.length === 0) return this.#forward(group);
+    const readsBack = this.#file === undefined;
+    if (readsBack) knownGaps.set(this.process, disk.gap);
     this.#file = disk.relayFile;
     const covered = unsyncedIn(this.#member, this.#file);
     this.syncingSince = world.timeline.now;
@@ -128,6 +135,7 @@ class Forwarding implements ProxyConnection {
     ) {
       world.history?.note(name, 'a sync of its relay log fails');
       failSync(this.#member);
+      knownGaps.set(this.process, disk.gap);
       return this.reset();
     }
     syncRelayLog(this.#member, covered);
@@ -135,7 +143,7 @@ class Forwarding implements ProxyConnection {
   }
 
   #forward(group: readonly (() => void)[]): void {
-    if (this.#member.disk.gap !== undefined) return this.reset();
+    if (knowsGap(this.#member)) return this.reset();
     for (const forward of group) forward();
     this.#isBusy = this.#held.length > 0;
     if (this.#isBusy) this.#beginSync();

@@ -4,8 +4,14 @@ import { at, fault, scenario, type Scenario } from './scenario.ts';
 const ONLY_R1 = [fault(3000, 'isolate-from-members', 2, 6000), fault(4000, 'lag', 1, 5000)];
 /** Only what R1 has synced survives. */
 const POWER_CUT = [fault(8000, 'power', 1, 300), fault(8000, 'lose-disk', 0, 3000)];
+/** A sync fails on a lagging R1 while no operator polls its proxy. */
+const UNSEEN_FAILURE = [
+  fault(3000, 'lag', 1, 9000),
+  fault(5000, 'operator-kill', 0, 1500),
+  fault(5200, 'sync-fails', 1, 600),
+];
 
-/** One scenario for each rule of docs/internals/group-sync.md, in the same order. */
+/** Scenarios for each rule of docs/internals/group-sync.md, in the same order. */
 const RULES: readonly Scenario[] = [
   scenario(
     'acknowledged-during-a-sync',
@@ -46,6 +52,23 @@ const RULES: readonly Scenario[] = [
     { gapMs: 1000, failovers: 0 },
   ),
   scenario(
+    'unreported-gap',
+    'A sync fails on R1, and its proxy dies before it reports that.',
+    [...UNSEEN_FAILURE, fault(6000, 'proxy-kill', 1, 9000)],
+    { gapMs: 1000, failovers: 0 },
+  ),
+  scenario(
+    'unreported-gap-in-a-failover',
+    'A sync fails on R1, and its proxy and P die before any report.',
+    [...UNSEEN_FAILURE, fault(6000, 'proxy-kill', 1, 9000), fault(6000, 'kill', 0, 9000)],
+  ),
+  scenario(
+    'forgotten-gap',
+    'A sync fails on R1, and its proxy restarts without a record of that.',
+    [...UNSEEN_FAILURE, fault(6000, 'proxy-kill', 1, 100)],
+    { gapMs: 1000, failovers: 0 },
+  ),
+  scenario(
     'upgrade-without-proxy',
     'R1 has no proxy yet. It loses power, and P its disk.',
     [...ONLY_R1, ...POWER_CUT],
@@ -67,6 +90,17 @@ const RULES: readonly Scenario[] = [
     [
       ...ONLY_R1,
       fault(6000, 'proxy-kill', 1, 3000),
+      at(6000, ['before', 'STOP REPLICA IO_THREAD'], ['disk-full', 1, 3000]),
+      at(6000, ['before', 'STOP REPLICA IO_THREAD'], ['operator-pause', 1, 1500]),
+    ],
+  ),
+  scenario(
+    'applier-stops-in-a-return',
+    "R1's applier fails just as the operator begins to move R1 back to its proxy.",
+    [
+      fault(3000, 'proxy-kill', 1, 3000),
+      fault(3500, 'isolate-from-members', 2, 6000),
+      fault(4000, 'lag', 1, 5000),
       at(6000, ['before', 'STOP REPLICA IO_THREAD'], ['disk-full', 1, 3000]),
       at(6000, ['before', 'STOP REPLICA IO_THREAD'], ['operator-pause', 1, 1500]),
     ],
