@@ -70,8 +70,8 @@ async function prepareDirect(control: MemberControl, status: MemberStatus): Prom
 
 /**
  * Connects the member to a source, through its sync proxy if that works, or if a direct connection
- * is not safe yet. MySQL deletes the relay log
- * unless the applier is running. If GTID auto-positioning is still off, both replication
+ * is not safe yet. MySQL deletes the relay log unless the applier is running.
+ * If GTID auto-positioning is still off, both replication
  * threads are stopped first, because MySQL cannot enable it while they run.
  */
 export async function changeSource(

@@ -184,7 +184,7 @@ export class Runner {
     if (commitsOnce && statement?.pin === undefined) this.#expectOk(link, command);
     const ends = kind === 'commit' || kind === 'rollback';
     const digest = new Digest();
-    const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
+    const mayBeRepeated = !state.isPlainAutocommit;
     const beganAt = performance.now();
     if (link.entry.isWriter) this.#context.guard.expect(link.primary, beganAt);
     const response = await link.exchange(command, state, {
