@@ -8,8 +8,6 @@ const SESSION_ENDED = [1053, 1317];
 const DISK_FAILED = [3, 1021, 1026, 1030, 1114, 1180, 1598];
 /** Too many connections, and a gateway that has found no primary. */
 const LOGIN_REFUSED = [1040, 1105];
-/** DDL has rebuilt a table since the snapshot began, or repeatedly since a statement was prepared. */
-const TABLE_CHANGED = [1412, 1615];
 
 function takesLocks(operation: Operation): boolean {
   if (operation.type === 'read') return operation.forUpdate;
@@ -21,7 +19,7 @@ function isAllowed(operation: Operation, error: Failure): boolean {
   if (typeof code === 'string') return CONNECTION_LOST.test(code);
   if (isLockConflict(error)) return takesLocks(operation);
   if (LOGIN_REFUSED.includes(code)) return operation.type === 'connect';
-  return [...SESSION_ENDED, ...DISK_FAILED, ...TABLE_CHANGED].includes(code);
+  return [...SESSION_ENDED, ...DISK_FAILED].includes(code);
 }
 
 /** Reports the errors that neither a stock server nor the gateway's reference allows. */

@@ -12,7 +12,7 @@ async function keep(
   statements: readonly (() => Promise<unknown>)[],
 ): Promise<void> {
   for (const send of statements) {
-    await client.think(150);
+    await client.think(100);
     const sentMs = client.now();
     await send();
     hold.untilMs = sentMs;
@@ -30,7 +30,7 @@ export async function holdRowLock(client: Client, round: Round): Promise<void> {
     await lock();
     action.hold = { fromMs: client.now(), untilMs: sentMs };
     // `SELECT 1` would prove nothing: it also succeeds in a transaction that the gateway has aborted.
-    await keep(client, action.hold, [lock, () => client.commit()]);
+    await keep(client, action.hold, [lock, lock, lock, () => client.commit()]);
   });
 }
 
@@ -47,6 +47,7 @@ export async function holdNamedLock(client: Client, round: Round): Promise<void>
     if (granted !== 1) return;
     action.hold = { fromMs: client.now(), untilMs: sentMs };
     await keep(client, action.hold, [
+      () => sql.column('SELECT 1'),
       () => sql.column('SELECT 1'),
       async () => {
         action.wasLost = !(await release());

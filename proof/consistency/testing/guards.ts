@@ -1,0 +1,34 @@
+import type { Edit } from '../../simulation/mutants/mutate.ts';
+
+/** Guards of the gateway, and the edits that remove them. */
+export const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
+  'the commit count': [
+    {
+      file: 'gateway/session/recovery/transfer.ts',
+      find: 'Math.min(final, current) - commits.value',
+      replace: '0',
+    },
+  ],
+  'the replay checksum': [
+    {
+      file: 'gateway/session/recovery/replay.ts',
+      find: 'digest.add(response.packets).value() === expected',
+      replace: 'true',
+    },
+  ],
+  'the replay barrier': [
+    { file: 'gateway/barrier.ts', find: 'rows.some(isAwaited)', replace: 'false' },
+    {
+      file: 'gateway/session/recovery/replay.ts',
+      find: 'yieldPrecedence(lastLock >= 0)',
+      replace: 'yieldPrecedence(false)',
+    },
+  ],
+  'the check for named locks': [
+    {
+      file: 'gateway/session/state/inspection.ts',
+      find: 'report.hasLocks !== 0',
+      replace: 'false',
+    },
+  ],
+};
