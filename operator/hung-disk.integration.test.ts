@@ -165,6 +165,21 @@ for (const lock of ['SELECT * FROM holdfast.small FOR UPDATE', 'FLUSH TABLES WIT
   });
 }
 
+slowTest(
+  'no failover while writers wait behind DDL that handles many files',
+  OPTIONS,
+  async (t) => {
+    await primary().run(
+      'CREATE TABLE holdfast.parts (id SERIAL) PARTITION BY HASH (id) PARTITIONS 40',
+    );
+    const { old, events } = await begin(t, 'INSERT INTO holdfast.parts VALUES ()');
+    const rule = inject(t, old, { operations: ['rename'], delayMs: PATIENCE_MS / 40 });
+    await old.run('TRUNCATE holdfast.parts');
+    assert.ok(rule.matches() >= 40);
+    assert.doesNotMatch(events(), /A new primary is needed/);
+  },
+);
+
 slowTest('no failover during a long statement on a slow disk', OPTIONS, async (t) => {
   const { old, events } = await begin(t);
   const rule = inject(t, old, { operations: ['read'], files: ['tables'], delayMs: 400 });

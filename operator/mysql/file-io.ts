@@ -1,9 +1,16 @@
 import type { Row } from './session.ts';
 
-/*
- * Queries what a member's threads are waiting for. The first use of a table reads its definition
- * from the disk, which may hang, so these queries use tables that regular polls keep open.
+/* Queries what a member's threads are waiting for. */
+
+const WAIT_COUNTS = 'performance_schema.events_waits_summary_by_thread_by_event_name';
+const STAGES = 'performance_schema.events_stages_current';
+
+/**
+ * A subquery that keeps this file's tables open, without reading them. The first use of a table
+ * reads its definition from the disk, and would hang with it.
  */
+export const OPEN_TABLES = `(SELECT 1 FROM ${WAIT_COUNTS}, ${STAGES},
+  performance_schema.global_status, performance_schema.error_log LIMIT 0)`;
 
 const METADATA_LOCK = 'Waiting for table metadata lock';
 
@@ -12,15 +19,29 @@ export const IS_SLOW = `PROCESSLIST_COMMAND IN ('Query', 'Prepare', 'Execute', '
   AND (PROCESSLIST_TIME >= 2 OR PROCESSLIST_STATE = '${METADATA_LOCK}')
   AND LEFT(COALESCE(PROCESSLIST_STATE, ''), 16) NOT IN ('User sleep', 'User lock', 'Waiting for GTID')`;
 
-const WAITS = 'performance_schema.events_waits_current w WHERE w.THREAD_ID = t.THREAD_ID';
+const COMMITTING = 'waiting for handler commit';
+/** The states in which DDL handles files. TRUNCATE, DROP and RENAME stay in the first. */
+const FILE_STATES = [
+  'checking permissions',
+  'creating table',
+  'After create',
+  'preparing for alter table',
+  'committing alter table to storage engine',
+  'alter table (log apply table)',
+  'rename result table',
+  COMMITTING,
+];
 
 /** Lists slow sessions, and all threads that are in a file operation. */
 export const WAITS_STATEMENT = `SELECT THREAD_ID AS thread, PROCESSLIST_STATE AS state,
   LEFT(PROCESSLIST_INFO, 300) AS statement,
   NAME = 'thread/sql/one_connection' AND ${IS_SLOW} AS isSlow,
-  (SELECT MAX(EVENT_ID) FROM ${WAITS}) AS lastEvent,
-  (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM ${WAITS}
-    AND END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'wait/io/file/%') AS fileWaitMs
+  IF(PROCESSLIST_STATE IN ('${FILE_STATES.join("', '")}'), CONCAT_WS(' ',
+    (SELECT SUM(COUNT_STAR) FROM ${WAIT_COUNTS} WHERE THREAD_ID = t.THREAD_ID),
+    (SELECT MAX(WORK_COMPLETED) FROM ${STAGES} WHERE THREAD_ID = t.THREAD_ID)), NULL) AS progress,
+  (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM performance_schema.events_waits_current
+    WHERE THREAD_ID = t.THREAD_ID AND END_EVENT_ID IS NULL
+      AND EVENT_NAME LIKE 'wait/io/file/%') AS fileWaitMs
   FROM performance_schema.threads t HAVING isSlow OR fileWaitMs IS NOT NULL`;
 
 /** A DDL statement in a phase in which it only creates, renames or deletes files, or commits. */
@@ -41,16 +62,6 @@ export interface Waits {
   readonly steps: readonly FileStep[];
 }
 
-const COMMITTING = 'waiting for handler commit';
-/** TRUNCATE, DROP and RENAME have no state of their own, and keep the first of these. */
-const FILE_STATES = new Set([
-  'checking permissions',
-  'creating table',
-  'preparing for alter table',
-  'committing alter table to storage engine',
-  'rename result table',
-  COMMITTING,
-]);
 /** A session in one of these states waits for a client, or for a lock that a client took. */
 const CLIENT_WAIT = /^Waiting for (global read|commit|backup) lock|(to|from) client$/;
 const COMMENTS = /\/\*.*?\*\/|^\s*(--|#).*?$/gms;
@@ -74,9 +85,9 @@ export function readWaits(rows: readonly Row[]): Waits {
   const slow = rows.filter((row) => Number(row['isSlow']) === 1);
   const ddl = slow.filter(isDdl);
   const steps = ddl
-    .filter((row) => FILE_STATES.has(stateOf(row)) && !/\bSELECT\b/i.test(sqlOf(row)))
+    .filter((row) => FILE_STATES.includes(stateOf(row)) && !/\bSELECT\b/i.test(sqlOf(row)))
     .map((row) => ({
-      id: JSON.stringify([row['thread'], row['lastEvent'], row['state']]),
+      id: JSON.stringify([row['thread'], row['progress'], row['state']]),
       isCommitting: stateOf(row) === COMMITTING,
     }));
   return {
@@ -88,8 +99,13 @@ export function readWaits(rows: readonly Row[]): Waits {
   };
 }
 
-/** Reads InnoDB's counters, because the Performance Schema does not show background page I/O. */
-export const PAGE_IO_STATEMENT = `SELECT VARIABLE_NAME AS counter, VARIABLE_VALUE AS value
+/**
+ * Reads InnoDB's counters, because the Performance Schema does not show background page I/O. After
+ * an I/O error, InnoDB retries a doublewrite every 10 s without end, which only its log shows.
+ */
+export const PAGE_IO_STATEMENT = `SELECT VARIABLE_NAME AS counter, VARIABLE_VALUE AS value,
+  (SELECT COUNT(*) FROM performance_schema.error_log WHERE LOGGED > NOW() - INTERVAL 15 SECOND
+    AND DATA LIKE 'I/O error while writing to file%Retrying%') AS retries
   FROM performance_schema.global_status WHERE VARIABLE_NAME LIKE 'Innodb%'`;
 
 /** InnoDB's reads or writes, without those of the redo log. */
@@ -107,6 +123,7 @@ export type PageIo = Readonly<Record<'reads' | 'writes', IoCounters>>;
 export function readPageIo(rows: readonly Row[]): PageIo {
   const value = (name: string): number =>
     Number(rows.find((row) => row['counter'] === `Innodb_${name}`)?.['value'] ?? 0);
+  const retries = Number(rows[0]?.['retries'] ?? 0);
   return {
     reads: {
       pending: value('data_pending_reads'),
@@ -114,7 +131,7 @@ export function readPageIo(rows: readonly Row[]): PageIo {
       pages: value('pages_read'),
     },
     writes: {
-      pending: value('data_pending_writes') - value('os_log_pending_writes'),
+      pending: value('data_pending_writes') - value('os_log_pending_writes') + retries,
       started: value('data_writes') - value('log_writes'),
       pages: value('pages_written'),
     },

@@ -1,12 +1,11 @@
 import type { Load } from '../decide/observation.ts';
-import { IS_SLOW } from './file-io.ts';
+import { IS_SLOW, OPEN_TABLES } from './file-io.ts';
 import type { Row } from './session.ts';
 
 /**
  * Samples a primary's running sessions and disk waits. Unlike the status query, this query works
  * while commits are stalled, because it needs neither the disk nor any lock that a commit holds.
  * For an unfinished file operation, `TIMER_WAIT` is the duration so far, in picoseconds.
- * `global_status` is only opened, so that `file-io.ts` can later read it without the disk.
  */
 export const LOAD_STATEMENT = `SELECT
   COUNT(*) AS sessions,
@@ -20,7 +19,7 @@ export const LOAD_STATEMENT = `SELECT
     WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'wait/io/file/%') AS diskWaitMs,
   (SELECT ENABLED FROM performance_schema.setup_consumers
     WHERE NAME = 'events_waits_current') AS isMeasured,
-  (SELECT 1 FROM performance_schema.global_status LIMIT 0) AS opened
+  ${OPEN_TABLES} AS opened
   FROM performance_schema.threads WHERE NAME = 'thread/sql/one_connection'`;
 
 /**
