@@ -3,9 +3,9 @@ import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
 import { isAlive, signalGroup } from '../../../common/system/processes.ts';
 import { reasonOf } from '../../../common/terminal/reports.ts';
 import { pathsIn, syncProxyName } from '../../../platform/local/stack/layout.ts';
-import { readRecord } from '../../../platform/local/supervisor/record.ts';
+import { runningRecord, type SupervisorRecord } from '../../../platform/local/supervisor/record.ts';
 import type { DiskFaults } from '../../harness/disk-faults.ts';
-import { suspend } from '../faults/processes.ts';
+import { suspend, suspendSupervisor } from '../faults/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { Victim } from '../faults/victims.ts';
 import type { Fault, Stage } from '../scenario.ts';
@@ -77,11 +77,16 @@ async function assignRoles({ stack, signal }: Stage): Promise<(role: Role) => st
   return (role) => names.get(role) ?? role;
 }
 
+/** Lists the processes without asking the supervisor, which may be paused. */
+function recordOf({ stack }: Stage): SupervisorRecord {
+  const record = runningRecord(pathsIn(stack.dataDir).record);
+  if (record === undefined) throw new Error('The supervisor has exited.');
+  return record;
+}
+
 /** An earlier part may have killed some of the processes. */
-const runningOf = ({ stack }: Stage, names: readonly string[]): readonly Victim[] =>
-  (readRecord(pathsIn(stack.dataDir).record)?.processes ?? []).filter(
-    (one) => names.includes(one.name) && isAlive(one),
-  );
+const runningOf = (stage: Stage, names: readonly string[]): readonly Victim[] =>
+  recordOf(stage).processes.filter((one) => names.includes(one.name) && isAlive(one));
 
 /** @returns for an administrator's command, its result. The other parts may make it fail. */
 function begin(
@@ -95,6 +100,11 @@ function begin(
       for (const { pid } of runningOf(stage, names)) signalGroup(pid, 'SIGKILL');
       return undefined;
     case 'pause':
+      // The supervisor would replace these processes, which then could not resume with stale state.
+      if (names.some((name) => /^(gateway|operator)/.test(name))) {
+        undo.use(suspendSupervisor(recordOf(stage).supervisor.pid));
+        steps.saw('The supervisor was paused too.');
+      }
       for (const victim of runningOf(stage, names)) undo.use(suspend(victim));
       return undefined;
     case 'cut':

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
+import { healthProblems } from '../../../platform/status/health.ts';
 import {
   checkHistory,
   checkProgress,
@@ -12,7 +13,9 @@ import {
   type Status,
 } from '../../consistency/index.ts';
 import type { Damage, Stage } from '../scenario.ts';
+import { problemsOf } from '../stack/health.ts';
 import { CHAOS_DATABASE, primaryOf } from '../stack/table.ts';
+import { untilHealthy } from '../stack/under-test.ts';
 import type { Chosen } from './faults.ts';
 import { GATEWAYS } from './parts.ts';
 import { StatusLog } from './status-log.ts';
@@ -95,7 +98,7 @@ export class SqlChecks implements AsyncDisposable {
     { name, fault, working = GATEWAYS, isTruncating }: Chosen,
     onChecked: (round: SqlRound) => void,
   ): Promise<Damage> {
-    const { stack, signal } = this.#stage;
+    const { signal } = this.#stage;
     this.#load.startRound(isTruncating === true ? 'truncating' : 'steady');
     await this.untilWriting(GATEWAYS);
     await sleep(CALM_MS, undefined, { signal });
@@ -110,7 +113,7 @@ export class SqlChecks implements AsyncDisposable {
     let healedMs: number;
     try {
       damage = await during(name, () => fault(this.#stage));
-      await during('recovery', () => stack.waitForHealth(this.#options.healMs, signal));
+      await during('recovery', () => this.#untilHealed());
       healedMs = this.#now();
       await this.untilWriting(GATEWAYS);
       await sleep(CALM_MS, undefined, { signal });
@@ -129,7 +132,8 @@ export class SqlChecks implements AsyncDisposable {
     const fromMs = this.#now();
     const hasWritten = (name: string): boolean => this.#load.lastWriteMs(name) > fromMs;
     const isSettled = (): boolean =>
-      gateways.every(hasWritten) && (GATEWAYS.some(hasWritten) || !this.#statuses.isHealthy);
+      gateways.every(hasWritten) &&
+      (GATEWAYS.some(hasWritten) || !this.#statuses.isHealthyAt(this.#now()));
     while (!isSettled() && this.#now() - fromMs <= RESUME_MS * this.#options.slack)
       await sleep(POLL_MS, undefined, { signal: this.#stage.signal });
   };
@@ -137,6 +141,17 @@ export class SqlChecks implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#statuses[Symbol.dispose]();
     await this.#load.stop();
+  }
+
+  /** Also waits for pending repairs, which would make the next fault a double failure. */
+  async #untilHealed(): Promise<void> {
+    const { stack, signal } = this.#stage;
+    const look = async (): Promise<readonly string[]> => {
+      const status = await stack.status();
+      return [...problemsOf(status), ...healthProblems(status).map(({ text }) => text)];
+    };
+    const silent = 'the supervisor is not responding';
+    await untilHealthy({ look, silent, timeoutMs: this.#options.healMs, everyMs: 250 }, signal);
   }
 
   async #check(faults: readonly Fault[], evidence: readonly string[]): Promise<SqlRound> {

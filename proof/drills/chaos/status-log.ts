@@ -5,6 +5,8 @@ import type { Status } from '../../consistency/index.ts';
 import type { Stage } from '../scenario.ts';
 
 const EVERY_MS = 500;
+/** A paused supervisor reports nothing. */
+const STALE_MS = 3000;
 
 /** Samples what `holdfast status` would report, until it is disposed. */
 export class StatusLog implements Disposable {
@@ -15,8 +17,9 @@ export class StatusLog implements Disposable {
     void this.#sample(stage, this.#stopping.signal);
   }
 
-  get isHealthy(): boolean {
-    return this.all.at(-1)?.situation === 'healthy';
+  isHealthyAt(nowMs: number): boolean {
+    const last = this.all.at(-1);
+    return last?.situation === 'healthy' && nowMs - last.atMs < STALE_MS;
   }
 
   [Symbol.dispose](): void {

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import type { ResultSetHeader } from 'mysql2/promise';
+import { slowTest } from '../../../testing/tiers.ts';
+import { startCli } from '../../harness/cli.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
+import { skipWithout } from '../../harness/stock-server.ts';
+import { SLOW, waitFor } from '../../harness/wait.ts';
+import { Stack } from '../stack/stack.ts';
+import { primaryOf } from '../stack/table.ts';
+import type { Totals } from './summary.ts';
+
+const TIMEOUT_MS = 600_000;
+
+slowTest(
+  'a lost row fails its chaos round, which leaves a report',
+  { timeout: TIMEOUT_MS },
+  async (t) => {
+    const [out, TMPDIR] = [temporaryDirectory('holdfast-chaos-'), temporaryDirectory('hf-')];
+    const { child, ended } = startCli(
+      ['chaos', '--sql-only', '--seed=3', '--round=3', '--out', out],
+      { TMPDIR },
+    );
+    t.after(() => child.kill('SIGTERM'));
+    const deleteRow = async (): Promise<boolean> => {
+      const name = readdirSync(TMPDIR).find((one) => one.startsWith('holdfast-drill-')) ?? '';
+      const stack = await Stack.find(join(TMPDIR, name));
+      using root = await stack.root(await primaryOf(stack, t.signal));
+      const [result] = await root.query<ResultSetHeader>(
+        'DELETE FROM holdfast_chaos.consistency_inserts WHERE round > 1 LIMIT 1',
+      );
+      return result.affectedRows === 1;
+    };
+    await waitFor('a row to delete', deleteRow, SLOW);
+
+    const { code, stderr } = await ended;
+    assert.equal(code, 1, stderr);
+    assert.match(stderr, /^round 3, .*: FAILED$/m);
+    assert.match(stderr, /^ {2}Repeat: npx holdfast chaos --seed 3 --round 3 --sql-only$/m);
+    assert.match(stderr, /^0 of 1 rounds passed\.$/m);
+    const report = join(out, readdirSync(out)[0] ?? '');
+    assert.match(readFileSync(join(report, 'round.txt'), 'utf8'), /^lost write: /m);
+    for (const file of ['timeline.html', 'report.json', 'logs/operator.log', 'history-operator'])
+      assert.ok(existsSync(join(report, file)), file);
+  },
+);
+
+slowTest(
+  'chaos passes on MySQL 8.4',
+  { skip: skipWithout('8.4'), timeout: TIMEOUT_MS },
+  async (t) => {
+    const { MYSQL_84_DIR = '', PATH = '' } = process.env;
+    const { child, ended } = startCli(
+      ['chaos', '--sql-only', '--seed=4', '--minutes=2', '--json'],
+      {
+        PATH: join(MYSQL_84_DIR, 'bin') + delimiter + PATH,
+      },
+    );
+    t.after(() => child.kill('SIGTERM'));
+    const { code, stdout, stderr } = await ended;
+    assert.equal(code, 0, stderr);
+    assert.match(stderr, /programs: MySQL 8\.4/);
+    const { faults, operations } = JSON.parse(stdout) as Pick<Totals, 'faults' | 'operations'>;
+    assert.notDeepEqual(faults, {});
+    assert.ok((operations['insert']?.ok ?? 0) > 0, stdout);
+  },
+);
