@@ -33,9 +33,6 @@ const CLEAN_UP_MS = 60_000;
  */
 export const newMarker = (): string => `holdfast drill ${Date.now().toString(36)}`;
 
-/** The history file of the connections that `--production` adds to a run. */
-export const backgroundFileOf = (file: string): string => file.replace(/\.jsonl$/, '-sql$&');
-
 /** Identifies a run, and the file to which its history is written. */
 interface RunIdentity {
   readonly run: number;
@@ -113,7 +110,7 @@ async function execute<S extends DrillContext>(
     const inspected = await clients?.inspect();
     const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
     const history = checkHistory(textOf(marker, entries, final));
-    const beside = await background?.check(scenario.bounds, backgroundFileOf(file));
+    const beside = await background?.check(scenario.bounds, file.replace(/\.jsonl$/, '-sql$&'));
     const verdict = judge(scenario.bounds, {
       ...struck,
       history: { ...history, wrong: [...history.wrong, ...(beside?.wrong ?? [])] },

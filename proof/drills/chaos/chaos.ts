@@ -7,7 +7,7 @@ import type { StoredProperty } from '../../history/notes.ts';
 import type { LoadOptions } from '../../load/load.ts';
 import { markedRows } from '../../sql.ts';
 import { complaintsIn, type Outcome } from '../results.ts';
-import { backgroundFileOf, newMarker, removeRowsOf, runOnce } from '../run.ts';
+import { newMarker, removeRowsOf, runOnce } from '../run.ts';
 import { NOTHING_FAILS, type Calm, type DrillContext, type Fault } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
 import { schedule, type Kind, type Turn } from './faults.ts';
@@ -31,8 +31,6 @@ export interface ChaosPlan<S extends DrillContext> {
 }
 
 export interface Round<S extends DrillContext> extends Turn<S> {
-  /** The path for the round's request history, which is deleted if the round passes. */
-  readonly file: string;
   /** Injects a fault while clients use the API, and checks their requests. */
   readonly underApiLoad: (fault: Fault<S>) => Promise<RoundResult>;
 }
@@ -93,7 +91,17 @@ export async function runChaos<S extends DrillContext>(
       const underApiLoad = async (fault: Fault<S>): Promise<RoundResult> => {
         markers.push(marker);
         const bounds = { ...NOTHING_FAILS, failures, healMs };
-        const scenario = { name, says, fault, needs: 'any stack', load, calm, bounds } as const;
+        // `play` holds the connections of `--production`, so a round must not open its own.
+        const scenario = {
+          name,
+          says,
+          fault,
+          needs: 'any stack',
+          load,
+          calm,
+          bounds,
+          hasFleet: true,
+        } as const;
         const { outcome, rows } = await runOnce(scenario, stage, { run, marker, file });
         rounds.push(outcome);
         const isBroken = outcome.kind === 'broken';
@@ -104,12 +112,13 @@ export async function runChaos<S extends DrillContext>(
           isBroken,
         };
       };
-      const result = await play({ ...turn, file, underApiLoad });
+      const result = await play({ ...turn, underApiLoad });
       const isPassed = result.complaints.length === 0;
       totals.addRound(isPassed, countsAs, result.operations ?? []);
       complaints.push(...result.complaints.map((text) => `${name}: ${text}`));
       stage.note(isPassed ? `${name}: passed` : failureText(name, result));
-      if (isPassed) removeHistories(file);
+      // Delete the history of a passed round to save disk space.
+      if (isPassed) rmSync(file, { force: true });
       if (result.isBroken || round !== undefined || stage.now() >= untilMs) break;
     }
     const changedRows = await changedSince(stage, finished);
@@ -129,11 +138,6 @@ const failureText = (name: string, { evidence, complaints, advice = [] }: RoundR
   [`${name}: FAILED`, ...evidence, ...complaints.map((text) => `FAIL: ${text}`), ...advice]
     .join('\n')
     .replaceAll('\n', '\n  ');
-
-/** Deletes the histories of a passed round to save disk space. */
-function removeHistories(file: string): void {
-  for (const path of [file, backgroundFileOf(file)]) rmSync(path, { force: true });
-}
 
 const textOf = ({ id, address, land_size: value }: StoredProperty): string =>
   `${id} ${address} ${value}`;

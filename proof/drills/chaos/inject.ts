@@ -28,6 +28,8 @@ export interface Injectors {
   /** Null if the machine lacks a prerequisite. No part may need it then. */
   readonly network: Network | null;
   readonly diskFaults: DiskFaults | null;
+  /** Called when a disk fault ends without having affected an operation. */
+  readonly onUnusedRule: () => void;
   /** Waits until these gateways acknowledge new writes, or until that is overdue. */
   readonly untilWriting: (gateways: readonly string[]) => Promise<void>;
 }
@@ -61,6 +63,8 @@ export const inject = ({ parts, staggerMs, forMs }: GeneratedFault, injectors: I
     await pause(forMs);
     await injectors.untilWriting(workingGateways(parts));
     await pause(OVERLAP_MS);
+    // A disk fault may stop the writers only now.
+    await injectors.untilWriting(workingGateways(parts));
     steps.did('The fault was removed.');
     undo.dispose();
     await Promise.all(commands);
@@ -113,13 +117,16 @@ function begin(
       return undefined;
     case 'disk hang':
     case 'slow disk':
-    case 'disk error':
+    case 'disk error': {
       if (diskFaults === null) throw new Error('This machine cannot inject a disk fault.');
-      for (const member of names) {
-        const rule = undo.use(diskFaults.add({ ...part.rule, member }));
-        undo.defer(() => steps.saw(`File operations affected on ${member}: ${rule.matches()}.`));
-      }
+      const rules = names.map((member) => undo.use(diskFaults.add({ ...part.rule, member })));
+      undo.defer(() => {
+        const count = rules.reduce((sum, rule) => sum + rule.matches(), 0);
+        steps.saw(`File operations affected on ${names.join(' and ')}: ${count}.`);
+        if (count === 0) injectors.onUnusedRule();
+      });
       return undefined;
+    }
     case 'switchover':
       return stage.stack.order(OPERATOR_API.switchover);
     case 're-seed':

@@ -10,8 +10,9 @@ import { hostsOf } from './hosts.ts';
 import { inject, type Injectors } from './inject.ts';
 import { Network } from './network.ts';
 import { describePart, GATEWAYS } from './parts.ts';
+import { Pool } from './pool.ts';
 import { playRound } from './round.ts';
-import { SqlChecks } from './sql-checks.ts';
+import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
 import { workingGateways } from './working.ts';
 
 /** Starts a temporary stack, and runs chaos on it with SQL clients and generated faults. */
@@ -30,6 +31,7 @@ export async function runLocalChaos(
   const settings = {
     HOLDFAST_DATABASE_ONLY: String(sqlOnly),
     HOLDFAST_GATEWAY_REPLICAS: String(GATEWAYS.length),
+    HOLDFAST_GATEWAY_STALE_READ_SECONDS: String(STALE_READ_MS / 1000),
   };
   const stages = new OwnStages(common, {
     production,
@@ -43,17 +45,21 @@ export async function runLocalChaos(
     });
     checkPreloaded(stage);
     using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
+    await using pool = production ? await Pool.open(stage) : null;
     await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
+    let unused = 0;
     const injectors = {
+      onUnusedRule: () => void (unused += 1),
       network,
       diskFaults: stage.own?.diskFaults ?? null,
       untilWriting: sql.untilWriting,
     };
-    const generated = generatedKind(injectors, production);
+    const generated = generatedKind(injectors);
     const kinds = sqlOnly ? [generated] : [generated, generated, scriptedKind];
     const play = (round: Round<Stage>): Promise<RoundResult> =>
-      playRound(round, { stage, sql, options, healMs: plan.healMs });
+      playRound(round, { stage, sql, pool, options, healMs: plan.healMs });
     const chaos = await runChaos({ ...plan, kinds, play }, stage);
+    if (unused > 0) chaos.totals.faults['unused disk fault'] = unused;
     const { rounds, passedRounds } = chaos.totals;
     // An interruption alone is no reason to keep the stack's data.
     const isClean = stage.signal.aborted ? passedRounds === rounds : chaos.complaints.length === 0;
@@ -77,13 +83,13 @@ function checkPreloaded(stage: Stage): void {
 const scriptedKind: Kind = (random) => random.pick(LOCAL_KINDS)(random);
 
 const generatedKind =
-  (injectors: Injectors, hasOtherWriters: boolean): Kind =>
+  (injectors: Injectors): Kind =>
   (random) => {
     const fault = generateFault(random, {
       cuts: injectors.network !== null,
       diskFaults: injectors.diskFaults !== null,
     });
-    const isTruncating = fault.isTruncating && !hasOtherWriters;
+    const { isTruncating } = fault;
     return {
       name:
         fault.parts.map((part) => describePart(part)).join(', then ') +

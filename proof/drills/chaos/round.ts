@@ -4,32 +4,36 @@ import { reasonOf, stampNow } from '../../../common/terminal/reports.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { describeFinding, writeFailureReport } from '../../consistency/index.ts';
 import type { ChaosOptions } from '../options.ts';
-import { startBackground } from '../production/background.ts';
-import { withoutTimeLimits, type Fault, type Stage } from '../scenario.ts';
+import type { Damage, Fault, Stage } from '../scenario.ts';
 import { differences } from '../stack/table.ts';
 import type { Round, RoundResult } from './chaos.ts';
+import type { Pool } from './pool.ts';
 import type { SqlChecks, SqlRound } from './sql-checks.ts';
 
 interface Context {
   readonly stage: Stage;
   readonly sql: SqlChecks;
+  readonly pool: Pool | null;
   readonly options: ChaosOptions;
   readonly healMs: number;
 }
 
 /** Runs a round with SQL clients, and saves a report if it fails. */
 export async function playRound(round: Round<Stage>, context: Context): Promise<RoundResult> {
-  const { sql, options } = context;
+  const { sql, pool, options } = context;
   let checked: SqlRound | undefined;
-  const fault: Fault = () => sql.observe(round, (result) => (checked = result));
-  // The API's commits would reveal a hung disk that a TRUNCATE hides.
-  const hasApi = options.sqlOnly !== true && round.isTruncating !== true;
-  const others = await (hasApi ? round.underApiLoad(fault) : withoutApi(fault, round, context));
+  // The commits of other clients would reveal a hung disk that a TRUNCATE hides.
+  const mayOthersWrite = round.isTruncating !== true;
+  const observe = (): Promise<Damage> => sql.observe(round, (result) => (checked = result));
+  const fault: Fault = () => pool?.during(observe, mayOthersWrite) ?? observe();
+  const hasApi = options.sqlOnly !== true && mayOthersWrite;
+  const others = await (hasApi ? round.underApiLoad(fault) : withoutApi(fault, context));
   const result = {
     ...others,
     evidence: others.evidence.length > 0 ? others.evidence : (checked?.evidence ?? []),
     complaints: [
       ...(checked?.findings ?? []).map((one) => describeFinding(one)),
+      ...(pool?.takeViolations() ?? []),
       ...others.complaints,
     ],
     operations: checked?.history.operations ?? [],
@@ -38,25 +42,12 @@ export async function playRound(round: Round<Stage>, context: Context): Promise<
   return { ...result, advice: saveFailure(round, result, checked, context) };
 }
 
-async function withoutApi(
-  fault: Fault,
-  round: Round<Stage>,
-  { stage, healMs }: Context,
-): Promise<RoundResult> {
+async function withoutApi(fault: Fault, { stage, healMs }: Context): Promise<RoundResult> {
   const { stack, signal } = stage;
   try {
     await stack.waitForHealth(healMs, signal);
-    await using background = await startBackground(stage);
     const { evidence } = await fault(stage);
-    await background?.stop();
-    const unequal = await differences(stack, healMs, signal);
-    const { wrong = [], complaints = [] } =
-      (await background?.check(withoutTimeLimits(round), round.file)) ?? {};
-    return {
-      evidence,
-      complaints: [...wrong.map(({ kind, text }) => `${kind}: ${text}`), ...complaints, ...unequal],
-      isBroken: false,
-    };
+    return { evidence, complaints: await differences(stack, healMs, signal), isBroken: false };
   } catch (error) {
     signal.throwIfAborted();
     return { evidence: [], complaints: [reasonOf(error)], isBroken: true };
@@ -88,7 +79,7 @@ function saveFailure(
   return [
     checked === undefined
       ? `Logs: ${directory}`
-      : `Timeline: ${writeFailureReport(directory, { seed, ...checked })}`,
+      : `Timeline: ${writeFailureReport(directory, { seed, ...checked, history: { ...checked.history, round: number } })}`,
     `Repeat: ${command}`,
   ];
 }

@@ -20,6 +20,9 @@ import type { Chosen } from './faults.ts';
 import { GATEWAYS } from './parts.ts';
 import { StatusLog } from './status-log.ts';
 
+/** The stack's `gateway.staleReadSeconds`. The default would excuse any stale read in a round. */
+export const STALE_READ_MS = 0;
+
 const USER = 'drill_chaos';
 /** How long a gateway that can work may go without a write. */
 const RESUME_MS = 30_000;
@@ -160,7 +163,7 @@ export class SqlChecks implements AsyncDisposable {
     const statuses = this.#statuses.all.splice(0).filter(({ atMs }) => atMs >= history.fromMs);
     const limits = { resumeMs: RESUME_MS * slack, detectionMs: DETECTION_MS * slack };
     const findings = [
-      ...checkHistory(history),
+      ...checkHistory(history, STALE_READ_MS),
       ...checkProgress(history, { faults, statuses, ...limits }),
     ];
     return { history, faults, statuses, findings, evidence };

@@ -34,6 +34,8 @@ export interface FleetConnection {
    * row
    */
   readonly run: (sql: string, ...values: (string | number)[]) => Promise<number>;
+  /** Closes the connection, and opens it again on any gateway. `gateway` is not updated. */
+  readonly reopen: () => Promise<unknown>;
 }
 
 const LOGINS_TO_FIND_GATEWAY = 100;
@@ -70,10 +72,15 @@ export class Connections implements AsyncDisposable {
    */
   async open(wanted?: number): Promise<FleetConnection> {
     const connection = (this.#count += 1);
+    const reopen = (): Promise<number> => this.#send({ connection, login: this.#login });
     for (let attempt = 0; attempt < LOGINS_TO_FIND_GATEWAY; attempt += 1) {
-      const gateway = gatewayOf(await this.#send({ connection, login: this.#login }));
+      const gateway = gatewayOf(await reopen());
       if (gateway === (wanted ?? gateway))
-        return { gateway, run: (sql, ...values) => this.#send({ connection, sql, values }) };
+        return {
+          gateway,
+          reopen,
+          run: (sql, ...values) => this.#send({ connection, sql, values }),
+        };
     }
     throw new Error(`No connection reached gateway-${wanted}. Set gateway.replicas to 2.`);
   }

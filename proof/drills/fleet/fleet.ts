@@ -13,10 +13,10 @@ import { Tally } from './tally.ts';
 /** Models the connection pools of fifty application servers. */
 export const CONNECTIONS = 1000;
 /** The pooled connections take turns: one of them is used per interval of this length. */
-const TURN_MS = 40;
+export const TURN_MS = 40;
 const TRANSACTION_MS = 10_000;
 /** How many connections are opened at a time at startup, and checked at a time at the end. */
-const CONCURRENCY = 8;
+export const CONCURRENCY = 8;
 
 type Context = Omit<DrillContext, 'recording'>;
 
