@@ -85,8 +85,9 @@ export class Gateway {
   }
 
   /** Closes the connections that are idle between transactions. */
-  closeIdleClients(): void {
-    for (const session of this.#sessions.values()) session.drainIfIdle(RECENT_MS);
+  closeIdleClients(which: 'writers' | 'all'): void {
+    for (const session of this.#sessions.values())
+      if (which === 'all' || !session.isReadOnly) session.drainIfIdle(RECENT_MS);
   }
 
   /**

@@ -77,7 +77,7 @@ async function main(): Promise<void> {
     shards: () => gateway.shards.map(({ context }) => context),
     password: () => settings.variables[passwordVariable(0)] ?? '',
     setInService: (isInService) => ports.setInService(isInService),
-    closeIdleClients: () => gateway.closeIdleClients(),
+    closeIdleClients: (which) => gateway.closeIdleClients(which),
   });
   const sessions = sessionsEndpoint(gateway, settings, log);
   const status = statusServer(metrics.registry, settings, selfTest, {

@@ -34,7 +34,7 @@ export class PrimaryGuard {
     return this.#failedChecks * CHECK_MS;
   }
 
-  /** Call it when a command starts, so that the lease is renewed while the command runs. */
+  /** Announces a result, so that the lease is renewed while that result is produced. */
   expect(primary: Primary, now: number): void {
     this.#options.epochLeases.of(primary).keep(now);
   }

@@ -6,7 +6,7 @@ import type { Context } from './session/context.ts';
 
 const READ_MS = 2000;
 /**
- * When a withdrawn gateway has reached no primary for this long, it closes its idle connections, so
+ * When a withdrawn gateway has had no confirmed primary for this long, it closes its idle connections, so
  * that pools reconnect to another gateway. By then, the others have ended its sessions (`lease.ts`).
  */
 const GIVE_UP_MS = 5000;
@@ -26,7 +26,7 @@ export interface SelfTestDependencies {
   readonly password: () => string;
   /** Called with each verdict on whether new clients should come to this gateway. */
   readonly setInService: (isInService: boolean) => void;
-  readonly closeIdleClients: () => void;
+  readonly closeIdleClients: (which: 'writers' | 'all') => void;
 }
 
 const isUnconfirmed = ({ guard }: TestedShard): boolean => guard.unconfirmedMs > 0;
@@ -55,16 +55,20 @@ export function selfTestRoutes(dependencies: SelfTestDependencies): SelfTestRout
     const problem = problemOf(shards());
     return problem === undefined ? { canServe: true } : { canServe: false, problem };
   };
+  const servesNoShard = (): boolean => shards().every((one) => problemOf([one]) !== undefined);
   let cutOffSince: number | undefined;
   const onVerdict = (verdict: Verdict): void => {
     setInService(verdict === 'return');
-    const isCutOff = verdict === 'withdraw' && shards().every((one) => problemOf([one]));
+    const isCutOff = verdict === 'withdraw' && servesNoShard();
     cutOffSince = isCutOff ? (cutOffSince ?? performance.now()) : undefined;
-    if (performance.now() - (cutOffSince ?? Infinity) >= GIVE_UP_MS) closeIdleClients();
+    if (performance.now() - (cutOffSince ?? Infinity) < GIVE_UP_MS) return;
+    // The read port may use an unconfirmed primary.
+    closeIdleClients(shards().some(isUnconfirmed) ? 'writers' : 'all');
   };
   const routes = new SelfTestRoutes({ report, read: () => read(shards()), password, onVerdict });
   setInterval(() => {
-    const isIsolated = shards().some(({ guard }) => guard.unconfirmedMs >= ISOLATED_MS);
+    const isIsolated =
+      shards().some(({ guard }) => guard.unconfirmedMs >= ISOLATED_MS) && servesNoShard();
     routes.decideAlone(isIsolated ? 'withdraw' : 'return');
   }, ISOLATION_CHECK_MS).unref();
   return routes;

@@ -138,9 +138,12 @@ test('clients that are cut off with the primary get no result from it after a fa
     async () => !(await fetch(`http://127.0.0.1:${metricsPort}/selftest`)).ok,
   );
   // This takes longer than the read port may lag.
-  await assert.rejects(db.read(READ, [], { signal: AbortSignal.timeout(2500) }), {
-    name: 'TimeoutError',
-  });
+  const signal = AbortSignal.timeout(2500);
+  await Promise.all(
+    [READ, 'SELECT (SELECT id FROM shop.flag WHERE id >= 3)'].map((sql) =>
+      assert.rejects(db.read(sql, [], { signal }), { name: 'TimeoutError' }),
+    ),
+  );
   const onReadPort = value(reader, READ);
   await waitFor('the gateway to leave service', async () => (await readiness()) === 503);
 

@@ -332,13 +332,21 @@ export class Client {
   /** @throws Unavailable if no member responds, or only a primary that may have been replaced */
   async #readOnce(query: Question): Promise<readonly Row[]> {
     const primary = this.topology.primary();
-    const { rows, source } = await this.reader.upTo(this.#seen, query);
-    if (source === 'replica') return rows;
-    if (primary && (await this.#epochLeases.of(primary).cover(performance.now(), READ_MS)))
-      return rows;
-    throw new Unavailable(
-      'No replica has confirmed the primary. Check the network to the replicas',
-    );
+    const confirm = async (): Promise<void> => {
+      if (primary && !(await this.#epochLeases.of(primary).cover(performance.now(), READ_MS)))
+        throw new Unavailable(
+          'No replica has confirmed the primary. Check the network to the replicas',
+        );
+    };
+    const { rows, source } = await this.reader
+      .upTo(this.#seen, query)
+      .catch(async (error: unknown) => {
+        // An SQL error can depend on the data too.
+        if (!(error instanceof Unavailable)) await confirm();
+        throw error;
+      });
+    if (source === 'primary') await confirm();
+    return rows;
   }
 
   /** Runs a write within the caller's limits, or the client's default timeout if there are none. */

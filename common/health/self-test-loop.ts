@@ -36,7 +36,11 @@ export async function testUntil(signal: AbortSignal, process: TestedProcess): Pr
     if (isWithdrawn) withdrawnAt = performance.now();
     const mayLinger = performance.now() - withdrawnAt < WITHDRAWAL_MS;
     // A process that cannot serve is told to stay, because it may otherwise withdraw itself.
-    const verdict = isWithdrawn ? 'withdraw' : mayLinger || cannotServe ? 'return' : undefined;
+    const verdict: Verdict | undefined = isWithdrawn
+      ? 'withdraw'
+      : mayLinger || cannotServe
+        ? 'return'
+        : undefined;
     const result: SelfTest | undefined = await test(verdict).catch(() => undefined);
     if (signal.aborted) return;
     cannotServe = result?.canServe === false;

@@ -102,6 +102,10 @@ export class GatewaySession {
     return this.#commands?.coordinator.isQuiet ?? true;
   }
 
+  get isReadOnly(): boolean {
+    return this.#arrival.isReadOnly;
+  }
+
   /** Undefined until the client has named its account, and after it has disconnected. */
   observe(): Observed | undefined {
     if (this.#shard === undefined || this.#connector === undefined || this.#client.isClosed)

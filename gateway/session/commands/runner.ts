@@ -414,6 +414,7 @@ export class Runner {
 
   #sink(link: Link, digest?: Digest): Sink {
     return async (packets, reports) => {
+      if (link.entry.isWriter) this.#context.guard.expect(link.primary, performance.now());
       const unconfirmed = this.#confirmPrimary(link);
       if (unconfirmed !== undefined) await unconfirmed;
       this.inFlight = 'streaming';
