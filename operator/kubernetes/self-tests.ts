@@ -65,7 +65,8 @@ export class PodSelfTests {
       this.#tested.delete(key);
     }
     for (const { workload, pod, key } of staying)
-      if (!this.#tested.has(key) && isReady(pod)) this.#start(workload, pod);
+      if (!this.#tested.has(key) && (isReady(pod) || mayHaveWithdrawn(workload, pod)))
+        this.#start(workload, pod);
   }
 
   stop(): void {
@@ -103,6 +104,13 @@ export class PodSelfTests {
     return requestSelfTest(target, isDue ? signedVerdict(verdict, servicePassword) : undefined);
   }
 }
+
+/** Whether a gateway is older than this operator, and may be unready only for lack of a verdict. */
+const mayHaveWithdrawn = (workload: TestedWorkload, { status }: Pod): boolean =>
+  workload === 'gateway' &&
+  (status?.containerStatuses ?? []).some(
+    ({ state }) => new Date(state?.running?.startedAt ?? NaN).getTime() < performance.timeOrigin,
+  );
 
 /** Identifies one run of a pod's containers. */
 const keyOf = ({ metadata, status }: Pod): string =>

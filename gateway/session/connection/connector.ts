@@ -262,10 +262,10 @@ export class Connector {
    * @throws ServerError
    */
   async #choose(primary: Primary): Promise<Member> {
-    const { guard, replicas, tags, tickets } = this.context;
+    const { replicas, tags, tickets } = this.context;
     if (!this.identity.isReadOnly) {
-      // The outcome of a client's login depends on data too: its account and its database.
-      if (!this.#hasConnected) await guard.confirm(primary, true);
+      // Wait here rather than during the login, which has a timeout and a place in the queue.
+      await this.#confirmLogin(primary);
       // These calls open the gateway's own connection to the primary. Make them first, before
       // client sessions can use up `max_connections`.
       await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);
@@ -314,17 +314,26 @@ export class Connector {
     try {
       await begin();
       const entry = await this.#setup.enter(backend, primary);
+      await this.#confirmLogin(primary);
+      if (backend.isClosed) throw new ConnectionLost();
       const result = await finish(new Link(backend, entry, primary));
       this.#setup.releaseEarlier();
       this.#hasConnected = true;
       return result;
     } catch (error) {
       backend.destroy();
+      if (error instanceof ServerError && !isTransient(error)) await this.#confirmLogin(primary);
       throw error;
     } finally {
       clearTimeout(timer);
       stopWatching();
     }
+  }
+
+  /** The outcome of a client's own login depends on the primary's accounts and databases. */
+  #confirmLogin(primary: Primary): Promise<void> | undefined {
+    if (this.#hasConnected || this.identity.isReadOnly) return undefined;
+    return this.context.guard.confirm(primary, true);
   }
 
   /**
