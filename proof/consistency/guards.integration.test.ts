@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
 import { slowTest } from '../../testing/tiers.ts';
+import { Network } from '../drills/chaos/network.ts';
+import { startCli } from '../harness/cli.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { GatewayBed, SHOP } from '../harness/gateway.ts';
 import { SLOW, waitFor } from '../harness/wait.ts';
 import {
@@ -13,6 +17,7 @@ import {
   writeFailureReport,
   type Finding,
 } from './index.ts';
+import type { FailureReport } from './report/timeline.ts';
 import { assertPorcupineAgrees, skipWithoutGo } from './testing/porcupine.ts';
 
 type Failover = (bed: GatewayBed) => Promise<void>;
@@ -22,6 +27,11 @@ const OPTIONS = { skip: skipWithoutGo, timeout: 1_800_000 };
 const MAX_ROUNDS = 40;
 const SEED = 1;
 const now = (): number => performance.now();
+
+const without = (guard: string): Record<string, string> => ({
+  NODE_OPTIONS: `--import=${import.meta.resolve('./testing/unguarded-process.ts')}`,
+  REMOVED_GUARD: guard,
+});
 
 const kill: Failover = (bed) => bed.fail('SIGKILL');
 const killDuringCommit: Failover = (bed) => bed.killDuringCommit(() => undefined);
@@ -47,11 +57,7 @@ async function* findingsOf(
     readPort,
     gateway,
   }));
-  const env = {
-    NODE_OPTIONS: `--import=${import.meta.resolve('./testing/unguarded-process.ts')}`,
-    REMOVED_GUARD: removedGuard,
-  };
-  for (const { gateway } of endpoints) await bed.startGateway(gateway, env);
+  for (const { gateway } of endpoints) await bed.startGateway(gateway, without(removedGuard));
   const load = await startSqlLoad({ endpoints, seed: SEED, now, profile: 'steady' });
   async function work(): Promise<void> {
     for (const pauseMs of [0, 1500]) {
@@ -114,3 +120,23 @@ for (const [guard, failover, expected] of CASES) {
     assert.fail(`No finding matched ${expected} in ${MAX_ROUNDS} failovers.`);
   });
 }
+
+slowTest('without the epoch lease, chaos finds a split brain', OPTIONS, async (t) => {
+  const missing = Network.missingPrerequisite();
+  if (missing !== undefined) return t.skip(`needs ${missing}`);
+  const [out, TMPDIR] = [temporaryDirectory('holdfast-chaos-'), temporaryDirectory('hf-')];
+  const args = ['chaos', '--sql-only', '--seed=4', '--round=6', '--out', out];
+  const { child, ended } = startCli(args, { ...without('the epoch lease'), TMPDIR });
+  t.after(() => child.kill('SIGTERM'));
+  const { stderr } = await ended;
+  // If the generator changes, choose another round that cuts off the primary with one gateway.
+  assert.match(stderr, /^round 6, cut primary .*gateway-.*: FAILED$/m);
+  const file = join(out, readdirSync(out)[0] ?? '', 'report.json');
+  const { history, findings } = JSON.parse(readFileSync(file, 'utf8')) as FailureReport;
+  t.diagnostic(findings.map(describeFinding).join('\n'));
+  assert.ok(
+    findings.some(({ kind }) => kind === 'not linearizable'),
+    stderr,
+  );
+  await assertPorcupineAgrees([history.operations]);
+});

@@ -23,7 +23,7 @@ h2 { font-size: 1.15rem; margin: 2rem 0 .25rem }
 ol { font: 13px/1.6 ui-monospace, monospace; overflow-wrap: anywhere }
 .chart { display: grid; grid-template-columns: 12rem 1fr; gap: 2px; font-size: 12px; min-width: 46rem }
 .lane { position: relative; background: #f3f5f7; overflow: hidden }
-.lane span { position: absolute; height: 100%; min-width: 2px; overflow: hidden; white-space: nowrap; text-indent: 4px }
+.lane span { position: absolute; height: 100%; min-width: 2px; overflow: hidden; white-space: nowrap; text-overflow: ellipsis; text-indent: 4px }
 .axis { display: flex; justify-content: space-between }
 .legend span { padding: 2px 8px }
 .ok { background: #9cc7e8 } .failed { background: #b0b4ba } .unknown { background: #f2c25c }
@@ -124,7 +124,7 @@ function section({ kind, text, operations, period }: Finding, context: readonly 
 
 /** Draws the whole round, and then each finding up close. The page needs no script and no other file. */
 export function timelinePage(report: FailureReport): string {
-  const { seed, history, findings } = report;
+  const { seed, history, faults, findings } = report;
   const title = `Seed ${seed}, round ${history.round}`;
   const kinds = [...new Set(findings.map(({ kind }) => kind))].join(', ') || 'none';
   const context = contextLanes(report);
@@ -137,6 +137,7 @@ export function timelinePage(report: FailureReport): string {
 <main>
 <h1>${title}</h1>
 <p>Findings: <strong>${kinds}</strong>. The round had ${history.operations.length} operations, with the ${history.profile} profile. Point at a bar for details.</p>
+<p>Faults: ${escaped(faults.map(({ name }) => name).join('; ')) || 'none'}.</p>
 <p class="legend"><span class="ok">succeeded</span> <span class="failed">had no effect</span>
 <span class="unknown">outcome unknown</span> <span class="conflict">part of a finding</span></p>
 ${overview(report, context)}

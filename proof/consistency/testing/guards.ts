@@ -31,4 +31,7 @@ export const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
       replace: 'false',
     },
   ],
+  'the epoch lease': [
+    { file: 'mysql-client/epoch-lease.ts', find: 'sentAt + EPOCH_LEASE_MS', replace: 'Infinity' },
+  ],
 };
