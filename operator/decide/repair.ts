@@ -8,7 +8,7 @@ import {
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
-import { hasFailedSync, whyImproveRoute, whyLeaveProxy } from './sync-proxy.ts';
+import { hasFailedSync, isSyncing, whyImproveRoute, whyLeaveProxy } from './sync-proxy.ts';
 import { isInItsMode } from './witness.ts';
 
 /**
@@ -118,6 +118,7 @@ function isAcknowledgmentLost(
       return (
         state === 'on' &&
         replica.status.acknowledges &&
+        !isSyncing(replica.syncProxy) &&
         host === address.host &&
         port === address.port &&
         hasHungCommits(everything(replica), status.executed, status.serverUuid)

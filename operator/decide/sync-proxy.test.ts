@@ -70,3 +70,10 @@ test('a direct connection is reported only if the proxy has a problem', () => {
   ]);
   assert.deepEqual(describeFallback(replica(undefined)), []);
 });
+
+test('an acknowledgment that waits for a sync is not lost', () => {
+  const ahead = { ...PROXIED, received: '0:1-11' };
+  const syncing = { ...HEALTHY, report: { ...REPORT, syncingMs: 500 } };
+  assert.deepEqual(repairs(replica(HEALTHY, ahead), 500), ['release commits mysql-0']);
+  assert.deepEqual(repairs(replica(syncing, ahead), 500), []);
+});

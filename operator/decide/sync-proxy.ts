@@ -18,6 +18,10 @@ const BLAME_MS = 300;
 export const wantsProxy = ({ skipsSyncs }: MemberStatus, proxy: SyncProxy | undefined): boolean =>
   !skipsSyncs && proxy !== undefined && proxy.problem === undefined;
 
+/** Whether the proxy holds acknowledgments for a sync in flight. */
+export const isSyncing = (proxy: SyncProxy | undefined): boolean =>
+  proxy?.responds === true && typeof proxy.report?.syncingMs === 'number';
+
 /** Whether a sync has failed, so that the relay log on disk may have a gap. */
 export const hasFailedSync = (proxy: SyncProxy | undefined): boolean =>
   typeof proxy?.report?.syncError === 'string';
