@@ -7,6 +7,7 @@ import { primaryOf, waitUntilHealthy, writeInto } from '../proof/harness/cluster
 import { freePorts } from '../proof/harness/ports.ts';
 import { STRICT, waitFor } from '../proof/harness/wait.ts';
 import { controlOf } from './act/context.ts';
+import { discardData } from './act/resolve-hold.ts';
 import { clone } from './mysql/clone.ts';
 import { CLOCK } from './operator.ts';
 import {
@@ -38,6 +39,19 @@ async function reseedVictim(): Promise<string | undefined> {
   await waitUntilHealthy(operator, 60_000);
   return /from (\S+) in/.exec(reseeds().at(-1)?.text ?? '')?.[1];
 }
+
+test('a re-seed disconnects readers before it drops their tables', LIMIT, async () => {
+  using reader = await victim.connect('service', { port: 'normal' });
+  const earlier = reseeds().length;
+  const read = (): Promise<unknown> => reader.query('SELECT * FROM holdfast_operator.epoch');
+  await read();
+  await discardData(operator.context, victim.name);
+  await assert.rejects(async () => {
+    for (;;) await read();
+  }, /closed|interrupted|ECONNRESET|EPIPE/);
+  await within(90_000, 'the re-seed', () => reseeds().length > earlier);
+  await waitUntilHealthy(operator, 60_000);
+});
 
 test(
   'a re-seed under load uses the other replica as the donor, even though that replica lags',

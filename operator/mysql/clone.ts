@@ -52,7 +52,10 @@ export async function clone(
 ): Promise<void> {
   const { host, port } = donor;
   await control.stopReplica();
-  await control.run('SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF');
+  // Disconnect the readers, which would otherwise see CLONE drop one table after another.
+  await control.run(
+    'SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF, GLOBAL offline_mode = ON',
+  );
   await allowDonor(control, donor);
   const copying = new AbortController();
   const stalled = new AbortController();
