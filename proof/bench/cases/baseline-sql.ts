@@ -1,5 +1,5 @@
 import { resetTable, runWorkload } from '../load/sysbench.ts';
-import { holdfast } from '../peers/holdfast.ts';
+import { holdfast, type Holdfast } from '../peers/holdfast.ts';
 import { writeGap } from '../peers/kill.ts';
 import { memberMegabytes } from '../peers/memory.ts';
 import { measure, type Peer, throughputRow, withoutProxy } from '../peers/throughput.ts';
@@ -17,11 +17,13 @@ const SHARED = {
 /** How much more memory a member may use than the baseline's: 64 MiB. */
 const MORE_MEGABYTES = (64 * 2 ** 20) / 1e6;
 
+type HoldfastPeer = Peer & { readonly cluster: Holdfast };
+
 const bothClusters = async (
   testBed: TestBed,
   what: string,
   baseline: string,
-): Promise<readonly [Peer, Peer]> => [
+): Promise<readonly [HoldfastPeer, HoldfastPeer]> => [
   { what, cluster: await holdfast(testBed), hasJit: true },
   { what: 'baseline', cluster: await holdfast(testBed, 'synced', baseline), hasJit: true },
 ];
@@ -83,16 +85,30 @@ const memory = (baseline: string): Case => ({
   },
 });
 
-const kill = (baseline: string): Case => ({
+const selects = (baseline: string): Case => ({
   ...SHARED,
-  name: 'gateway-write-gap',
-  says: 'write gap at kill -9 of the primary, 1 client through the gateway, compared with the baseline checkout',
+  name: 'point-select',
+  says: 'sysbench oltp_point_select, 4 clients through the gateway, compared with the baseline checkout',
+  run: async (context) => {
+    const peers = await bothClusters(context.testBed, 'selects', baseline);
+    const runs = await measure(context, peers, { script: ['oltp_point_select'], clients: 4 });
+    return [
+      throughputRow(runs, 'selects', 'baseline', ['≥', 0.9]),
+      throughputRow(runs, 'baseline'),
+    ];
+  },
+});
+
+const gap = (baseline: string, cause: 'kill' | 'switchover'): Case => ({
+  ...SHARED,
+  name: cause === 'kill' ? 'gateway-write-gap' : 'switchover-write-gap',
+  says: `write gap at ${cause === 'kill' ? 'kill -9 of the primary' : 'a switchover'}, 1 client through the gateway, compared with the baseline checkout`,
   run: async (context) => {
     const peers = await bothClusters(context.testBed, 'write gap', baseline);
     // Resume both clusters, so that every run shares the machine with one idle cluster.
     for (const { cluster } of peers) await cluster.healthy();
     const [own = [], values = []] = await inRounds(peers, context, ({ cluster }) =>
-      writeGap(cluster, context.signal),
+      writeGap(cluster, context.signal, cause === 'kill' ? undefined : cluster.switchover),
     );
     return [
       rowOf('write gap', 'ms', own, { what: 'baseline', values, target: ['≤', 1.15] }),
@@ -107,5 +123,7 @@ export const sqlBesideBaseline = (baseline: string): readonly Case[] => [
   onSlowDisk(shortened(inserts(baseline, 1, { gateway: 1 }))),
   inserts(baseline, 32, { gateway: 1.3 }),
   ...(process.platform === 'linux' ? [memory(baseline)] : []),
-  kill(baseline),
+  selects(baseline),
+  gap(baseline, 'kill'),
+  gap(baseline, 'switchover'),
 ];

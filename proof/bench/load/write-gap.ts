@@ -11,30 +11,35 @@ export const wallClock = (): number => performance.timeOrigin + performance.now(
 export interface WriteGap {
   /** The time of the kill, from {@link wallClock}. */
   readonly killedAt: number;
+  /** The longest time between two acknowledgments after the kill, ms. */
+  readonly pauseMs: number;
   /** The time of the acknowledgment that ended the longest pause after the kill. */
   readonly resumedAt: number;
 }
 
 /**
- * Kills a process while one client writes continuously.
+ * Ends a primary while one client writes continuously.
+ * @param victim the process to kill, or a function that replaces the primary
  * @param write resolves when a write is acknowledged, after reconnecting and retrying if necessary
  * @throws any error of `write`
  */
 export async function writeThroughKill(
-  pid: number,
+  victim: number | (() => Promise<unknown>),
   write: (signal: AbortSignal) => Promise<unknown>,
   outer: AbortSignal,
 ): Promise<WriteGap> {
   const signal = AbortSignal.any([outer, AbortSignal.timeout(TIMEOUT_MS)]);
   let killedAt = Infinity;
+  let doneAt = Infinity;
   let longest = { ms: 0, endedAt: Infinity };
   const kill = async (): Promise<void> => {
     await sleep(WARM_UP_MS, undefined, { signal });
     killedAt = wallClock();
-    process.kill(pid, 'SIGKILL');
+    if (typeof victim === 'number') process.kill(victim, 'SIGKILL');
+    else await victim();
   };
   const writeOn = async (): Promise<void> => {
-    for (let last = wallClock(); last < longest.endedAt + AFTER_MS;) {
+    for (let last = wallClock(); last < Math.max(doneAt, longest.endedAt + AFTER_MS);) {
       signal.throwIfAborted();
       await write(signal);
       const now = wallClock();
@@ -42,6 +47,6 @@ export async function writeThroughKill(
       last = now;
     }
   };
-  await Promise.all([kill(), writeOn()]);
-  return { killedAt, resumedAt: longest.endedAt };
+  await Promise.all([kill().finally(() => (doneAt = wallClock())), writeOn()]);
+  return { killedAt, pauseMs: longest.ms, resumedAt: longest.endedAt };
 }

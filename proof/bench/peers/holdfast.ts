@@ -4,6 +4,7 @@ import { until } from '../../../common/async/wait.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
+import { run } from '../../../common/system/run.ts';
 import { portsFrom, syncProxyName } from '../../../platform/local/stack/layout.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
@@ -15,9 +16,10 @@ import { Suspension } from './suspension.ts';
 
 const HEALTHY_MS = 120_000;
 
-interface Holdfast extends Cluster {
+export interface Holdfast extends Cluster {
   /** The path of a member's my.cnf. */
   readonly optionFile: string;
+  readonly switchover: () => Promise<unknown>;
 }
 
 /**
@@ -65,7 +67,15 @@ export const holdfast = (
     });
     using root = await (await healthy()).primary.root();
     const optionFile = memberDirectory(join(stack.dataDir, 'mysql-0')).settings;
-    return { password: await createApplication(root), healthy, suspend, optionFile };
+    const argv = [
+      process.execPath,
+      join(checkout, 'cli/holdfast.cjs'),
+      'switchover',
+      '--data',
+      stack.dataDir,
+    ];
+    const switchover = (): Promise<unknown> => run(argv, { signal: testBed.signal });
+    return { password: await createApplication(root), healthy, suspend, optionFile, switchover };
   });
 
 /** Waits until a replica is connected, and not by the slow fallback that syncs after every event. */
