@@ -40,7 +40,7 @@ const inserts = (baseline: string, clients: number, { gateway, direct }: Targets
   says: `sysbench oltp_insert, ${clients === 1 ? '1 client' : `${clients} clients`}, compared with the baseline checkout`,
   run: async (context) => {
     const [own, other] = await bothClusters(context.testBed, 'inserts', baseline);
-    const routes = [{ own, other, target: gateway }];
+    const routes: { own: Peer; other: Peer; target: number }[] = [{ own, other, target: gateway }];
     if (direct !== undefined)
       routes.push({ own: withoutProxy(own), other: withoutProxy(other), target: direct });
     const peers = routes.flatMap((route) => [route.own, route.other]);
