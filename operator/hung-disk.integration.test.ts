@@ -165,20 +165,30 @@ for (const lock of ['SELECT * FROM holdfast.small FOR UPDATE', 'FLUSH TABLES WIT
   });
 }
 
-slowTest(
-  'no failover while writers wait behind DDL that handles many files',
-  OPTIONS,
-  async (t) => {
-    await primary().run(
-      'CREATE TABLE holdfast.parts (id SERIAL) PARTITION BY HASH (id) PARTITIONS 40',
-    );
-    const { old, events } = await begin(t, 'INSERT INTO holdfast.parts VALUES ()');
-    const rule = inject(t, old, { operations: ['rename'], delayMs: PATIENCE_MS / 40 });
-    await old.run('TRUNCATE holdfast.parts');
+for (const operation of ['rename', 'unlink'] as const) {
+  slowTest(`no failover while DDL needs 24 s to ${operation} many files`, OPTIONS, async (t) => {
+    const table = `holdfast.parts_${operation}`;
+    await primary().run(`CREATE TABLE ${table} (id SERIAL) PARTITION BY HASH (id) PARTITIONS 40`);
+    const { old, events } = await begin(t, `INSERT INTO ${table} VALUES ()`);
+    const rule = inject(t, old, { operations: [operation], files: ['tables'], delayMs: 600 });
+    await old.run(`TRUNCATE ${table}`);
     assert.ok(rule.matches() >= 40);
     assert.doesNotMatch(events(), /A new primary is needed/);
-  },
-);
+  });
+}
+
+slowTest('no failover while DDL waits for locked optimizer statistics', OPTIONS, async (t) => {
+  const { old, events } = await begin(t, INSERT);
+  using holder = await old.connect('operator');
+  await holder.query('ANALYZE TABLE holdfast.small');
+  await holder.beginTransaction();
+  await holder.query('UPDATE mysql.innodb_table_stats SET n_rows = n_rows + 1');
+  const renamed = old.run('USE holdfast', 'RENAME TABLE small TO moved, moved TO small');
+  assert.equal(await Promise.race([renamed, sleep(PATIENCE_MS, 'waiting')]), 'waiting');
+  holder.destroy();
+  await renamed;
+  assert.doesNotMatch(events(), /A new primary is needed/);
+});
 
 slowTest('no failover during a long statement on a slow disk', OPTIONS, async (t) => {
   const { old, events } = await begin(t);

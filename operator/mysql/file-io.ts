@@ -3,13 +3,14 @@ import type { Row } from './session.ts';
 /* Queries what a member's threads are waiting for. */
 
 const WAIT_COUNTS = 'performance_schema.events_waits_summary_by_thread_by_event_name';
+const LOCKS = 'performance_schema.metadata_locks';
 const STAGES = 'performance_schema.events_stages_current';
 
 /**
  * A subquery that keeps this file's tables open, without reading them. The first use of a table
  * reads its definition from the disk, and would hang with it.
  */
-export const OPEN_TABLES = `(SELECT 1 FROM ${WAIT_COUNTS}, ${STAGES},
+export const OPEN_TABLES = `(SELECT 1 FROM ${WAIT_COUNTS}, ${STAGES}, ${LOCKS},
   performance_schema.global_status, performance_schema.error_log LIMIT 0)`;
 
 const METADATA_LOCK = 'Waiting for table metadata lock';
@@ -32,6 +33,10 @@ const FILE_STATES = [
   COMMITTING,
 ];
 
+/** DDL updates the optimizer statistics, and keeps its state while a client has locked their rows. */
+const ARE_STATISTICS_IN_USE = `EXISTS (SELECT 1 FROM ${LOCKS} WHERE OBJECT_SCHEMA = 'mysql'
+  AND OBJECT_NAME IN ('innodb_table_stats', 'innodb_index_stats') AND LOCK_TYPE <> 'SHARED')`;
+
 /** Lists slow sessions, and all threads that are in a file operation. */
 export const WAITS_STATEMENT = `SELECT THREAD_ID AS thread, PROCESSLIST_STATE AS state,
   LEFT(PROCESSLIST_INFO, 300) AS statement,
@@ -39,6 +44,7 @@ export const WAITS_STATEMENT = `SELECT THREAD_ID AS thread, PROCESSLIST_STATE AS
   IF(PROCESSLIST_STATE IN ('${FILE_STATES.join("', '")}'), CONCAT_WS(' ',
     (SELECT SUM(COUNT_STAR) FROM ${WAIT_COUNTS} WHERE THREAD_ID = t.THREAD_ID),
     (SELECT MAX(WORK_COMPLETED) FROM ${STAGES} WHERE THREAD_ID = t.THREAD_ID)), NULL) AS progress,
+  ${ARE_STATISTICS_IN_USE} AS areStatisticsInUse,
   (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM performance_schema.events_waits_current
     WHERE THREAD_ID = t.THREAD_ID AND END_EVENT_ID IS NULL
       AND EVENT_NAME LIKE 'wait/io/file/%') AS fileWaitMs
@@ -85,6 +91,7 @@ export function readWaits(rows: readonly Row[]): Waits {
   const slow = rows.filter((row) => Number(row['isSlow']) === 1);
   const ddl = slow.filter(isDdl);
   const steps = ddl
+    .filter((row) => Number(row['areStatisticsInUse']) !== 1)
     .filter((row) => FILE_STATES.includes(stateOf(row)) && !/\bSELECT\b/i.test(sqlOf(row)))
     .map((row) => ({
       id: JSON.stringify([row['thread'], row['progress'], row['state']]),

@@ -364,7 +364,8 @@ export class ClusterWatch {
     const replicas = responding(members)
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
-    const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
+    const isDdlAdvancing = this.#disks.get(name)?.isDdlAdvancing === true;
+    const stalledMs = this.#hungCommits.lastingMs(primary, { now, isDdlAdvancing, replicas });
     // HungDisk diagnoses a hung disk only if the primary is known to be reachable. The usual
     // evidence is a recent login by the operator. But the operator's poll of a busy primary keeps
     // waiting on one connection, without logging in again. So a recent response to the operator's

@@ -52,6 +52,11 @@ export class DiskProbe {
     return last && this.#access.clock.now() - last.at < FRESH_MS ? last.wait : undefined;
   }
 
+  /** Whether a DDL statement is deleting one file after another, at the end of its commit. */
+  get isDdlAdvancing(): boolean {
+    return this.wait !== undefined && this.#timers.steps.isCommitAdvancing;
+  }
+
   /**
    * Takes a sample if one is due. Call this method in each round of polls.
    * @param executed the member's last known `gtid_executed`

@@ -22,6 +22,14 @@ const LARGE_MS = 1000;
  */
 const SYNCS_MS = 15_000;
 
+interface Evidence {
+  readonly now: number;
+  /** The other members that respond. */
+  readonly replicas: readonly MemberStatus[];
+  /** A DDL statement is making progress within its commit. */
+  readonly isDdlAdvancing?: boolean;
+}
+
 interface Sample {
   readonly at: number;
   readonly binlogBytes: number;
@@ -67,11 +75,10 @@ export class HungCommits {
   /**
    * Returns how long commits have been hung, minus {@link allowanceMs}; 0 if no commit is hung.
    * Call this method with each observation.
-   * @param replicas the other members that respond
    */
   lastingMs(
     { name, status }: Pick<MemberObservation, 'name' | 'status'>,
-    { now, replicas }: { readonly now: number; readonly replicas: readonly MemberStatus[] },
+    { now, replicas, isDdlAdvancing = false }: Evidence,
   ): number {
     if (status === undefined) return 0;
     const before = this.#last?.name === name ? this.#last.status : undefined;
@@ -88,6 +95,7 @@ export class HungCommits {
     const isAwaited = (replica: MemberStatus): boolean =>
       isInTransit(status, replica) && !hasWholeGroup(status, replica, this.#groupSize);
     if (isNewGroup || replicas.some(isAwaited)) this.#progressAt = now;
+    if (isDdlAdvancing && !status.awaitsAcknowledgment) this.#progressAt = now;
     while ((this.#samples[1]?.at ?? Infinity) < this.#progressAt - OVERLAP_MS)
       this.#samples.shift();
     // Drop the intermediate sample to bound memory use: only the first and the last matter during a

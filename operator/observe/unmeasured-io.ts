@@ -24,6 +24,8 @@ export class PendingPages {
 
 /** Times DDL statements while they open, rename or delete a file. */
 export class PendingSteps {
+  /** Whether DDL in its commit has made progress between the last two samples. */
+  isCommitAdvancing = false;
   #steps = new Map<string, { readonly since: number; readonly commits: number }>();
 
   /**
@@ -32,6 +34,9 @@ export class PendingSteps {
    * @param hasCommitted whether any commit has finished since the last sample
    */
   lastingMs(steps: readonly FileStep[], hasCommitted: boolean, now: number): number {
+    this.isCommitAdvancing =
+      this.#steps.size > 0 &&
+      steps.some(({ id, isCommitting }) => isCommitting && !this.#steps.has(id));
     this.#steps = new Map(
       steps.map(({ id, isCommitting }) => {
         const { since, commits } = this.#steps.get(id) ?? { since: now, commits: 0 };
