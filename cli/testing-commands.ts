@@ -53,7 +53,7 @@ function addDrills(program: Command): void {
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));
   asDrill(program.command('chaos'))
-    .description('Inject random faults under load, and check what SQL and API clients see')
+    .description('Inject random faults, and check what SQL and API clients see')
     .option('--minutes <n>', 'duration of the run, in minutes', decimal(0.1, 10_000), 5)
     .option(
       '--seed <s>',
