@@ -112,6 +112,7 @@ export async function runChaos<S extends DrillContext>(
           isBroken,
         };
       };
+      stage.note(`${name} …`);
       const result = await play({ ...turn, underApiLoad });
       const isPassed = result.complaints.length === 0;
       totals.addRound(isPassed, countsAs, result.operations ?? []);
