@@ -322,7 +322,9 @@ export class ControlLoop {
    */
   async acceptLoss(id: string): Promise<LossPlan> {
     const { locks, journal } = this.#context;
-    this.planLoss(id);
+    const { away } = this.planLoss(id);
+    // The lock of a silent member counts until its session times out, which would end the failover.
+    for (const lock of locks.all) if (away.includes(lock.member.name)) lock.release();
     if (!locks.leads) await locks.force();
     // Check the plan again: a member with the missing transactions may have just come back.
     const plan = this.planLoss(id);

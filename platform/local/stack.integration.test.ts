@@ -219,6 +219,7 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
         assert.match(shown.stderr, /^Any lost transactions are lost permanently\./);
         assert.notEqual((await statusOf()).operator?.primary, left);
         const accepted = await failover('--yes');
+        assert.equal(accepted.code, 0, accepted.stderr);
         assert.match(accepted.stdout, new RegExp(`^${left} is the primary of epoch \\d+\\.$`, 'm'));
       } finally {
         for (const pid of frozen) process.kill(pid, 'SIGCONT');

@@ -261,7 +261,7 @@ export class SafetyChecks implements Checks {
   }
 
   fenced(member: ModelMember, reachable: readonly ModelMember[]): void {
-    if (reachable.length < quorum(N))
+    if (reachable.length < quorum(N) && !this.lossAccepted)
       this.broken(
         'no fencing without a quorum',
         `${member.name} is fenced, though only ${reachable.map(({ name }) => name).join(', ')} ` +

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { outside, Simulation } from './run.ts';
+import { fault, scheduleOf } from './scenarios/scenario.ts';
+
+/** Freezes the primary and a replica, and runs until a condition holds. */
+function frozenUntil(isDue: (simulation: Simulation) => boolean) {
+  const faults = [fault(5000, 'freeze', 0, 22_000), fault(5000, 'freeze', 1, 22_000)];
+  const simulation = new Simulation(scheduleOf(faults), undefined);
+  const { timeline } = simulation.world;
+  while (timeline.step(5000));
+  while (!isDue(simulation) && timeline.step(25_000));
+  return simulation;
+}
+
+test('a forced failover succeeds even if the locks on the frozen members time out meanwhile', () =>
+  outside(() => {
+    const { now: lostAt } = frozenUntil(({ operators }) => !operators[0]?.context?.locks.leads)
+      .world.timeline;
+    const { world, operators } = frozenUntil(() => true);
+    const [operator = assert.fail()] = operators;
+    world.checks.lossAccepted = true;
+    world.timeline.after(lostAt - 10 - world.timeline.now, () => operator.acceptLoss());
+    while (world.timeline.step(lostAt + 5000));
+    assert.equal(world.members[2]?.mysqld?.isOpen, true);
+  }));
