@@ -1,7 +1,15 @@
+import { publicEncrypt } from 'node:crypto';
 import { SHOP } from '../../proof/harness/gateway.ts';
 import { ConnectionLost } from '../errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER, STATUS } from '../protocol/constants.ts';
-import { AUTH_PLUGIN, DEFAULT_COLLATION, parseGreeting, scramble } from '../protocol/handshake.ts';
+import {
+  AUTH,
+  AUTH_PLUGIN,
+  DEFAULT_COLLATION,
+  parseGreeting,
+  scramble,
+  xor,
+} from '../protocol/handshake.ts';
 import { integer, join, statusOffset } from '../protocol/packets.ts';
 import { Wire } from '../protocol/wire.ts';
 
@@ -40,14 +48,12 @@ export class RawClient {
     this.#wire = new Wire({ host: SHOP.host, port });
   }
 
-  /**
-   * Connects and logs in. Supports only the fast path of `caching_sha2_password`, so another client
-   * must have logged in with the same account before.
-   */
+  /** Connects and logs in. */
   static async connect(port: number): Promise<RawClient> {
     const client = new RawClient(port);
     const wire = client.#wire;
-    const proof = scramble(Buffer.from(SHOP.password), parseGreeting(await wire.read()).nonce);
+    const { nonce } = parseGreeting(await wire.read());
+    const proof = scramble(Buffer.from(SHOP.password), nonce);
     const header = join(
       integer(CAPABILITIES, 4),
       integer(0, 4),
@@ -57,7 +63,12 @@ export class RawClient {
     wire.reply([
       join(header, SHOP.user, [0, proof.length], proof, `${SHOP.database}\0${AUTH_PLUGIN}\0`),
     ]);
-    await wire.read();
+    // Gateways share a port, but not their password caches.
+    if ((await wire.read())[1] === AUTH.fullAuthentication) {
+      wire.reply([Buffer.of(AUTH.requestPublicKey)]);
+      const key = (await wire.read()).toString('latin1', 1);
+      wire.reply([publicEncrypt(key, xor(join(SHOP.password, [0]), nonce))]);
+    }
     client.login = (await wire.read()).toString('latin1');
     return client;
   }
