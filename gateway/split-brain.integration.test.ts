@@ -27,12 +27,9 @@ const linked = replicas.map(({ name, host, adminPort }, index) => ({
 }));
 const links = await Promise.all(replicas.map((one, at) => Link.open(linkPorts[at] ?? 0, one.port)));
 const members = [primary, ...linked];
-const db = connect({
-  members,
-  user: USERS.service,
-  password: TEST_PASSWORDS.service,
-  database: 'holdfast',
-});
+const account = { user: USERS.service, password: TEST_PASSWORDS.service, database: 'holdfast' };
+const db = connect({ members, ...account });
+const withoutReplicas = connect({ members: [primary], ...account });
 const readiness = async () => (await fetch(`http://127.0.0.1:${metricsPort}/readyz`)).status;
 
 before(async () => {
@@ -59,7 +56,7 @@ before(async () => {
 });
 
 after(async () => {
-  await db.close();
+  await Promise.all([db.close(), withoutReplicas.close()]);
   await Promise.all(links.map((link) => link.close()));
   await bed.stop();
 });
@@ -78,6 +75,7 @@ test('clients that reach only the primary get its results while a replica acknow
   await cutOffReplicas(t);
   assert.equal(await value(await bed.connect({ port }), READ), 0);
   assert.deepEqual(await db.read(READ), [{ enabled: 0 }]);
+  assert.deepEqual(await withoutReplicas.read(READ), [{ enabled: 0 }]);
   assert.deepEqual((await db.transaction((tx) => tx.query(READ))).result, [{ enabled: 0 }]);
   assert.equal(await readiness(), 200);
 });
@@ -140,8 +138,10 @@ test('clients that are cut off with the primary get no result from it after a fa
   // This takes longer than the read port may lag.
   const signal = AbortSignal.timeout(2500);
   await Promise.all(
-    [READ, 'SELECT (SELECT id FROM shop.flag WHERE id >= 3)'].map((sql) =>
-      assert.rejects(db.read(sql, [], { signal }), { name: 'TimeoutError' }),
+    [READ, 'SELECT (SELECT id FROM shop.flag WHERE id >= 3)'].flatMap((sql) =>
+      [db, withoutReplicas].map((client) =>
+        assert.rejects(client.read(sql, [], { signal }), { name: 'TimeoutError' }),
+      ),
     ),
   );
   const onReadPort = value(reader, READ);

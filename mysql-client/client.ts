@@ -335,7 +335,7 @@ export class Client {
     const confirm = async (): Promise<void> => {
       if (primary && !(await this.#epochLeases.of(primary).cover(performance.now(), READ_MS)))
         throw new Unavailable(
-          'No replica has confirmed the primary. Check the network to the replicas',
+          'No replica has confirmed the primary. Check that `members` lists the replicas, and that they are reachable',
         );
     };
     const { rows, source } = await this.reader

@@ -90,13 +90,10 @@ export class EpochLeases {
   #create(primary: Primary): EpochLease {
     const own = this.#pools.find(({ member }) => member.name === primary.pool.member.name);
     const others = this.#pools.filter((pool) => pool !== own);
-    return new EpochLease({
-      clock: CLOCK,
-      // The only member of a cluster has no successor.
-      replicas:
-        others.length === 0 ? [async () => true] : others.map((pool) => queryOn(pool, primary)),
-      commit: async () =>
-        own !== undefined && isCommitOf(primary, await own.run(this.#commit(primary), [], LIMITS)),
-    });
+    const commit: Confirmation = async () =>
+      own !== undefined && isCommitOf(primary, await own.run(this.#commit(primary), [], LIMITS));
+    // The cluster may have members that this client was not told about.
+    const replicas = others.length === 0 ? [commit] : others.map((pool) => queryOn(pool, primary));
+    return new EpochLease({ clock: CLOCK, replicas, commit });
   }
 }
