@@ -8,6 +8,8 @@ import { value } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { failSyncs, NEEDS_STRACE, strace, SYNC_CALLS } from '../proof/harness/strace.ts';
 import { slowTest } from '../testing/tiers.ts';
+import { controlOf } from './act/context.ts';
+import { changeSource } from './mysql/source.ts';
 import { sameEverywhere } from './testing/load.ts';
 import { moveToOwnDisks } from './testing/own-disks.ts';
 import {
@@ -181,6 +183,11 @@ test(
       /sync proxy does not respond/.test(operator.loop.decided?.reason ?? ''),
     );
     await load.more(300);
+    const control = controlOf(operator.context, replica.name);
+    await assert.rejects(
+      changeSource(control.withoutProxy(), primary(), await control.status()),
+      /must apply its relay log/,
+    );
     assert.match(await routeOf(replica), /^(OFF|CONNECTING) proxy/);
     await blocker.query('UNLOCK TABLES');
     await untilRoute([replica], 'ON direct 1');

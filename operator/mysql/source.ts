@@ -73,6 +73,7 @@ async function prepareDirect(control: MemberControl, status: MemberStatus): Prom
  * is not safe yet. MySQL deletes the relay log unless the applier is running.
  * If GTID auto-positioning is still off, both replication
  * threads are stopped first, because MySQL cannot enable it while they run.
+ * @throws Error if a direct connection is not safe yet, and the proxy's address is unknown
  */
 export async function changeSource(
   control: MemberControl,
@@ -83,6 +84,9 @@ export async function changeSource(
   const { autoPosition } = receiver;
   const route = proxyTo(control, source);
   const proxy = wantsProxy(status, control.syncProxy?.state) ? route : undefined;
+  const isApplying = applier.running && !hasAppliedAll(status);
+  if (route === undefined && isApplying && !status.skipsSyncs && mayHaveGap(status, undefined))
+    throw new Error('it must apply its relay log before it connects without a sync proxy');
   if (!autoPosition) await control.stopReplica();
   else if (receiver.state !== 'off') await control.stopReceiver();
   const isDirect = proxy === undefined && (await prepareDirect(control, status));
