@@ -100,11 +100,19 @@ test('reports the errors that one server would not return', () => {
     code: number | string,
     action: Action = { type: 'insert', value: 1 },
   ): string[] => found({ ...at(0, action), outcome: 'unknown', error: { code, message: '' } });
-  for (const code of [1213, 1205, 1114, 'ECONNRESET']) assert.deepEqual(failing(code), []);
-  for (const code of [1290, 3032, 1062, 1105, 'PROTOCOL_UNEXPECTED_PACKET'])
+  for (const code of [1213, 1205, 'ECONNRESET']) assert.deepEqual(failing(code), []);
+  for (const code of [1290, 3032, 1062, 1105, 1114, 'PROTOCOL_UNEXPECTED_PACKET'])
     assert.deepEqual(failing(code), ['unexpected error: 0']);
   assert.deepEqual(failing(1105, { type: 'connect' }), []);
   assert.deepEqual(failing(1213, read(null)), ['unexpected error: 0']);
+});
+
+test('allows a disk error in a round that injects one', () => {
+  const insert = at(0, { type: 'insert', value: 1 });
+  const history = historyOf([
+    { ...insert, outcome: 'unknown', error: { code: 1114, message: '' } },
+  ]);
+  assert.deepEqual(checkHistory(history, { hasDiskErrors: true }), []);
 });
 
 test('does not pass a round without final reads', () => {

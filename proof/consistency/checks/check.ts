@@ -13,14 +13,20 @@ const NO_FINAL_READS: Finding = {
   operations: [],
 };
 
+interface Conditions {
+  /** `gateway.staleReadSeconds` in milliseconds. */
+  readonly staleReadMs?: number;
+  /** Whether file operations were made to fail during the round. */
+  readonly hasDiskErrors?: boolean;
+}
+
 /**
  * Compares a round with the guarantees of one stock server. One cause usually breaks a rule many
  * times, so each check reports only its first violation for a register, a lock or an error code.
- * @param staleReadMs `gateway.staleReadSeconds` in milliseconds
  */
 export function checkHistory(
   { operations, hasFinalReads }: History,
-  staleReadMs = 300_000,
+  { staleReadMs = 300_000, hasDiskErrors = false }: Conditions = {},
 ): Finding[] {
   return [
     ...checkRegisters(operations),
@@ -29,7 +35,7 @@ export function checkHistory(
     ...checkTransfers(operations),
     ...checkLocks(operations),
     ...checkReadPort(operations, staleReadMs),
-    ...checkErrors(operations),
+    ...checkErrors(operations, hasDiskErrors),
     ...(hasFinalReads ? [] : [NO_FINAL_READS]),
   ];
 }

@@ -14,17 +14,19 @@ function takesLocks(operation: Operation): boolean {
   return !['replica read', 'scan', 'connect', 'named lock'].includes(operation.type);
 }
 
-function isAllowed(operation: Operation, error: Failure): boolean {
+function isAllowed(operation: Operation, error: Failure, hasDiskErrors: boolean): boolean {
   const { code } = error;
   if (typeof code === 'string') return CONNECTION_LOST.test(code);
   if (isLockConflict(error)) return takesLocks(operation);
   if (LOGIN_REFUSED.includes(code)) return operation.type === 'connect';
-  return [...SESSION_ENDED, ...DISK_FAILED].includes(code);
+  return SESSION_ENDED.includes(code) || (hasDiskErrors && DISK_FAILED.includes(code));
 }
 
 /** Reports the errors that neither a stock server nor the gateway's reference allows. */
-export function checkErrors(operations: readonly Operation[]): Finding[] {
-  const wrong = operations.filter((one) => one.error !== undefined && !isAllowed(one, one.error));
+export function checkErrors(operations: readonly Operation[], hasDiskErrors: boolean): Finding[] {
+  const wrong = operations.filter(
+    (one) => one.error !== undefined && !isAllowed(one, one.error, hasDiskErrors),
+  );
   return [...Map.groupBy(wrong, ({ error }) => error?.code)].map(([code, all]) => ({
     kind: 'unexpected error',
     text: `Error ${code} ended ${all.length} of the operations.`,

@@ -98,13 +98,14 @@ export class SqlChecks implements AsyncDisposable {
    * @throws Error if the fault cannot be injected, or the stack does not recover
    */
   async observe(
-    { name, fault, working = GATEWAYS, isTruncating }: Chosen,
+    { name, fault, working = GATEWAYS, isTruncating, countsAs = [] }: Chosen,
     onChecked: (round: SqlRound) => void,
   ): Promise<Damage> {
     const { signal } = this.#stage;
     this.#load.startRound(isTruncating === true ? 'truncating' : 'steady');
     await this.untilWriting(GATEWAYS);
     await sleep(CALM_MS, undefined, { signal });
+    const hasDiskErrors = countsAs.includes('disk error');
     const faults: Fault[] = [];
     const during = <T>(title: string, action: () => Promise<T>): Promise<T> => {
       const fromMs = this.#now();
@@ -121,7 +122,8 @@ export class SqlChecks implements AsyncDisposable {
       await this.untilWriting(GATEWAYS);
       await sleep(CALM_MS, undefined, { signal });
     } finally {
-      if (!signal.aborted) onChecked(await this.#check(faults, damage?.evidence ?? []));
+      if (!signal.aborted)
+        onChecked(await this.#check(faults, damage?.evidence ?? [], hasDiskErrors));
     }
     // The caller measures the recovery time from `lastMs`, and must not count the checks.
     return { ...damage, lastMs: damage.lastMs + this.#now() - healedMs };
@@ -157,13 +159,17 @@ export class SqlChecks implements AsyncDisposable {
     await untilHealthy({ look, silent, timeoutMs: this.#options.healMs, everyMs: 250 }, signal);
   }
 
-  async #check(faults: readonly Fault[], evidence: readonly string[]): Promise<SqlRound> {
+  async #check(
+    faults: readonly Fault[],
+    evidence: readonly string[],
+    hasDiskErrors: boolean,
+  ): Promise<SqlRound> {
     const { slack } = this.#options;
     const history = await this.#load.endRound();
     const statuses = this.#statuses.all.splice(0).filter(({ atMs }) => atMs >= history.fromMs);
     const limits = { resumeMs: RESUME_MS * slack, detectionMs: DETECTION_MS * slack };
     const findings = [
-      ...checkHistory(history, STALE_READ_MS),
+      ...checkHistory(history, { staleReadMs: STALE_READ_MS, hasDiskErrors }),
       ...checkProgress(history, { faults, statuses, ...limits }),
     ];
     return { history, faults, statuses, findings, evidence };
