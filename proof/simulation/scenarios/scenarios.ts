@@ -248,6 +248,9 @@ const WIPED: readonly Scenario[] = [
       'down, so both repairs start together. Neither may count on the copy of a member that is ' +
       'about to be wiped.',
     [
+      // The relay log of a stopped receiver counts as a copy only if it came by a direct connection.
+      fault(4000, 'proxy-kill', 1, 8000),
+      fault(4000, 'proxy-kill', 2, 8000),
       fault(5000, 'lag', 1, 3000),
       fault(5000, 'lag', 2, 3000),
       fault(5000, 'lose-disk', 1, 100),
@@ -256,7 +259,6 @@ const WIPED: readonly Scenario[] = [
       fault(8000, 'applier-breaks', 2, 1),
       fault(8000, 'operator-kill', 0, 1500),
     ],
-    { seed: 7 },
   ),
   scenario(
     'wiped-with-the-only-copy',
@@ -424,7 +426,7 @@ const CHAIN: readonly Fault[] = [
  * `unmarked-errant-wins` and `copy-of-an-errant-wins`.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 25,
+  seed: 6,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
@@ -450,7 +452,7 @@ const FOLLOWERS: readonly Scenario[] = [
   scenario(
     'chain-without-its-primary',
     "R1 dies after errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
-    [...CHAIN, fault(15_550, 'kill', 2, 9000)],
+    [...CHAIN, fault(15_450, 'kill', 'primary', 9000)],
     CHAIN_TIMES,
   ),
   scenario(
