@@ -28,7 +28,12 @@ slowTest(
     await installation.install(t);
     await installation.ready();
     const url = new URL((await installation.holdfast('database', 'create', 'shop')).trim());
-    const login = { user: url.username, password: url.password, database: 'shop' };
+    const login = {
+      user: url.username,
+      password: url.password,
+      database: 'shop',
+      allowPublicKeyRetrieval: true,
+    };
     const pods = await installation.list('pods');
     const [near = assert.fail(), far = assert.fail()] = podsOf(pods, 'gateway');
     assert.notEqual(near.spec.nodeName, far.spec.nodeName);
