@@ -49,9 +49,14 @@ const EARLY_MS = 2;
 /**
  * Waits until the monotonic clock reaches a multiple of `everyMs`, or until the signal aborts.
  * Periodic tasks that wait this way share their wakeups, which dominate the CPU use of an idle process.
+ * @param options with `ref: false`, the wait does not keep the process alive
  */
-export async function untilTick(everyMs: number, signal: AbortSignal): Promise<void> {
+export async function untilTick(
+  everyMs: number,
+  signal: AbortSignal,
+  { ref = true } = {},
+): Promise<void> {
   // A timer can fire a little early, which must not count as the next tick.
   const delayMs = everyMs - ((performance.now() + EARLY_MS) % everyMs) + EARLY_MS;
-  await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+  await sleep(delayMs, undefined, { signal, ref }).catch(() => undefined);
 }

@@ -1,15 +1,20 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { untilTick } from '../../common/async/wait.ts';
 import { progressDisplay, type ProgressDisplay } from '../../common/terminal/display.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import type { Screen } from '../../common/terminal/screen.ts';
 import { eventLine, statusLines, waitsFor } from '../status/status-lines.ts';
+import { processLines } from '../status/table.ts';
 import type { StackStatus } from '../status/view.ts';
+import { activity } from './stack/activity.ts';
 import type { Stack } from './stack/stack.ts';
 
 const EVERY_MS = 1000;
 const START_EVERY_MS = 200;
-/** Without a terminal, polling slows to this interval once there has been no event for a while. */
-const QUIET = { everyMs: 5000, afterMs: 15_000 } as const;
+/** The stack is at rest once the display has not changed for this long. */
+const REST_AFTER_MS = 10_000;
+/** The intervals at rest. Only the table has values, such as the lag, that change without an event. */
+const AT_REST_MS = { table: 5000, events: 30_000 } as const;
 
 type Shown = Pick<Stack, 'status'>;
 
@@ -39,15 +44,11 @@ function printEvents(
   signal: AbortSignal,
 ): Promise<void> {
   let seen: ReadonlySet<string> | undefined;
-  let activeAt = performance.now();
-  const everyMs = (): number =>
-    performance.now() - activeAt < QUIET.afterMs ? EVERY_MS : QUIET.everyMs;
-  return repeat(everyMs, signal, async () => {
+  return refresh(AT_REST_MS.events, signal, async () => {
     const lines = (await stack.status()).events.map(eventLine);
-    const fresh = lines.filter((line) => seen?.has(line) === false);
-    if (fresh.length > 0) activeAt = performance.now();
-    for (const line of fresh) say(line);
+    for (const line of lines) if (seen?.has(line) === false) say(line);
     seen = new Set(lines);
+    return lines;
   });
 }
 
@@ -59,39 +60,61 @@ const withoutHealthyProxies = (status: StackStatus): StackStatus => ({
   ),
 });
 
+/** What the table shows, apart from the times that advance at rest. */
+const contentOf = (status: StackStatus): unknown => [
+  processLines(status.processes, status.operator),
+  status.events,
+  status.shards,
+  status.migration,
+  status.operation,
+  status.throttling,
+  status.backup?.work,
+  status.operator?.members.map(({ relayLogSync }) => relayLogSync),
+];
+
 const drawStatus = (stack: Shown, screen: Screen, signal: AbortSignal): Promise<void> =>
-  repeat(
-    () => EVERY_MS,
-    signal,
-    async () => {
-      const status = withoutHealthyProxies(await stack.status());
-      if (signal.aborted) return;
-      let events = Math.min(status.events.length, screen.rows);
-      const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
-      while (events > 0 && !screen.fits(lines())) events -= 1;
-      screen.draw(lines());
-    },
-  ).finally(() => screen.keep());
+  refresh(AT_REST_MS.table, signal, async () => {
+    const status = withoutHealthyProxies(await stack.status());
+    let events = Math.min(status.events.length, screen.rows);
+    const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
+    while (events > 0 && !screen.fits(lines())) events -= 1;
+    if (!signal.aborted) screen.draw(lines());
+    return contentOf(status);
+  }).finally(() => screen.keep());
 
 /** Shows what a starting stack is waiting for, until the signal aborts. */
-export const watchStart = (stack: Shown, progress: Progress, signal: AbortSignal): Promise<void> =>
-  repeat(
-    () => START_EVERY_MS,
-    signal,
-    async () => {
-      const status = await stack.status();
-      if (!signal.aborted) progress.busy('waiting', waitsFor(status));
-    },
-  );
-
-async function repeat(
-  everyMs: () => number,
+export async function watchStart(
+  stack: Shown,
+  progress: Progress,
   signal: AbortSignal,
-  action: () => Promise<void>,
 ): Promise<void> {
   while (!signal.aborted) {
-    // A transient display error must not stop the stack.
-    await action().catch(() => undefined);
-    await sleep(everyMs(), undefined, { signal }).catch(() => undefined);
+    const waits = await stack.status().then(waitsFor).catch(ignore);
+    if (waits !== undefined && !signal.aborted) progress.busy('waiting', waits);
+    await untilTick(START_EVERY_MS, signal);
+  }
+}
+
+/** A transient display error must not stop the stack. */
+const ignore = (): undefined => undefined;
+
+/**
+ * Shows the status every second while it changes. A status queries most processes, so at rest the
+ * next one waits for activity in the stack, or for `atRestMs`.
+ * @param show returns what it has shown
+ */
+async function refresh(
+  atRestMs: number,
+  signal: AbortSignal,
+  show: () => Promise<unknown>,
+): Promise<void> {
+  const untilActivity = activity.subscribe(signal);
+  let last = { shown: undefined as unknown, since: 0 };
+  while (!signal.aborted) {
+    const shown = await show().catch(ignore);
+    const now = performance.now();
+    if (shown === undefined || !isDeepStrictEqual(shown, last.shown)) last = { shown, since: now };
+    if (now - last.since > REST_AFTER_MS) await untilActivity(atRestMs - EVERY_MS);
+    await untilTick(EVERY_MS, signal);
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { untilTick } from '../../common/async/wait.ts';
 import { KILL_REQUEST_FILE } from '../../common/mysql/kill-request.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import type { Program } from '../../common/system/run.ts';
@@ -25,7 +25,7 @@ const SCRIPT = join(import.meta.dirname, 'rewind.sh');
  * The timeout for rewind.sh, whose mysql client would otherwise wait forever for a frozen member.
  */
 const TIMEOUT_MS = 30_000;
-const POLL_MS = 200;
+const POLL_MS = 500;
 
 /**
  * Returns the shell commands that load rewind.sh. The caller must load files.sh first, and set
@@ -68,7 +68,10 @@ export async function killOnRequest(
   pid: number,
   signal: AbortSignal,
 ): Promise<void> {
-  while (await sleep(POLL_MS, true, { signal, ref: false }).catch(() => false)) {
-    if (existsSync(join(data, KILL_REQUEST_FILE))) signalProcess(pid, 'SIGKILL');
+  const request = join(data, KILL_REQUEST_FILE);
+  for (;;) {
+    await untilTick(POLL_MS, signal, { ref: false });
+    if (signal.aborted) return;
+    if (existsSync(request)) signalProcess(pid, 'SIGKILL');
   }
 }

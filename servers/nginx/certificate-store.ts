@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { untilTick } from '../../common/async/wait.ts';
 import { diskProblem } from '../../common/errors/problem.ts';
 import { type Certificate, type PemFiles, readCertificate } from '../certificate.ts';
 
@@ -81,7 +81,9 @@ export class CertificateStore {
       previous = outcome;
       return repeats;
     };
-    while (await sleep(POLL_MS, true, { signal }).catch(() => false)) {
+    for (;;) {
+      await untilTick(POLL_MS, signal);
+      if (signal.aborted) return;
       const source = files();
       if (source === undefined) continue;
       const read = attempt(() => readCertificate(source));

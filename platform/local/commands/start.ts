@@ -255,6 +255,6 @@ function whenOneEnds(processes: readonly Identity[], onEnd: () => void): void {
     if (processes.every(isAlive)) return;
     clearInterval(timer);
     onEnd();
-  }, 500);
+  }, 1000);
   timer.unref();
 }

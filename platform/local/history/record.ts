@@ -3,9 +3,9 @@ import { entryOf } from '../../../common/history/classify.ts';
 import { COLLECT_MS, Collector } from '../../../common/history/collector.ts';
 import { historyFile } from '../../../common/history/file.ts';
 import { Recorder } from '../../../common/history/recorder.ts';
-import { LOOPBACK } from '../../../common/names.ts';
+import { LOOPBACK, REDIS_MASTER } from '../../../common/names.ts';
 import { fetchJson } from '../../../common/system/http.ts';
-import { currentMaster } from '../redis/ask.ts';
+import { keptConnection } from '../redis/ask.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
@@ -22,6 +22,9 @@ export class StackHistory {
   readonly #recorder: Recorder;
   readonly #collector: Collector;
   readonly #timer: NodeJS.Timeout;
+  /** The connections to the Sentinels, by port. */
+  readonly #sentinels = new Map<number, ReturnType<typeof keptConnection>>();
+  readonly #closing = new AbortController();
   #polling: Promise<unknown> | undefined;
 
   constructor(dataDir: string, supervisor: Supervisor) {
@@ -52,14 +55,26 @@ export class StackHistory {
   async close(): Promise<void> {
     const written = Promise.resolve(this.#polling).then(() => this.#recorder.flush());
     await Promise.race([written, sleep(2 * TIMEOUT_MS, undefined, { ref: false })]);
+    this.#closing.abort();
+  }
+
+  async #masterPortAt(port: number): Promise<number | undefined> {
+    const options = () => readSecrets(pathsIn(this.#dataDir).secrets).redis;
+    const ask =
+      this.#sentinels.get(port) ??
+      keptConnection({ host: LOOPBACK, port }, options, this.#closing.signal);
+    this.#sentinels.set(port, ask);
+    const master = await ask((redis) =>
+      redis.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', REDIS_MASTER),
+    );
+    return Array.isArray(master) ? Number(master[1]) : undefined;
   }
 
   #poll(): Promise<unknown> {
     const { processes } = this.#supervisor;
     const masterAt = async (port: number): Promise<string | undefined> => {
-      const { password } = readSecrets(pathsIn(this.#dataDir).secrets).redis;
-      const master = await currentMaster([{ host: LOOPBACK, port }], password);
-      return processes.find((one) => one.kind === 'redis' && one.port === master?.port)?.name;
+      const masterPort = await this.#masterPortAt(port);
+      return processes.find((one) => one.kind === 'redis' && one.port === masterPort)?.name;
     };
     return (this.#polling ??= Promise.all([
       ...processes

@@ -17,7 +17,7 @@ export interface RedisRequest {
 }
 
 /** Creates a client that is not connected yet, and never reconnects. */
-export function redisClient(
+function redisClient(
   { host, port }: Endpoint,
   { password, timeoutMs = 500, via }: Omit<RedisRequest, 'commands'>,
 ): Redis {
@@ -34,6 +34,34 @@ export function redisClient(
     ...(via === 'tls' && { tls: { rejectUnauthorized: false } }),
   });
   return redis.on('error', () => undefined);
+}
+
+/**
+ * Returns a function that runs queries on one connection, which it reopens after an error and keeps
+ * until the signal aborts. A new connection for each poll would cost far more CPU than the query.
+ * @param options is called for each connection, because a rotation can change the password
+ */
+export function keptConnection(
+  endpoint: Endpoint,
+  options: () => Omit<RedisRequest, 'commands'>,
+  signal: AbortSignal,
+): <T>(query: (redis: Redis) => Promise<T>) => Promise<T> {
+  let redis: Redis | undefined;
+  signal.addEventListener('abort', () => redis?.disconnect());
+  return async (query) => {
+    try {
+      if (redis?.status !== 'ready') {
+        signal.throwIfAborted();
+        redis = redisClient(endpoint, options());
+        await redis.connect();
+      }
+      return await query(redis);
+    } catch (error) {
+      redis?.disconnect();
+      redis = undefined;
+      throw error;
+    }
+  };
 }
 
 /**

@@ -1,10 +1,9 @@
-import type { Redis } from 'ioredis';
 import { SELF_TEST_MS, type SelfTest } from '../../../common/health/self-test.ts';
 import { isSameEndpoint, type Endpoint } from '../../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
 import { parseInfo, sourceOf, type Info } from '../../../servers/redis/self-test.ts';
 import { quorumOf } from '../../../servers/redis/sentinel-group.ts';
-import { askRedis, redisClient } from './ask.ts';
+import { askRedis, keptConnection } from './ask.ts';
 
 export interface RedisTest {
   readonly endpoint: Endpoint;
@@ -20,23 +19,13 @@ export function redisSelfTest(
   { endpoint, password, section, problemIn }: RedisTest,
   signal: AbortSignal,
 ): () => Promise<SelfTest> {
-  let redis: Redis | undefined;
-  signal.addEventListener('abort', () => redis?.disconnect());
+  const options = () => ({ password: password(), timeoutMs: SELF_TEST_MS });
+  const ask = keptConnection(endpoint, options, signal);
   return async () => {
     const sentAt = performance.now();
-    try {
-      if (redis?.status !== 'ready') {
-        redis = redisClient(endpoint, { password: password(), timeoutMs: SELF_TEST_MS });
-        await redis.connect();
-      }
-      const problem = problemIn(parseInfo(await redis.info(section)));
-      const ms = performance.now() - sentAt;
-      return { canServe: true, ms, ...(problem !== undefined && { problem }) };
-    } catch (error) {
-      redis?.disconnect();
-      redis = undefined;
-      throw error;
-    }
+    const problem = problemIn(parseInfo(await ask((redis) => redis.info(section))));
+    const ms = performance.now() - sentAt;
+    return { canServe: true, ms, ...(problem !== undefined && { problem }) };
   };
 }
 

@@ -31,6 +31,7 @@ import { hasJoined } from '../shards/status.ts';
 import type { SupervisorEventCode } from '../supervisor/events.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { checkPrograms } from '../upgrade/releases.ts';
+import { activity, watchHistory } from './activity.ts';
 import type { LocalConfig } from './config.ts';
 import { serveControl } from './control-server.ts';
 import { openDashboard } from './dashboard.ts';
@@ -155,7 +156,9 @@ export class Stack {
       statusPort,
       recordPath,
       logFile: log('supervisor'),
+      onActivity: () => activity.notify(),
     });
+    watchHistory(this.dataDir, this.#stopping.signal);
     this.#history = new StackHistory(this.dataDir, this.#supervisor);
   }
 

@@ -7,7 +7,7 @@ import { SelfTests } from './self-tests.ts';
 import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 import { Supervised } from './supervised.ts';
 
-const FILE_MAINTENANCE_MS = 1000;
+const FILE_MAINTENANCE_MS = 5000;
 const EVENTS_KEPT = 100;
 
 /** Something that happened to a process. */
@@ -26,6 +26,8 @@ export interface SupervisorOptions {
   readonly recordPath: string;
   /** Path of the supervisor's own log. */
   readonly logFile: string;
+  /** Called after each event, and when a process's PID, state or health changes. */
+  readonly onActivity?: () => void;
 }
 
 /** Keeps processes running, each in a process group of its own, and stops them in order. */
@@ -56,7 +58,10 @@ export class Supervisor {
     if (this.#stopping !== undefined) return;
     const say = (code: SupervisorEventCode, text: string): void => this.say(spec.name, code, text);
     const process: Supervised = new Supervised(spec, {
-      onChange: () => this.#record(),
+      onChange: () => {
+        this.#record();
+        this.#options.onActivity?.();
+      },
       onEvent: say,
       isWithdrawn: () => this.#selfTests.stateOf(spec).inService === false,
       onReady: (pid, signal) =>
@@ -130,6 +135,7 @@ export class Supervisor {
     if (this.#events.length > EVENTS_KEPT) this.#events.shift();
     appendLine(this.#options.logFile, `${name} ${text}`, at);
     this.onEvent({ at, name, code, text });
+    this.#options.onActivity?.();
   }
 
   /** The last events, oldest first. */
