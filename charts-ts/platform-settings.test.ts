@@ -101,7 +101,11 @@ test('the last file has a Role and a RoleBinding for each other namespace in cop
   const secrets = { apiGroups: [''], resources: ['secrets'] };
   assert.deepEqual(objects[0]?.['rules'], [
     { ...secrets, verbs: ['create'] },
-    { ...secrets, verbs: ['get', 'patch'], resourceNames: ['database-my-shop', 'account-ops'] },
+    {
+      ...secrets,
+      verbs: ['get', 'watch', 'patch'],
+      resourceNames: ['database-my-shop', 'account-ops'],
+    },
   ]);
   assert.deepEqual(objects[1]?.['subjects'], [
     { kind: 'ServiceAccount', name: 'maintenance', namespace: 'db' },

@@ -29,8 +29,8 @@ export const rule = (
 export function onSecrets(access: 'read' | 'write', names: string[]): V1PolicyRule[] {
   // A rule without names would cover all Secrets.
   if (names.length === 0) return [];
-  if (access === 'read') return [rule('', 'secrets', ['get'], names)];
-  return [rule('', 'secrets', ['create']), rule('', 'secrets', ['get', 'patch'], names)];
+  if (access === 'read') return [rule('', 'secrets', ['get', 'watch'], names)];
+  return [rule('', 'secrets', ['create']), rule('', 'secrets', ['get', 'watch', 'patch'], names)];
 }
 
 /** A Role, and its binding to a ServiceAccount. */

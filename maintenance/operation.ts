@@ -53,13 +53,15 @@ export interface Operation<
    */
   act(action: A, context: Context<Desired, Checkpoint>): Promise<void>;
   /**
-   * Finds work that no command has requested, such as a changed setting. Polled while no operation
-   * is in progress.
+   * Finds work that no command has requested, such as a changed setting. Called while no operation
+   * is in progress, and again when a stored value or a workload that it has read changes.
    * @param last the previous operation, to avoid repeating a request that has just failed
+   * @param keepPolling must be called if the result also depends on the time, a process or MySQL
    */
   discover?(
     installation: Installation,
     last: OperationRecord | undefined,
+    keepPolling: () => void,
   ): Promise<Desired | undefined>;
   /**
    * The operation fails after this long without progress. Progress means that `next` returns an

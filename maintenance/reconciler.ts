@@ -40,8 +40,16 @@ export interface ReconcilerOptions {
    * function to keep its own changes to the installation from overlapping with a pass.
    */
   readonly exclusively?: <T>(pass: () => Promise<T>) => Promise<T>;
+  /**
+   * Called while there is nothing to do. It must resolve when the record changes, or anything else
+   * that an operation's `discover` has read. Without it, the reconciler keeps polling.
+   */
+  readonly untilChange?: () => Promise<void>;
   readonly signal: AbortSignal;
 }
+
+/** What follows a pass: the next one at once, after a pause, or after a change. */
+type Next = 'continue' | 'poll' | 'rest';
 
 /**
  * Whether an error indicates a bug. Errors with a `cause` are excluded, because `fetch` reports
@@ -86,26 +94,26 @@ export class Reconciler {
 
   /** Runs the reconcile loop until the signal aborts. Never rejects. */
   async run(): Promise<void> {
-    const { log, signal, exclusively = (pass) => pass() } = this.#options;
+    const { log, signal, untilChange, exclusively = (pass) => pass() } = this.#options;
     let logged = '';
     while (!signal.aborted) {
+      let next: Next = 'poll';
       try {
-        if (await exclusively(() => this.#pass())) continue;
+        next = await exclusively(() => this.#pass());
+        if (next === 'continue') continue;
         logged = '';
       } catch (error) {
         const { message } = error as Error;
         if (message !== logged && !signal.aborted) log(message);
         logged = message;
       }
-      await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
+      if (next === 'rest' && untilChange !== undefined) await untilChange();
+      else await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
     }
   }
 
-  /**
-   * Runs one observe, decide and act cycle.
-   * @returns whether the pass changed anything
-   */
-  async #pass(): Promise<boolean> {
+  /** Runs one observe, decide and act cycle. */
+  async #pass(): Promise<Next> {
     const { store, operations, signal } = this.#options;
     const { value: record, version } = await store.read();
     if (record?.outcome !== null) return await this.#discover(record, version);
@@ -120,12 +128,12 @@ export class Reconciler {
       const decision = operation.next(record.request, observed);
       const unchangedMs = this.#unchangedMs([record.id, decision]);
       if (!isPassive(decision)) {
-        if (unchangedMs < (operation.settleMs ?? 0)) return false;
+        if (unchangedMs < (operation.settleMs ?? 0)) return 'poll';
         await this.#begin(decision, record, journal);
         await operation.act(decision, context);
         this.#decided = undefined;
         await journal.update((current) => ({ ...current, waiting: null }));
-        return true;
+        return 'continue';
       }
       result = decision;
       this.#noteWait(decision.reason);
@@ -135,22 +143,26 @@ export class Reconciler {
       this.#noteWait('any error');
     }
     await this.#record(this.#orTimeout(result, record), record, journal);
-    return false;
+    return 'poll';
   }
 
-  async #discover(last: OperationRecord | undefined, version: string): Promise<boolean> {
+  async #discover(last: OperationRecord | undefined, version: string): Promise<Next> {
     const { installation, store, operations } = this.#options;
-    if (performance.now() - this.#discoveredAt < DISCOVER_MS) return false;
+    if (performance.now() - this.#discoveredAt < DISCOVER_MS) return 'poll';
     this.#discoveredAt = performance.now();
+    let next: Next = 'rest';
+    const keepPolling = (): void => void (next = 'poll');
     // A failure in one operation's discover() must not hide the work that another one found.
     const found = await Promise.allSettled(
-      Object.values(operations).map(async (one) => await one.discover?.(installation, last)),
+      Object.values(operations).map(
+        async (one) => await one.discover?.(installation, last, keepPolling),
+      ),
     );
     for (const one of found)
       if (one.status === 'fulfilled' && one.value !== undefined)
-        return await store.write(newRecord(one.value, last), version);
+        return (await store.write(newRecord(one.value, last), version)) ? 'continue' : 'poll';
     for (const one of found) if (one.status === 'rejected') throw one.reason;
-    return false;
+    return next;
   }
 
   #contextOf({ id, request, checkpoint }: OperationRecord, journal: Journal): Context {

@@ -12,22 +12,22 @@ const secretRules = (settings: object): readonly string[] =>
 
 test('the maintenance reconciler can read only specific Secrets, and can create Secrets only if the settings declare databases or accounts', () => {
   const always = [
-    'get,patch holdfast-passwords',
-    'get holdfast-tls',
-    'get,patch,delete holdfast-migration',
+    'get,watch,patch holdfast-passwords',
+    'get,watch holdfast-tls',
+    'get,watch,patch,delete holdfast-migration',
   ];
   assert.deepEqual(secretRules({}), always);
   assert.deepEqual(secretRules(DECLARED), [
     ...always,
     'create *',
-    'get,patch database-shop,database-my-blog,account-ops',
+    'get,watch,patch database-shop,database-my-blog,account-ops',
   ]);
 });
 
 test('the maintenance reconciler can read, but not change, each passwordSecret', () => {
   const databases = { shop: { passwordSecret: 'a' }, blog: { passwordSecret: 'a' } };
   const accounts = { ops: { role: 'admin', passwordSecret: 'b' } };
-  assert.equal(secretRules({ databases, accounts }).at(-1), 'get a,b');
+  assert.equal(secretRules({ databases, accounts }).at(-1), 'get,watch a,b');
 });
 
 test("the maintenance reconciler's pod references no Secret in its volumes or environment", () => {

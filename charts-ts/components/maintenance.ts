@@ -47,11 +47,11 @@ export const shardRules = (settings: Settings): V1PolicyRule[] => [
   rule('', 'pods', ['list', 'patch']),
   rule('', 'pods/exec', ['get', 'create']),
   rule('', 'pods', ['delete'], [...podNames('mysql')]),
-  rule('', 'secrets', ['get', 'patch'], [SECRET.name]),
-  rule('', 'secrets', ['get'], [caSecret(settings)]),
+  rule('', 'secrets', ['get', 'watch', 'patch'], [SECRET.name]),
+  rule('', 'secrets', ['get', 'watch'], [caSecret(settings)]),
   rule('coordination.k8s.io', 'leases', ['get'], [LEASE]),
-  rule('apps', 'deployments', ['get', 'patch'], [WORKLOADS.operator]),
-  rule('apps', 'statefulsets', ['get', 'patch'], [WORKLOADS.mysql, WORKLOADS.backup]),
+  rule('apps', 'deployments', ['get', 'watch', 'patch'], [WORKLOADS.operator]),
+  rule('apps', 'statefulsets', ['get', 'watch', 'patch'], [WORKLOADS.mysql, WORKLOADS.backup]),
 ];
 
 const declaredSecrets = ({ databases, accounts }: Settings): string[] => [
@@ -67,16 +67,21 @@ const passwordSecrets = ({ databases, accounts }: Settings): string[] => [
 export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
   ...shardRules(settings),
   rule('', 'configmaps', ['create']),
-  rule('', 'configmaps', ['get', 'patch'], [MAINTENANCE_CONFIG_MAP, STATE_CONFIG_MAP]),
+  rule('', 'configmaps', ['get', 'watch', 'patch'], [MAINTENANCE_CONFIG_MAP, STATE_CONFIG_MAP]),
   rule('coordination.k8s.io', 'leases', ['create']),
   rule('coordination.k8s.io', 'leases', ['get', 'patch'], [MAINTENANCE_LEASE]),
   rule('', 'services', ['get'], [WORKLOADS.edge]),
-  rule('apps', 'deployments', ['get', 'patch'], [WORKLOADS.web]),
-  rule('apps', 'deployments', ['get'], [WORKLOADS.edge]),
-  rule('apps', 'statefulsets', ['get'], [WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.gateway]),
+  rule('apps', 'deployments', ['get', 'watch', 'patch'], [WORKLOADS.web]),
+  rule('apps', 'deployments', ['get', 'watch'], [WORKLOADS.edge]),
+  rule(
+    'apps',
+    'statefulsets',
+    ['get', 'watch'],
+    [WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.gateway],
+  ),
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
   rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
-  rule('', 'secrets', ['get', 'patch', 'delete'], [MIGRATION_SECRET]),
+  rule('', 'secrets', ['get', 'watch', 'patch', 'delete'], [MIGRATION_SECRET]),
   ...onSecrets('write', declaredSecrets(settings)),
   ...onSecrets('read', passwordSecrets(settings)),
 ];

@@ -27,7 +27,7 @@ function roles(settings: Settings, shard: number): readonly Manifest[] {
   const shared = sharedSecrets(settings);
   return [
     ...boundRole(reconciler, { name: `shard-${shard}`, namespace }, [
-      rule('', 'configmaps', ['get', 'patch'], [SHARDS_CONFIG_MAP]),
+      rule('', 'configmaps', ['get', 'watch', 'patch'], [SHARDS_CONFIG_MAP]),
       ...onSecrets('write', [shardSecret(shard)]),
       ...onSecrets('read', shared),
     ]),

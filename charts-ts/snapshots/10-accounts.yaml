@@ -204,6 +204,7 @@ rules:
       - secrets
     verbs:
       - get
+      - watch
       - patch
   - apiGroups:
       - ""
@@ -213,6 +214,7 @@ rules:
       - secrets
     verbs:
       - get
+      - watch
   - apiGroups:
       - coordination.k8s.io
     resourceNames:
@@ -229,6 +231,7 @@ rules:
       - deployments
     verbs:
       - get
+      - watch
       - patch
   - apiGroups:
       - apps
@@ -239,6 +242,7 @@ rules:
       - statefulsets
     verbs:
       - get
+      - watch
       - patch
   - apiGroups:
       - ""
@@ -255,6 +259,7 @@ rules:
       - configmaps
     verbs:
       - get
+      - watch
       - patch
   - apiGroups:
       - coordination.k8s.io
@@ -287,6 +292,7 @@ rules:
       - deployments
     verbs:
       - get
+      - watch
       - patch
   - apiGroups:
       - apps
@@ -296,6 +302,7 @@ rules:
       - deployments
     verbs:
       - get
+      - watch
   - apiGroups:
       - apps
     resourceNames:
@@ -306,6 +313,7 @@ rules:
       - statefulsets
     verbs:
       - get
+      - watch
   - apiGroups:
       - apps
     resourceNames:
@@ -332,6 +340,7 @@ rules:
       - secrets
     verbs:
       - get
+      - watch
       - patch
       - delete
 ---

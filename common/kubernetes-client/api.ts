@@ -70,6 +70,8 @@ export class Api {
   readonly config: KubeConfig;
   readonly #server: string;
   #agent = newAgent();
+  /** Has no socket limit. A watch that the server has ended leaves its connection to the next. */
+  readonly #watchAgent = new Agent({ keepAlive: true });
   #credentials: Promise<RequestOptions> | undefined;
 
   constructor(config: KubeConfig) {
@@ -120,7 +122,9 @@ export class Api {
     const call = { verb: 'get', path } as const;
     try {
       let rest = '';
-      for await (const chunk of (await this.#send(call, signal, false)).setEncoding('utf8')) {
+      for await (const chunk of (await this.#send(call, signal, this.#watchAgent)).setEncoding(
+        'utf8',
+      )) {
         const lines = (rest + String(chunk)).split('\n');
         rest = lines.pop() ?? '';
         for (const line of lines) yield JSON.parse(line) as T;
@@ -154,7 +158,7 @@ export class Api {
   }
 
   /** Sends a request, and resolves as soon as the response headers arrive. */
-  async #send(call: Call, signal: AbortSignal, agent: Agent | false): Promise<IncomingMessage> {
+  async #send(call: Call, signal: AbortSignal, agent: Agent): Promise<IncomingMessage> {
     const { verb, path, body, patchType = 'merge' } = call;
     const options = await this.credentials(signal);
     const content = body && JSON.stringify(body);

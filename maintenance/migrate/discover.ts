@@ -23,8 +23,10 @@ let lastSwept = '';
 export async function discover(
   installation: Installation,
   last: OperationRecord | undefined,
+  keepPolling: () => void,
 ): Promise<StepRequest | undefined> {
   const { value: logins } = await installation.migration.read();
+  if (logins.offer !== undefined || logins.assignment !== undefined) keepPolling();
   await expireOffer(installation.migration, logins);
   if (logins.assignment === undefined) {
     await sweep(installation, last);

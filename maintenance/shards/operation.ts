@@ -31,14 +31,16 @@ export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
    * once those shards are ready for use, so that a shard that cannot start does not block other
    * maintenance.
    */
-  async discover({ shards }, last) {
+  async discover({ shards }, last, keepPolling) {
     const request = { kind: 'shards', count: shards.declared ?? 1 } as const;
     if (request.count === 1) return undefined;
     // Do not retry a failed attempt until 2 × TIMEOUT_MS after that attempt began, so that other
     // maintenance operations get time to run.
     const hasFailed =
       last?.request.kind === 'shards' && last.outcome?.kind === 'failed' && last.step !== null;
-    if (hasFailed && Date.now() - Date.parse(last.requestedAt) < 2 * TIMEOUT_MS) return undefined;
-    return next(request, await shards.observe(request.count)).kind === 'join' ? request : undefined;
+    const isDelayed = hasFailed && Date.now() - Date.parse(last.requestedAt) < 2 * TIMEOUT_MS;
+    const kind = isDelayed ? 'wait' : next(request, await shards.observe(request.count)).kind;
+    if (kind !== 'done') keepPolling();
+    return kind === 'join' ? request : undefined;
   },
 };

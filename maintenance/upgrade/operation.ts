@@ -43,11 +43,12 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
    * longer possible. Otherwise, the administrator may have stopped the upgrade on purpose, and must
    * resume it explicitly.
    */
-  async discover(installation, last) {
+  async discover(installation, last, keepPolling) {
     if (last?.outcome?.kind === 'failed' || last?.request.kind === 'upgrade') return undefined;
     const upgrades = await fromEachShard(installation, ({ releases }) => releases.pending());
     for (const [shard, pending] of upgrades.entries()) {
       if (pending === undefined) continue;
+      keepPolling();
       const { operator } = await installation.shard(shard).observe();
       if (whyIrreversible(operator, pending) !== undefined)
         return { kind: 'upgrade', shard, from: pending.from, to: pending.to, until: 'end' };

@@ -24,6 +24,8 @@ interface Platform {
    */
   readonly start: (assignment: Assignment) => () => Promise<void>;
   readonly log: (text: string) => void;
+  /** Called while there is no migration. It must resolve when the store changes. */
+  readonly untilChange: () => Promise<void>;
   readonly signal: AbortSignal;
 }
 
@@ -44,7 +46,7 @@ export class FollowerSupervisor {
   }
 
   /** Resolves when the signal has aborted and the follower has stopped. */
-  async run({ start, log, signal }: Platform): Promise<void> {
+  async run({ start, log, untilChange, signal }: Platform): Promise<void> {
     let running: { assignment: Assignment; stop: () => Promise<void> } | undefined;
     let logged = '';
     const logOnce = ({ message }: Error): void => {
@@ -52,13 +54,18 @@ export class FollowerSupervisor {
       logged = message;
     };
     while (!signal.aborted) {
-      const assignment = await this.#read(logOnce);
+      let isRead = true;
+      const assignment = await this.#read((error) => {
+        isRead = false;
+        logOnce(error);
+      });
       if (!isDeepStrictEqual(assignment, running?.assignment)) {
         await running?.stop();
         running = assignment && { assignment, stop: start(assignment) };
       }
       if (assignment !== undefined) this.#poll(assignment).catch(() => undefined);
-      await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
+      if (isRead && assignment === undefined) await untilChange();
+      else await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
     }
     await running?.stop();
   }

@@ -3,7 +3,8 @@
  *
  * While it holds the Lease (installation/lease.ts), it runs the reconciler (maintenance/) with the
  * Kubernetes adapter (installation/), reconciles the Secrets of shards and databases
- * (installation/keep.ts), and supervises the follower of a migration (migrate/).
+ * (installation/keep.ts), and supervises the follower of a migration (migrate/). At rest, these loops
+ * sleep until an object changes (installation/watches.ts).
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { DECLARED_PATH, type DeclaredStatus } from '../../common/deployment/custom-resource.ts';
@@ -21,13 +22,17 @@ import { kubernetesInstallation } from './installation/index.ts';
 import { keepDatabases, keepShards, pendingWithoutLease } from './installation/keep.ts';
 import { Leadership } from './installation/lease.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
+import { RESYNC_MS, Watches } from './installation/watches.ts';
 
 const { namespace } = readConfig(
   { namespace: { variable: 'POD_NAMESPACE', parse: text, meaning: 'namespace of this pod' } },
   process.env,
 );
 
-const follower = new FollowerSupervisor(loginStore(new Kube(namespace)), PORTS.follower);
+const stop = new AbortController();
+const client = new Kube(namespace);
+const watches = new Watches(client.api, print, stop.signal);
+const follower = new FollowerSupervisor(loginStore(watches.readsOf(client)), PORTS.follower);
 let pending = pendingWithoutLease;
 
 async function respond({ url, socket }: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -44,24 +49,28 @@ async function respond({ url, socket }: IncomingMessage, response: ServerRespons
   else response.writeHead(404).end();
 }
 
-function lead(kube: Kube, signal: AbortSignal): void {
+function lead(term: Kube, signal: AbortSignal): void {
   print('This pod is the active reconciler.');
+  const kube = watches.readsOf(term);
+  const loop = () => {
+    const untilChange = watches.changes.subscribe(signal);
+    return { signal, untilChange: () => untilChange(RESYNC_MS) };
+  };
   const installation = kubernetesInstallation(kube);
-  void keepShards(installation.shards, signal);
-  pending = keepDatabases(kube, installation, signal);
-  void follower.run({ start: startFollower, log: print, signal });
+  void keepShards(installation.shards, loop());
+  pending = keepDatabases(kube, installation, loop());
+  void follower.run({ start: startFollower, log: print, ...loop() });
   const operations = { [IMAGE_GUARD]: imageGuard(kube), ...OPERATIONS };
   void new Reconciler({
     installation,
     store: recordStore(kube),
     operations,
     log: print,
-    signal,
+    ...loop(),
   }).run();
 }
 
 createServer((request, response) => void respond(request, response)).listen(PORTS.maintenance);
-const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
-await new Leadership(new Kube(namespace), print).run(lead, stop.signal);
+await new Leadership(client, print).run(lead, stop.signal);
 process.exit(0);

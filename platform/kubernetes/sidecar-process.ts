@@ -15,10 +15,11 @@ const kube = new Kube(process.env['POD_NAMESPACE'] ?? '');
 const installation = kubernetesInstallation(kube);
 const { signal } = new AbortController();
 
-async function join(): Promise<string> {
-  const request = await addShards.discover?.(installation, undefined);
-  return request ? runInline(addShards, request, { installation, report: print, signal }) : '';
+async function join(): Promise<{ text: string; isDone: boolean }> {
+  const request = await addShards.discover?.(installation, undefined, () => undefined);
+  const context = { installation, report: print, signal };
+  return { text: request ? await runInline(addShards, request, context) : '', isDone: false };
 }
 
-if (DECLARED.databases.length > 0) keepDatabases(kube, installation, signal);
-else await Promise.all([keepShards(installation.shards, signal), repeat(join, signal)]);
+if (DECLARED.databases.length > 0) keepDatabases(kube, installation, { signal });
+else await Promise.all([keepShards(installation.shards, { signal }), repeat(join, { signal })]);

@@ -117,15 +117,19 @@ async function startProxy(target: URL): Promise<Omit<CutApi, 'api'> & { readonly
 }
 
 /**
- * Creates an API client for a service account that has only the operator's Role from the manifests.
+ * Creates an API client for a service account that has only the given rules, by default those of
+ * the operator's Role.
  */
-export async function accountApi({ api, name }: TestNamespace): Promise<Api> {
+export async function accountApi(
+  { api, name }: TestNamespace,
+  rules = OPERATOR_RULES,
+): Promise<Api> {
   const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${name}`;
   const accounts = `/api/v1/namespaces/${name}/serviceaccounts`;
   const create = <T>(path: string, fields = {}): Promise<T> =>
     api.call({ verb: 'create', path, body: { metadata: { name: 'operator' }, ...fields } });
   await create(accounts);
-  await create(`${rbac}/roles`, { rules: OPERATOR_RULES });
+  await create(`${rbac}/roles`, { rules });
   await create(`${rbac}/rolebindings`, {
     roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'operator' },
     subjects: [{ kind: 'ServiceAccount', name: 'operator', namespace: name }],

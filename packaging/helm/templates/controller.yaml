@@ -41,6 +41,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - ""
     resources:
@@ -106,6 +107,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - apps
     resources:
@@ -116,6 +118,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - monitoring.coreos.com
     resources:
@@ -159,6 +162,7 @@ rules:
       - create
       - get
       - patch
+      - watch
       - delete
   - apiGroups:
       - coordination.k8s.io

@@ -21,6 +21,7 @@ rules:
     resourceNames: {{ toJson $secrets }}
     verbs:
       - get
+      - watch
       - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1

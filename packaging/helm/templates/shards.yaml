@@ -83,6 +83,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - ""
     resources:
@@ -148,6 +149,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - apps
     resources:
@@ -158,6 +160,7 @@ rules:
       - patch
       - delete
       - get
+      - watch
   - apiGroups:
       - monitoring.coreos.com
     resources:
@@ -201,6 +204,7 @@ rules:
       - create
       - get
       - patch
+      - watch
       - delete
   - apiGroups:
       - coordination.k8s.io

@@ -52,9 +52,12 @@ interface Step extends Observed {
 
 type Guard = Operation<Desired, Observed, Step>;
 
+const isRolling = ({ status }: Members): boolean =>
+  status.currentRevision !== status.updateRevision;
+
 async function observe(kube: Kube): Promise<Observed> {
   const set = await kube.get('statefulSets', WORKLOADS.mysql);
-  if (upgradeIn(set) || set.status.currentRevision === set.status.updateRevision) return { set };
+  if (upgradeIn(set) || !isRolling(set)) return { set };
   const refused = imageOf(set.spec.template.spec);
   const pods = await listPods(kube, 'mysql');
   const updated = pods.find((pod) => imageOf(pod.spec) === refused && !has(pod, 'Ready'))?.metadata
@@ -127,7 +130,7 @@ export function imageGuard(first: Kube): Guard {
     observe: ({ desired }) => observe(kubeOf(desired.shard)),
     next,
     act: (step, { desired }) => act(kubeOf(desired.shard), step),
-    async discover(installation, last) {
+    async discover(installation, last, keepPolling) {
       // `holdfast status` shows only the last maintenance operation, so a later successful
       // operation hides a MySQL rollout that is still paused. In that case, report the paused
       // rollout again.
@@ -135,7 +138,9 @@ export function imageGuard(first: Kube): Guard {
       const shards = await installation.shardCount();
       for (let shard = 0; shard < shards; shard += 1) {
         const desired = { kind: IMAGE_GUARD, shard } as const;
-        const { kind } = next(desired, await observe(kubeOf(shard)));
+        const observed = await observe(kubeOf(shard));
+        if (isRolling(observed.set)) keepPolling();
+        const { kind } = next(desired, observed);
         if (kind === 'failed' ? isHidden : kind !== 'done') return desired;
       }
       return undefined;

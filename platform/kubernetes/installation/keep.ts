@@ -19,24 +19,41 @@ import type { KubernetesShards } from './shards.ts';
 
 const ROUND_MS = 5000;
 
+interface Round {
+  readonly text: string;
+  /** Whether nothing is left to do until a Secret changes. */
+  readonly isDone: boolean;
+}
+
+interface Loop {
+  readonly signal: AbortSignal;
+  /** Resolves when an object that the loop has read changes. Without it, the loop keeps polling. */
+  readonly untilChange?: () => Promise<void>;
+}
+
 /** Repeats a task until the signal aborts, and logs each result or error that is new. */
-export async function repeat(task: () => Promise<string>, signal: AbortSignal): Promise<void> {
+export async function repeat(
+  task: () => Promise<Round>,
+  { signal, untilChange }: Loop,
+): Promise<void> {
   for (let logged = ''; !signal.aborted;) {
-    const text = await task().catch(
-      ({ message }: Error) => `${message}\nIt is retried automatically.`,
-    );
+    const { text, isDone } = await task().catch(({ message }: Error) => ({
+      text: `${message}\nIt is retried automatically.`,
+      isDone: false,
+    }));
     if (text !== logged && text !== '') print(text);
     logged = text;
     await sleep(ROUND_MS, undefined, { signal }).catch(() => undefined);
+    if (isDone) await untilChange?.();
   }
 }
 
-export async function keepShards(shards: KubernetesShards, signal: AbortSignal): Promise<void> {
+export async function keepShards(shards: KubernetesShards, loop: Loop): Promise<void> {
   if (shards.declared === 1) return;
-  await repeat(
-    async () => (await shards.keep()) || `all ${shards.declared} shards are in use`,
-    signal,
-  );
+  await repeat(async () => {
+    const pending = await shards.keep();
+    return { text: pending || `all ${shards.declared} shards are in use`, isDone: pending === '' };
+  }, loop);
 }
 
 /**
@@ -47,16 +64,17 @@ export async function keepShards(shards: KubernetesShards, signal: AbortSignal):
 export function keepDatabases(
   kube: Kube,
   installation: Installation,
-  signal: AbortSignal,
+  loop: Loop,
 ): () => string | null {
+  const { signal } = loop;
   const { accounts } = requestFor(DECLARED.databases);
   if (accounts.length === 0) return () => null;
   const logins = new DeclaredLogins(kube, accounts, (due) => create(installation, due, signal));
   void repeat(async () => {
     const failures = await logins.reconcile();
     if (failures.length > 0) throw new Error(failures.join('\n'));
-    return 'All declared databases are ready.';
-  }, signal);
+    return { text: 'All declared databases are ready.', isDone: true };
+  }, loop);
   return () => (signal.aborted ? pendingWithoutLease() : logins.pending);
 }
 

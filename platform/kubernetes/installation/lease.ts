@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MAINTENANCE_LEASE } from '../../../common/deployment/kubernetes.ts';
-import { Api } from '../../../common/kubernetes-client/api.ts';
+import { Api, hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
 
 /*
@@ -10,11 +10,14 @@ import { Kube } from '../../../common/kubernetes-client/client.ts';
  * Each pod times the Lease on its own clock, so the pods' clocks need not agree.
  */
 
-const RENEW_MS = 2000;
+const RENEW_MS = 4000;
+/** The pause after a failed attempt to get or renew the Lease. */
+const RETRY_MS = 2000;
 /** The holder stops acting this long after its last successful renewal. */
 const GIVE_UP_MS = 20_000;
 /** Another pod takes over when the Lease has been unchanged for this long. */
 const DURATION_MS = 30_000;
+const REQUEST = { timeoutMs: 5000 };
 
 /**
  * A Kubernetes API client that works only while this pod holds the Lease (one term). Afterward the
@@ -40,6 +43,8 @@ export class Leadership {
   readonly #log: (text: string) => void;
   readonly #name: string;
   #seen = { resourceVersion: '', at: 0 };
+  /** The result of this pod's last write. While it is current, a renewal needs no read. */
+  #written: string | undefined;
 
   constructor(kube: Kube, log: (text: string) => void, lease = MAINTENANCE_LEASE) {
     this.#name = lease;
@@ -66,7 +71,9 @@ export class Leadership {
         term.deadline = deadline;
         if (isNew) lead(new Kube(this.#kube.namespace, term), term.ended.signal);
       }
-      await sleep(RENEW_MS, undefined, { signal }).catch(() => undefined);
+      await sleep(isHeld === true ? RENEW_MS : RETRY_MS, undefined, { signal }).catch(
+        () => undefined,
+      );
     }
     term?.ended.abort();
     await this.#assign('').catch(() => undefined);
@@ -78,18 +85,30 @@ export class Leadership {
    */
   async #assign(holderIdentity: string): Promise<boolean> {
     const name = this.#name;
-    const options = { timeoutMs: 5000 };
+    const written = this.#written;
+    this.#written = undefined;
+    try {
+      if (written !== undefined) return await this.#write(holderIdentity, written);
+    } catch (error) {
+      if (!hasStatus(error, 409) && !hasStatus(error, 404)) throw error;
+    }
     const { metadata, spec } =
-      (await this.#kube.find('leases', name, options)) ??
-      (await this.#kube.create('leases', { metadata: { name } }, options));
+      (await this.#kube.find('leases', name, REQUEST)) ??
+      (await this.#kube.create('leases', { metadata: { name } }, REQUEST));
     const { resourceVersion } = metadata;
     if (resourceVersion !== this.#seen.resourceVersion)
       this.#seen = { resourceVersion, at: performance.now() };
     const isFree = ['', hostname()].includes(spec.holderIdentity ?? '');
     if (!isFree && performance.now() - this.#seen.at < DURATION_MS) return false;
+    return await this.#write(holderIdentity, resourceVersion);
+  }
+
+  /** @throws ApiError with status 409 if the Lease is no longer at `resourceVersion` */
+  async #write(holderIdentity: string, resourceVersion: string): Promise<true> {
     const renewTime = new Date().toISOString().replace('Z', '000Z');
     const patch = { metadata: { resourceVersion }, spec: { holderIdentity, renewTime } };
-    await this.#kube.patch('leases', name, patch, options);
+    const { metadata } = await this.#kube.patch('leases', this.#name, patch, REQUEST);
+    this.#written = metadata.resourceVersion;
     return true;
   }
 }

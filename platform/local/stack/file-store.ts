@@ -9,6 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { Changes } from '../../../common/async/changes.ts';
 import type { Store } from '../../../common/deployment/store.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
@@ -27,6 +28,16 @@ export function writeJson(path: string, value: unknown, next = `${path}.next`): 
   } finally {
     closeSync(directory);
   }
+}
+
+/** A store that someone has edited or repaired manually is read again after this time, ms. */
+const REREAD_MS = 5000;
+const writes = new Changes();
+
+/** Returns a function that waits until this process writes any {@link jsonStore}. */
+export function untilStoreChange(signal: AbortSignal): () => Promise<void> {
+  const untilChange = writes.subscribe(signal);
+  return () => untilChange(REREAD_MS);
 }
 
 /**
@@ -50,6 +61,7 @@ export function jsonStore<T>(path: string, load: (path: string) => T): Store<T> 
       } catch (error) {
         throw diskProblem(error, 'Saving a maintenance step', path);
       }
+      writes.notify();
       return true;
     },
   };

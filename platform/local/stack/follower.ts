@@ -1,5 +1,5 @@
 import { FollowerSupervisor } from '../../../migrate/process/supervisor.ts';
-import { loginFile } from './file-store.ts';
+import { loginFile, untilStoreChange } from './file-store.ts';
 import type { Host } from './host.ts';
 import { portsFrom } from './layout.ts';
 import { followerSpec } from './specs/programs.ts';
@@ -22,6 +22,7 @@ export function superviseFollower(keeper: FollowerSupervisor, host: Host): void 
       return () => (signal.aborted ? Promise.resolve() : supervisor.remove(spec.name));
     },
     log: (text) => supervisor.say('supervisor', 'MAINTENANCE', text),
+    untilChange: untilStoreChange(signal),
     signal,
   });
 }

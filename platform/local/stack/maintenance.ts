@@ -4,7 +4,7 @@ import { OPERATIONS } from '../../../maintenance/operations.ts';
 import { Reconciler, type ReconcilerOptions } from '../../../maintenance/reconciler.ts';
 import { isStalled, operationStatus, type RecordStore } from '../../../maintenance/record.ts';
 import { refusal } from '../../../maintenance/request.ts';
-import { recordFile } from './file-store.ts';
+import { recordFile, untilStoreChange } from './file-store.ts';
 
 /**
  * Runs the maintenance reconciler inside the supervisor. Also prevents `holdfast reload` from
@@ -29,6 +29,7 @@ export class Maintenance {
       ...options,
       store: this.#store,
       operations: OPERATIONS,
+      untilChange: untilStoreChange(options.signal),
       exclusively: (pass) => this.#mutex.run(pass),
     }).run();
   }
