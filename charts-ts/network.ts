@@ -83,6 +83,7 @@ export const CONNECTIONS: readonly Connection[] = [
     why: 'monitoring, fencing, promotion and re-seeding',
   },
   { from: 'operator', to: 'mysql', port: PORTS.syncProxy, why: 'status of the sync proxy' },
+  { from: 'operator', to: 'operator', port: PORTS.operator, why: 'status of the Lease holder' },
   { from: 'operator', to: 'sentinel', port: PORTS.sentinel, why: 'quorum and peers after scaling' },
   { from: 'operator', to: 'web', port: PORTS.web, why: 'health check' },
   { from: 'operator', to: 'edge', port: PORTS.edgeHealth, why: 'health check' },

@@ -47,6 +47,7 @@ export function assemble({
     open,
     clock,
     nudge: () => loop.nudge(),
+    isRelieved: () => platform.isRelieved?.() === true && locks.areTaken,
     stoodStill: (lateMs) => {
       const text = standstill.add(lateMs, clock.now());
       if (text !== undefined) journal.warn('OPERATOR_STALLED', text);

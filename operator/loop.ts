@@ -339,12 +339,17 @@ export class ControlLoop {
     return plan;
   }
 
+  /** Whether a change of the primary is running. */
+  get isChanging(): boolean {
+    return this.#changes > 0;
+  }
+
   /**
    * Whether a change of the primary is running or needed. The operator should finish such a change
    * before shutting down.
    */
   get isChangePending(): boolean {
-    if (this.#changes > 0) return true;
+    if (this.isChanging) return true;
     if (!this.#context.locks.leads || this.#context.platform.paused()) return false;
     const { kind, situation } = decide(this.observe());
     return kind === 'failover' || situation === 'switchover' || situation === 'leaving';

@@ -34,6 +34,11 @@ export interface Platform {
    */
   readonly yields: () => boolean;
   /**
+   * Whether another operator holds the Lease and has just shown a sign of life, so that this one
+   * may idle. The platform must nudge the control loop when that ends.
+   */
+  readonly isRelieved?: () => boolean;
+  /**
    * Whether a member is about to be stopped, or has yet to be updated by a rollout. The operator
    * calls this function before every decision, so the function must be fast.
    */

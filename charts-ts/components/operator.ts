@@ -63,7 +63,7 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('', 'configmaps', ['create']),
   rule('', 'configmaps', ['get', 'patch'], [STATE_CONFIG_MAP, HISTORY_CONFIG_MAP.name]),
   rule('coordination.k8s.io', 'leases', ['create']),
-  rule('coordination.k8s.io', 'leases', ['get', 'update'], [LEASE]),
+  rule('coordination.k8s.io', 'leases', ['get', 'watch', 'update'], [LEASE]),
   rule('', 'events', ['create']),
   rule('', 'persistentvolumeclaims', ['list', 'delete']),
   rule('', 'persistentvolumeclaims', ['patch'], Object.values(EXPANDABLE_CLAIMS).flat()),

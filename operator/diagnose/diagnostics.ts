@@ -2,7 +2,7 @@ import { contains } from '../../common/gtid/set.ts';
 import type { Context } from '../act/context.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
-import { readFreeBytes } from '../mysql/disk-space.ts';
+import { freeBytesOf } from '../mysql/disk-space.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import { applyingIn } from './applying.ts';
@@ -62,6 +62,9 @@ export class Diagnostics {
         signal,
         poll: (session) => this.#poll(member.name, session),
         failed: (error) => this.#failed(member.name, error),
+        isResting: () =>
+          this.#context.watch.isResting(member.name) &&
+          this.#sampled.get(member.name)?.suspects.hasAny !== true,
       });
     }
   }
@@ -70,7 +73,7 @@ export class Diagnostics {
     const { clock, journal, locks, platform } = this.#context;
     const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
     const sample = await takeSample(session, suspects.hasAny);
-    const freeBytes = await readFreeBytes(session, platform);
+    const freeBytes = await freeBytesOf(sample.volume, platform);
     if (this.#silent.delete(member)) journal.note('MEMBER_RESPONDS', `${member} responds again`);
     const known = new Set(suspects.blockers.map(({ key }) => key));
     const at = clock.now();

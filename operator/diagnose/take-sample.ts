@@ -1,5 +1,6 @@
 import { DATABASE } from '../../common/names.ts';
-import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import { VOLUME } from '../mysql/disk-space.ts';
+import { errnoOf, type AdminSession, type Row } from '../mysql/session.ts';
 import {
   COMMIT_STATES,
   NAMED_LOCKS,
@@ -41,6 +42,8 @@ const LOCKS = `performance_schema.metadata_locks l
   JOIN ${THREADS} t ON t.THREAD_ID = l.OWNER_THREAD_ID
   WHERE LOCK_STATUS IN ('GRANTED', 'PENDING') AND t.PROCESSLIST_ID <> CONNECTION_ID()`;
 
+const DELIBERATE_WAITS = ['User sleep', 'User lock', 'Waiting for GTID'];
+
 const OVERVIEW = `SELECT ${object({
   now: 'UNIX_TIMESTAMP(NOW(6))',
   executed: '@@global.gtid_executed',
@@ -50,7 +53,10 @@ const OVERVIEW = `SELECT ${object({
     WHERE SCHEMA_NAME = '${DATABASE}' AND OPTIONS LIKE '%READ ONLY=1%')`,
   connections: "COUNT(IF(USER IN ('system user', 'event_scheduler'), NULL, 1))",
   committing: `COUNT(IF(TIME > 0 AND STATE IN ${oneOf(COMMIT_STATES)}, 1, NULL))`,
-  slow: 'COUNT(IF(TIME > 0 AND INFO IS NOT NULL AND ID <> CONNECTION_ID(), 1, NULL))',
+  // holdfast's own programs wait in these states all the time.
+  slow: `COUNT(IF(TIME > 0 AND INFO IS NOT NULL AND ID <> CONNECTION_ID()
+    AND LEFT(COALESCE(STATE, ''), 16) NOT IN ${oneOf(DELIBERATE_WAITS)}, 1, NULL))`,
+  volume: object(VOLUME),
   strongLocks: `(SELECT COUNT(*) FROM performance_schema.metadata_locks
     WHERE OBJECT_TYPE <> 'USER LEVEL LOCK' AND (LOCK_STATUS = 'PENDING' OR LOCK_TYPE IN
       ${oneOf(WRITE_EXCLUDING)} OR (OBJECT_TYPE = 'GLOBAL' AND LOCK_TYPE = 'SHARED')))`,
@@ -170,6 +176,7 @@ interface RawOverview extends Overview {
   /** The number of statements that have run for at least a second. */
   readonly slow: number;
   readonly strongLocks: number;
+  readonly volume: Row;
 }
 
 /**
@@ -178,7 +185,10 @@ interface RawOverview extends Overview {
  * @param isSuspect forces the second query, which reads the {@link Activity}
  * @throws DeadlineError if a query times out, or SessionError if it fails
  */
-export async function takeSample(session: AdminSession, isSuspect: boolean): Promise<Sample> {
+export async function takeSample(
+  session: AdminSession,
+  isSuspect: boolean,
+): Promise<Sample & Pick<RawOverview, 'volume'>> {
   const read = async <T>(sql: string): Promise<T> =>
     (await session.query(sql, DEADLINE_MS))[0]?.['sample'] as T;
   const { slow, strongLocks, ...overview } = await read<RawOverview>(OVERVIEW);

@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { APP, LABELS, LEASE } from '../../common/deployment/kubernetes.ts';
 import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
+import { fetchJsonFrom } from '../../common/system/http.ts';
 import type { KubernetesConfig } from '../config.ts';
 import type { HistoryAccess } from '../history/history.ts';
 import type { OperatorEvent } from '../journal.ts';
@@ -11,11 +12,12 @@ import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
 import type { OperatorView } from '../view.ts';
 import { CertificateReconciler } from './certificate.ts';
-import { sendEvent, type Subject } from './events.ts';
+import { EventQueue, type Subject } from './events.ts';
 import { gatewaysOf } from './gateways.ts';
 import { historyConfigMap } from './history-store.ts';
 import { LayerEvents } from './layer-events.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
+import { LEASE_MS } from './lease.ts';
 import { ownSecrets } from './ownership.ts';
 import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
@@ -85,6 +87,7 @@ class KubernetesHost implements Host {
   readonly #parts: Dependencies;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
+  readonly #events: EventQueue;
   readonly lease: LeaseRenewer;
   /** The operator's own pod. */
   readonly #pod: Subject;
@@ -118,12 +121,14 @@ class KubernetesHost implements Host {
       pods,
       clock,
       changed: () => {
-        this.#operator?.loop.nudge();
+        if (!this.lease.isRelieved || this.#acts) this.#operator?.loop.nudge();
         this.#publisher?.nudge();
         this.#layerEvents?.update();
       },
       trouble: onceEach(log, 'the API server is reachable again'),
     });
+    const isBusy = (): boolean => this.#operator?.loop.isChanging === true;
+    this.#events = new EventQueue({ api, path: paths.events(), clock, isBusy });
     this.lease = new LeaseRenewer({
       api,
       path: paths.leases(),
@@ -131,7 +136,8 @@ class KubernetesHost implements Host {
       me: `${podName}_${podUid}`,
       clock,
       acts: () => this.#acts,
-      taken: () => this.#operator?.loop.nudge(),
+      isActive: (holder) => this.#isActive(holder),
+      needed: () => this.#operator?.loop.nudge(),
     });
     this.platform = {
       members,
@@ -146,7 +152,8 @@ class KubernetesHost implements Host {
       paused: () => this.lease.paused,
       recordPause: (paused) => this.lease.recordPause(paused),
       mayTakeLocks: () => this.lease.mayTakeLocks(),
-      yields: () => this.lease.heldByAnother,
+      yields: () => this.lease.isRelieved,
+      isRelieved: () => this.lease.isRelieved,
       runnableThreads: (member) =>
         estimateRunnableThreads(member, pods.get(member.address.name)?.status?.podIP),
     };
@@ -160,6 +167,21 @@ class KubernetesHost implements Host {
     const { api, paths } = this.#parts;
     const reads = [this.lease.look(), this.#watch.list(), readRevision(api, paths, this.#pods)];
     await Promise.allSettled(reads);
+  }
+
+  /** Asks the operator with this holder identity whether it is active. */
+  async #isActive(holder: string): Promise<boolean> {
+    const pod = this.#pods
+      .all('operator')
+      .find(({ metadata }) => holder.endsWith(`_${metadata.uid}`));
+    const host = pod?.status?.podIP;
+    if (host === undefined) return false;
+    const view = await fetchJsonFrom(
+      { host, port: this.#config.port },
+      '/status',
+      LEASE_MS.duration,
+    );
+    return (view as OperatorView).acting;
   }
 
   get #acts(): boolean {
@@ -180,9 +202,7 @@ class KubernetesHost implements Host {
    */
   report(event: OperatorEvent): void {
     if (!this.#leads) return;
-    const { api, paths } = this.#parts;
-    const about = this.#pods.get(event.member ?? '')?.metadata ?? this.#pod;
-    void sendEvent(api, paths.events(), event, about);
+    this.#events.add(event, this.#pods.get(event.member ?? '')?.metadata ?? this.#pod);
   }
 
   status(): Pick<OperatorView, 'impairedPods'> {
@@ -211,7 +231,7 @@ class KubernetesHost implements Host {
     this.#watch.stop();
     this.#publisher?.stop();
     this.#layerEvents?.stop();
-    await this.lease.release();
+    await Promise.all([this.lease.release(), this.#events.flush()]);
     this.#parts.api.close();
   }
 }

@@ -2,9 +2,14 @@ import { ANNOTATIONS } from '../../common/deployment/kubernetes.ts';
 import { hasStatus, type Api, type Body, type Meta } from '../../common/kubernetes-client/api.ts';
 import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Clock } from '../ports.ts';
+import { watchLease } from './lease-watch.ts';
 import {
   acting,
   givenBack,
+  heard,
+  isRelieved,
+  otherHolder,
+  untilOverdue,
   heldByAnother,
   holds,
   LEASE_MS,
@@ -18,7 +23,7 @@ import {
   type LeaseStep,
 } from './lease.ts';
 
-/** Interval between checks of whether the lease must be read, taken or renewed, ms. */
+/** While the lease may change hands, the interval between checks of what to do, ms. */
 const TICK_MS = 50;
 /** Timeout for an API request, ms. It allows two renewal attempts before the lease is given up. */
 const DEADLINE_MS = 800;
@@ -52,8 +57,10 @@ export interface LeaseRenewerOptions {
   readonly clock: Clock;
   /** Whether this is the active operator, which holds the leader election locks in MySQL. */
   readonly acts: () => boolean;
-  /** Called when this operator has taken the lease. */
-  readonly taken: () => void;
+  /** Asks a holder whether it is the active operator. May reject. */
+  readonly isActive: (holder: string) => Promise<boolean>;
+  /** Called when this operator has taken the lease, or is no longer {@link LeaseRenewer.isRelieved}. */
+  readonly needed: () => void;
 }
 
 /** Acquires the Kubernetes Lease when it is free, and renews it. `lease.ts` has the rules. */
@@ -64,6 +71,10 @@ export class LeaseRenewer {
   #working: Promise<void> | undefined;
   #timeoutMs = DEADLINE_MS;
   #stopped = false;
+  #wasRelieved = false;
+  /** When the holder may be asked again; Infinity while it is being asked. */
+  #asksAt = -Infinity;
+  #watching: AbortController | undefined;
   #cancel: (() => void) | undefined;
 
   constructor(options: LeaseRenewerOptions) {
@@ -82,6 +93,11 @@ export class LeaseRenewer {
    */
   get heldByAnother(): boolean {
     return heldByAnother(this.#state, this.#options.clock.now());
+  }
+
+  /** Whether another operator holds the lease, and has just shown a sign of life. */
+  get isRelieved(): boolean {
+    return isRelieved(this.#state, this.#options.clock.now());
   }
 
   /**
@@ -126,13 +142,57 @@ export class LeaseRenewer {
 
   /** Starts the timer that reads, takes or renews the lease as needed. */
   start(): void {
-    const { clock, acts } = this.#options;
+    const { clock, acts, needed } = this.#options;
     if (this.#stopped) return;
+    this.#cancel?.();
     this.#state = acting(this.#state, acts() ? 'acts' : 'stands by', clock.now());
     this.#working ??= this.#do(nextStep(this.#state, clock.now())).finally(
       () => (this.#working = undefined),
     );
-    this.#cancel = clock.after(TICK_MS, () => this.start());
+    this.#followHolder();
+    const wasRelieved = this.#wasRelieved;
+    this.#wasRelieved = this.isRelieved;
+    if (wasRelieved && !this.#wasRelieved) needed();
+    this.#cancel = clock.after(this.#idleMs() || TICK_MS, () => this.start());
+  }
+
+  /** How long there is certainly nothing to do, ms. */
+  #idleMs(): number {
+    const now = this.#options.clock.now();
+    const { renewedAt = now, idleSince } = this.#state;
+    if (!this.held || idleSince !== undefined) return untilOverdue(this.#state, now);
+    return Math.max(0, Math.ceil(renewedAt + LEASE_MS.renew - now));
+  }
+
+  /** Watches another holder's renewals, and asks that holder directly when one is overdue. */
+  #followHolder(): void {
+    const { clock, isActive } = this.#options;
+    const holder = otherHolder(this.#state);
+    if (holder === undefined) {
+      this.#watching?.abort();
+      this.#watching = undefined;
+      return;
+    }
+    if (this.#watching === undefined) {
+      this.#watching = new AbortController();
+      const changed = (lease: Lease): void => this.#watched(lease);
+      void watchLease({ ...this.#options, changed }, this.#watching.signal);
+    }
+    if (untilOverdue(this.#state, clock.now()) > 0 || clock.now() < this.#asksAt) return;
+    this.#asksAt = Infinity;
+    void isActive(holder)
+      .catch(() => false)
+      .then((isSo) => {
+        this.#asksAt = clock.now() + LEASE_MS.look;
+        if (isSo) this.#state = heard(this.#state, holder, clock.now());
+      });
+  }
+
+  #watched(lease: Lease): void {
+    // A watch can lag behind a read.
+    if (Number(lease.metadata.resourceVersion) <= Number(this.#state.record?.version)) return;
+    this.#see(lease);
+    this.start();
   }
 
   /**
@@ -157,6 +217,7 @@ export class LeaseRenewer {
   async release(): Promise<void> {
     this.#stopped = true;
     this.#cancel?.();
+    this.#watching?.abort();
     await this.#working;
     if (this.held) await this.#do('give back');
   }
@@ -173,7 +234,7 @@ export class LeaseRenewer {
         case 'take':
         case 'renew':
           this.#state = renewed(this.#state, await this.#write(me), sentAt);
-          if (step === 'take') this.#options.taken();
+          if (step === 'take') this.#options.needed();
           return;
         case 'give back':
           this.#state = givenBack(this.#state, await this.#write(''), clock.now());
@@ -195,12 +256,12 @@ export class LeaseRenewer {
    * @throws ApiError if the request fails
    */
   async look(): Promise<void> {
-    this.#lease = await this.#fetch();
-    this.#state = seen(
-      this.#state,
-      this.#lease && recordOf(this.#lease),
-      this.#options.clock.now(),
-    );
+    this.#see(await this.#fetch());
+  }
+
+  #see(lease: Lease | undefined): void {
+    this.#lease = lease;
+    this.#state = seen(this.#state, lease && recordOf(lease), this.#options.clock.now());
   }
 
   async #fetch(deadlineMs = this.#timeoutMs): Promise<Lease | undefined> {

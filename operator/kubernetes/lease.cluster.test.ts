@@ -19,11 +19,13 @@ after(async () => {
 interface Candidate {
   readonly keeper: LeaseRenewer;
   acts: boolean;
+  hearsHolder: boolean;
 }
 
 function candidate(name: string, me: string, api: Api = namespace.api): Candidate {
   const state: Candidate = {
     acts: false,
+    hearsHolder: false,
     keeper: new LeaseRenewer({
       api,
       path: namespace.paths.leases(),
@@ -31,7 +33,8 @@ function candidate(name: string, me: string, api: Api = namespace.api): Candidat
       me,
       clock: CLOCK,
       acts: () => state.acts,
-      taken: () => undefined,
+      isActive: () => Promise.resolve(state.hearsHolder),
+      needed: () => undefined,
     }),
   };
   state.keeper.start();
@@ -113,6 +116,30 @@ test(
       async () => !(await second.keeper.mayTakeLocks()),
       STRICT,
     );
+  },
+);
+
+test(
+  'a holder whose renewals do not arrive keeps the lease while it reports that it is active',
+  LIMIT,
+  async (t) => {
+    const proxy = await cuttableApi();
+    const first = candidate('starved', 'a', proxy.api);
+    await waitFor('the first to hold it', () => first.keeper.held, STRICT);
+    first.acts = true;
+    const second = candidate('starved', 'b');
+    second.hearsHolder = true;
+    t.after(async () => {
+      proxy.mend();
+      await Promise.all([first.keeper.release(), second.keeper.release()]);
+      await proxy.close();
+    });
+    await waitFor('the second to idle', () => second.keeper.isRelieved, STRICT);
+    proxy.silence();
+    await CLOCK.sleep(4500);
+    assert.equal(held(first, second), 'no,no');
+    second.hearsHolder = false;
+    await waitFor('the second to hold it', () => second.keeper.held, STRICT);
   },
 );
 

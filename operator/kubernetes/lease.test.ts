@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import {
   acting,
   givenBack,
+  heard,
+  isRelieved,
   heldByAnother,
   holds,
   mayEndSessions,
@@ -47,14 +49,49 @@ test('a newly started operator waits three seconds before it takes a lease that 
   assert.equal(nextStep({ ...state, seenAt: 3000 }, 3000), 'take');
 });
 
-test('the operator that holds the Lease renews it every 500 ms, and a standby operator reads the Lease every 250 ms', () => {
+test('the operator that holds the Lease renews it every 500 ms, and a standby operator polls it only when a renewal is overdue', () => {
   assert.deepEqual(
-    [249, 250].map((now) => nextStep(standing(0), now)),
+    [599, 600].map((now) => nextStep(standing(0), now)),
+    ['wait', 'look'],
+  );
+  assert.deepEqual(
+    [849, 850].map((now) => nextStep(seen(standing(0), theirs('1'), 600), now)),
     ['wait', 'look'],
   );
   assert.deepEqual(
     [499, 500].map((now) => nextStep(acting(holding(0), 'acts', 0), now)),
     ['wait', 'renew'],
+  );
+});
+
+const stepAt = (state: LeaseState, now: number) => nextStep({ ...state, seenAt: now }, now);
+
+test('a holder that reports that it is active keeps the Lease without a renewal, for at most 15 s', () => {
+  const late = heard(standing(0), 'b', 5000);
+  assert.deepEqual([stepAt(late, 7999), stepAt(late, 8000)], ['wait', 'take']);
+  const cutOff = heard(standing(0), 'b', 14_900);
+  assert.deepEqual([stepAt(cutOff, 14_999), stepAt(cutOff, 15_000)], ['wait', 'take']);
+  assert.equal(stepAt(heard(standing(0), 'c', 2900), 3000), 'take');
+});
+
+test('after an outage of the API server, an active holder gets another term, and a silent one does not', () => {
+  const returned = (state: LeaseState) => nextStep(seen(state, theirs('1'), 60_000), 60_000);
+  assert.deepEqual(
+    [returned(heard(standing(0), 'b', 59_900)), returned(standing(0))],
+    ['wait', 'take'],
+  );
+});
+
+test('a standby idles until the holder has been silent for 800 ms, or releases the Lease', () => {
+  assert.deepEqual(
+    [
+      isRelieved(standing(0), 799),
+      isRelieved(standing(0), 800),
+      isRelieved(heard(standing(0), 'b', 700), 1499),
+      isRelieved(seen(standing(0), { holder: '', version: '2' }, 100), 100),
+      isRelieved(holding(0), 100),
+    ],
+    [true, false, true, false, false],
   );
 });
 

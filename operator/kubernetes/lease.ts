@@ -9,7 +9,16 @@ export const LEASE_MS = {
    * another operator can take it.
    */
   giveUp: 2000,
-  /** Interval between reads of a lease that this operator does not hold. */
+  /**
+   * A holder that reports directly that it is active keeps the lease for up to this long without a
+   * renewal. Its renewals are late when it or the API server is short of CPU.
+   */
+  extended: 15_000,
+  /** A standby watches the lease. After this long without a change, it polls the lease and the holder. */
+  overdue: 600,
+  /** A standby stops idling after this long without a sign of life from the holder. */
+  silent: 800,
+  /** Interval between reads of a lease that is free, or whose renewal is overdue. */
   look: 250,
   /**
    * How long a standby waits before taking a free lease, so that the active operator gets it first.
@@ -42,6 +51,8 @@ export interface LeaseState {
   readonly record: LeaseRecord | undefined;
   /** When this operator last saw the lease change. */
   readonly changedAt: number;
+  /** When the holder last reported directly that it is active. */
+  readonly heardAt: number;
   /** When the lease was last read. */
   readonly seenAt: number;
   /** When the last successful renewal was sent; undefined when this operator is not the holder. */
@@ -62,6 +73,7 @@ export const unseen = (me: string, now: number): LeaseState => ({
   me,
   record: undefined,
   changedAt: now,
+  heardAt: -Infinity,
   seenAt: -Infinity,
   renewedAt: undefined,
   acted: false,
@@ -72,16 +84,23 @@ export const unseen = (me: string, now: number): LeaseState => ({
 /** Returns the state after the lease has been read. */
 export function seen(state: LeaseState, record: LeaseRecord | undefined, now: number): LeaseState {
   const hasChanged = record?.version !== state.record?.version;
+  // An active holder could not renew while the API server was unavailable, so it gets another term.
+  const isExcused =
+    now - state.seenAt >= LEASE_MS.duration && now - state.heardAt < LEASE_MS.duration;
   const renewedAt = record?.holder === state.me ? state.renewedAt : undefined;
   return {
     ...state,
     record,
     seenAt: now,
-    changedAt: hasChanged ? now : state.changedAt,
+    changedAt: hasChanged || isExcused ? now : state.changedAt,
     renewedAt,
     acted: renewedAt !== undefined && state.acted,
   };
 }
+
+/** Returns the state after `holder` has reported that it is the active operator. */
+export const heard = (state: LeaseState, holder: string, now: number): LeaseState =>
+  holder === state.record?.holder ? { ...state, heardAt: now } : state;
 
 /**
  * Returns the state after this operator has taken or renewed the lease.
@@ -125,21 +144,34 @@ export const givenBack = (
 export const holds = ({ me, record, renewedAt }: LeaseState, now: number): boolean =>
   record?.holder === me && renewedAt !== undefined && now - renewedAt < LEASE_MS.giveUp;
 
+/** The holder at the last read, unless the lease is free or names this operator. */
+export const otherHolder = ({ me, record }: LeaseState): string | undefined =>
+  record === undefined || record.holder === '' || record.holder === me ? undefined : record.holder;
+
+/** The time of the holder's last sign of life that extends its lease. */
+const aliveAt = ({ changedAt, heardAt }: LeaseState): number =>
+  Math.max(changedAt, Math.min(heardAt, changedAt + LEASE_MS.extended - LEASE_MS.duration));
+
+/** Whether another operator holds the lease and has just shown a sign of life. */
+export const isRelieved = (state: LeaseState, now: number): boolean =>
+  otherHolder(state) !== undefined && now - aliveAt(state) < LEASE_MS.silent;
+
+/** How long until another holder's renewal is overdue, ms; 0 if it is, or there is no such holder. */
+export const untilOverdue = (state: LeaseState, now: number): number =>
+  otherHolder(state) === undefined ? 0 : Math.max(0, state.changedAt + LEASE_MS.overdue - now);
+
 /**
  * Whether the last read showed another operator as the holder, and that operator's lease has not
  * expired since.
  */
-export const heldByAnother = ({ me, record, changedAt }: LeaseState, now: number): boolean =>
-  record !== undefined &&
-  record.holder !== '' &&
-  record.holder !== me &&
-  now - changedAt < LEASE_MS.duration;
+export const heldByAnother = (state: LeaseState, now: number): boolean =>
+  otherHolder(state) !== undefined && now - aliveAt(state) < LEASE_MS.duration;
 
 /** The earliest time at which a standby may take the lease. */
-function freeFrom({ me, record, changedAt }: LeaseState): number {
-  const isFree = record === undefined || record.holder === '' || record.holder === me;
-  return changedAt + (isFree ? LEASE_MS.grace : LEASE_MS.duration);
-}
+const freeFrom = (state: LeaseState): number =>
+  otherHolder(state) === undefined
+    ? state.changedAt + LEASE_MS.grace
+    : aliveAt(state) + LEASE_MS.duration;
 
 /** What to do about the lease now. */
 export type LeaseStep = 'look' | 'take' | 'renew' | 'give back' | 'wait';
@@ -156,6 +188,7 @@ export function nextStep(state: LeaseState, now: number): LeaseStep {
     if (idleSince !== undefined && now - idleSince >= LEASE_MS.idle) return 'give back';
     return now - (renewedAt ?? now) >= LEASE_MS.renew ? 'renew' : 'wait';
   }
+  if (untilOverdue(state, now) > 0) return 'wait';
   if (now - seenAt >= LEASE_MS.look) return 'look';
   if (heldByAnother(state, now)) return 'wait';
   const goesFirst = idleSince === undefined || (record?.holder === me && renewedAt !== undefined);

@@ -5,11 +5,8 @@ import type { Clock } from '../ports.ts';
 import type { ProbedPod } from './labels.ts';
 import { componentOf, type Pods } from './pods.ts';
 
-/**
- * The interval between probes of a pod, ms. `withdraws` applies to the operator that holds the
- * Lease, and so can take pods out of service. `standsBy` applies to a standby operator.
- */
-export const PACE_MS = { withdraws: 600, standsBy: 1200 } as const;
+/** The interval between probes of a pod, ms. */
+export const PROBE_MS = 600;
 /** A round of probes that is this late means that the operator itself was stalled, ms. */
 const LATE_MS = 500;
 /** Timeout for one probe, ms. */
@@ -38,7 +35,7 @@ interface Known {
 export class Prober {
   readonly #pods: Pods;
   readonly #clock: Clock;
-  readonly #pace: () => keyof typeof PACE_MS;
+  readonly #isIdle: () => boolean;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
   /** The probe state of each pod, keyed by UID. */
   readonly #known = new Map<string, Known>();
@@ -46,11 +43,11 @@ export class Prober {
   #stopped = false;
   #dueAt: number | undefined;
 
-  /** @param pace called in each round to choose the interval until the next one */
-  constructor(pods: Pods, clock: Clock, pace: () => keyof typeof PACE_MS) {
+  /** @param isIdle while it returns true, no pod is probed */
+  constructor(pods: Pods, clock: Clock, isIdle: () => boolean) {
     this.#pods = pods;
     this.#clock = clock;
-    this.#pace = pace;
+    this.#isIdle = isIdle;
   }
 
   /** Runs a round of probes, and schedules the next. */
@@ -59,13 +56,12 @@ export class Prober {
     const now = this.#clock.now();
     // Discard the results after a stall, during which the operator could not receive responses.
     if (this.#dueAt !== undefined && now - this.#dueAt > LATE_MS) this.#known.clear();
-    const pods = PROBED_LAYERS.flatMap((layer) => this.#pods.all(layer));
+    const pods = this.#isIdle() ? [] : PROBED_LAYERS.flatMap((layer) => this.#pods.all(layer));
     const existing = new Set(pods.map(({ metadata }) => metadata.uid));
     for (const uid of this.#known.keys()) if (!existing.has(uid)) this.#known.delete(uid);
     for (const pod of pods) this.#ask(pod, now);
-    const pause = PACE_MS[this.#pace()];
-    this.#dueAt = now + pause;
-    this.#cancel = this.#clock.after(pause, () => this.start());
+    this.#dueAt = now + PROBE_MS;
+    this.#cancel = this.#clock.after(PROBE_MS, () => this.start());
   }
 
   stop(): void {

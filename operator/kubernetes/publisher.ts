@@ -9,6 +9,7 @@ import { PodSelfTests } from './self-tests.ts';
 
 /** Interval between label updates, ms. */
 const ROUND_MS = 250;
+const IDLE_ROUND_MS = 1000;
 /** How often the cluster's initialized marker is read until it is set, ms. */
 const MARK_MS = 1000;
 
@@ -29,12 +30,11 @@ export class Publisher {
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
-    this.#prober = new Prober(options.pods, options.clock, () =>
-      options.lease.held ? 'withdraws' : 'standsBy',
-    );
+    this.#prober = new Prober(options.pods, options.clock, () => this.#isIdle);
     this.#selfTests = new PodSelfTests({
       pods: options.pods,
       isActive: () => options.lease.held,
+      isIdle: () => this.#isIdle,
       servicePassword: options.passwords[USERS.service] ?? '',
       onEvent: (event) => this.#report(event),
     });
@@ -46,8 +46,16 @@ export class Publisher {
   }
 
   /**
-   * Starts probing and publishing. A standby probes too, so that it has results when it takes over.
+   * A standby probes only if it may have to take over, or while a pod is out of service. Without
+   * results of its own, it would return that pod to service when it takes over.
    */
+  get #isIdle(): boolean {
+    const { lease, pods } = this.#options;
+    const probed = ([...PROBED_LAYERS, 'gateway'] as const).flatMap((layer) => pods.all(layer));
+    return lease.isRelieved && probed.map(viewOf).every((pod) => pod.ready && pod.inService);
+  }
+
+  /** Starts probing and publishing. */
   start(): void {
     this.#prober.start();
     this.#round();
@@ -90,12 +98,12 @@ export class Publisher {
 
   #round(): void {
     const { clock, lease } = this.#options;
-    this.#cancel = clock.after(ROUND_MS, () => this.#round());
+    this.#cancel = clock.after(this.#isIdle ? IDLE_ROUND_MS : ROUND_MS, () => this.#round());
     this.#readMark();
     this.#selfTests.followPods();
     if (!lease.held) return;
     this.nudge();
-    this.#reconciler.round();
+    if (!this.#options.operator.loop.isChanging) this.#reconciler.round();
   }
 
   /**

@@ -27,6 +27,8 @@ export interface PodSelfTestOptions {
   readonly pods: Pods;
   /** Whether this operator holds the Lease. A standby only tests, so that it can take over. */
   readonly isActive: () => boolean;
+  /** While this returns true, no pod is tested. */
+  readonly isIdle: () => boolean;
   readonly servicePassword: string;
   readonly onEvent: (event: HealthEvent) => void;
 }
@@ -52,7 +54,7 @@ export class PodSelfTests {
 
   /** Tests each pod from when it first becomes ready, until it terminates or its container restarts. */
   followPods(): void {
-    const staying = WORKLOADS.flatMap((workload) =>
+    const staying = (this.#options.isIdle() ? [] : WORKLOADS).flatMap((workload) =>
       this.#options.pods
         .all(workload)
         .filter(({ metadata }) => metadata.deletionTimestamp === undefined)

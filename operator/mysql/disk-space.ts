@@ -1,5 +1,5 @@
 import type { Platform } from '../ports.ts';
-import type { AdminSession } from './session.ts';
+import type { AdminSession, Row } from './session.ts';
 
 /** Query timeouts. The tablespace query needs SLOW_MS, because it opens every tablespace. */
 const QUICK_MS = 5000;
@@ -10,16 +10,17 @@ const SLOW_MS = 120_000;
  * readiness probe writes the number of free bytes to `myisam_max_sort_file_size`, a variable that
  * only MyISAM uses. Before the first probe, the variable has its default of 8 EiB.
  */
-export const VOLUME_STATEMENT =
-  'SELECT @@global.datadir AS directory, @@global.myisam_max_sort_file_size AS free';
+export const VOLUME = { directory: '@@global.datadir', free: '@@global.myisam_max_sort_file_size' };
+export const VOLUME_STATEMENT = `SELECT ${VOLUME.directory} AS directory, ${VOLUME.free} AS free`;
 
-/** The free space on a member's volume. */
-export async function readFreeBytes(
-  session: AdminSession,
-  { freeBytes }: Platform,
-): Promise<number> {
+/** The free space on a member's volume, given the result of {@link VOLUME_STATEMENT}. */
+export const freeBytesOf = async (row: Row | undefined, { freeBytes }: Platform): Promise<number> =>
+  freeBytes === undefined ? Number(row?.['free']) : freeBytes(String(row?.['directory']));
+
+/** Queries the free space on a member's volume. */
+export async function readFreeBytes(session: AdminSession, platform: Platform): Promise<number> {
   const [row] = await session.query(VOLUME_STATEMENT, QUICK_MS);
-  return freeBytes === undefined ? Number(row?.['free']) : freeBytes(String(row?.['directory']));
+  return freeBytesOf(row, platform);
 }
 
 export const TABLESPACES_STATEMENT = `SELECT SUM(TOTAL_EXTENTS * EXTENT_SIZE) AS total,

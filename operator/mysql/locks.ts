@@ -49,6 +49,11 @@ export class Locks {
     return this.all.filter(({ held }) => held).length >= this.#needed;
   }
 
+  /** Whether another operator had the locks, or the members were down, at the last check. */
+  get areTaken(): boolean {
+    return !this.leads && this.#freeSince === undefined;
+  }
+
   /**
    * The lock of a member.
    * @throws NotLeadingError when this operator may not act

@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import { RESTING_MS } from '../observe/pace.ts';
 import type { Clock } from '../ports.ts';
 import type { Login, OpenSession, AdminSession } from './session.ts';
 
@@ -19,6 +20,8 @@ export interface PollTask {
   readonly poll: (session: AdminSession) => Promise<number>;
   /** Called when connecting or polling failed. The next poll gets a new session. */
   readonly failed: (error: Error) => void;
+  /** While this returns true, the member is polled only once in `RESTING_MS`. */
+  readonly isResting?: () => boolean;
   readonly signal: AbortSignal;
 }
 
@@ -32,8 +35,9 @@ export const adminSession = (
 export async function pollMember(
   access: Access,
   member: MemberAddress,
-  { poll, failed, signal }: PollTask,
+  { poll, failed, isResting, signal }: PollTask,
 ): Promise<void> {
+  const { clock } = access;
   let session: AdminSession | undefined;
   const end = (): void => session?.end();
   signal.addEventListener('abort', end);
@@ -47,6 +51,8 @@ export async function pollMember(
       end();
       if (!signal.aborted) failed(error as Error);
     }
-    await access.clock.sleep(delayMs, signal).catch(() => undefined);
+    const restsUntil = clock.now() + RESTING_MS;
+    do await clock.sleep(delayMs, signal).catch(() => undefined);
+    while (isResting?.() === true && clock.now() < restsUntil && !signal.aborted);
   }
 }

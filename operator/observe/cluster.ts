@@ -1,4 +1,5 @@
 import { quorum } from '../../common/mysql/members.ts';
+import { Latency } from '../../mysql-client/topology/latency.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
 import { needsDiskProbe } from '../decide/disk.ts';
 import { highestRow, isRowPending } from '../decide/epoch.ts';
@@ -20,13 +21,17 @@ import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
 import { Inspector } from './inspector.ts';
 import { LoadSampler } from './load.ts';
-import { ProxyPace } from './proxy-pace.ts';
+import { Rest, RESTING_MS, type Pace } from './pace.ts';
 import { Standstill } from './standstill.ts';
 import { SyncProxyWatcher, withProxySync } from './sync-proxy.ts';
 import { MemberWatcher } from './watcher.ts';
 
 /** Interval between polls of all members, ms. */
 const ROUND_MS = 250;
+/** The interval between polls of a replica while the cluster is at rest, ms. */
+const RESTING_ROUND_MS = 500;
+/** The interval between polls by a standby, which only reports what it sees, ms. */
+const STANDBY_ROUND_MS = 3000;
 /** The shorter poll interval that is used while the primary is silent, ms. */
 const SUSPICIOUS_ROUND_MS = 50;
 /** Polling speeds up once the primary has not responded for this long, ms. */
@@ -46,6 +51,8 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   /** Called when there may be something to decide. */
   readonly nudge: () => void;
+  /** Whether another operator is known to be working. Call `observe` when this becomes false. */
+  readonly isRelieved: () => boolean;
   /** Called after the operator's own event loop was stalled, with the duration in ms. */
   readonly stoodStill: (lateMs: number) => void;
 }
@@ -69,7 +76,7 @@ export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
   readonly #disks: ReadonlyMap<string, DiskProbe>;
-  readonly #proxyPace = new ProxyPace();
+  readonly #rest = new Rest();
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
   readonly #hungCommits = new HungCommits();
@@ -77,6 +84,8 @@ export class ClusterWatch {
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   #lastEpoch = 0;
   #sampler: LoadSampler | undefined;
+  #pace: Pace = 'active';
+  #proxiesPolledAt = -Infinity;
   #stalledMs = 0;
   #timeoutsAt: readonly number[] = [];
   #coldStartAt: number | undefined;
@@ -112,30 +121,72 @@ export class ClusterWatch {
     this.#round(this.#options.clock.now());
   }
 
+  get pace(): Pace {
+    return this.#pace;
+  }
+
+  /** Whether a member needs little attention: it is an idle replica, or this operator is a standby. */
+  isResting(name: string): boolean {
+    return this.#pace === 'standby' || (this.#pace === 'resting' && name !== this.#sampler?.name);
+  }
+
   #round(due: number): void {
     const { clock, nudge } = this.#options;
     const now = clock.now();
     this.#checkStandstill(now);
+    this.#choosePace(now);
+    const isStandby = this.#pace === 'standby';
+    const pauseMs = (isStandby ? STANDBY_ROUND_MS : RESTING_ROUND_MS) - ROUND_MS;
     for (const watcher of this.watchers) {
-      void watcher.poll();
-      this.#inspectors.get(watcher.member.name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
+      const { name } = watcher.member;
+      watcher.pollAfter(this.isResting(name) ? pauseMs : 0);
+      this.#inspectors.get(name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
     }
     const reachable = responding(this.known());
     for (const { name, status } of reachable) {
-      this.#inspectors.get(name)?.poll(status.serverUuid);
+      this.#inspectors.get(name)?.poll(status.serverUuid, this.isResting(name));
     }
-    this.#pollProxies(reachable);
-    this.#sampleLoad(now);
+    this.#pollProxies(reachable, now);
+    if (!isStandby) this.#sampleLoad(now);
     this.#probeDisks(reachable);
     nudge();
-    const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
+    const delay = isStandby
+      ? STANDBY_ROUND_MS
+      : this.#isPrimarySilent(now)
+        ? SUSPICIOUS_ROUND_MS
+        : ROUND_MS;
     const next = Math.max(due + delay, now + delay / 2);
     this.#standstill.expect(next);
     this.#cancel = clock.after(next - now, () => this.#round(next));
   }
 
-  #pollProxies(reachable: readonly ReachableMember[]): void {
-    const isDue = this.#proxyPace.isDue(reachable, this.#stalledMs > 0, this.#options.clock.now());
+  #choosePace(now: number): void {
+    if (this.#options.isRelieved()) {
+      this.#pace = 'standby';
+      this.#sampler?.stop();
+      this.#sampler = undefined;
+      return;
+    }
+    this.#leaveStandby();
+    const isSuspect =
+      this.#sampler?.hasSlowSessions === true ||
+      this.#isPrimarySilent(now) ||
+      this.watchers.some(({ latency }) => latency.graceMs > 0);
+    this.#pace = this.#rest.isReached(this.known(), isSuspect, now) ? 'resting' : 'active';
+  }
+
+  /** A standby's observations are too old for a decision, and its response times too sparse. */
+  #leaveStandby(): void {
+    if (this.#pace !== 'standby') return;
+    this.#pace = 'active';
+    this.#discardObservations();
+    for (const watcher of this.watchers) watcher.latency = new Latency();
+  }
+
+  #pollProxies(reachable: readonly ReachableMember[], now: number): void {
+    // An idle proxy has no sync to report. If it fails, its replica misses heartbeats, which ends the rest.
+    const isDue = this.#pace === 'active' || now - this.#proxiesPolledAt >= RESTING_MS;
+    if (isDue) this.#proxiesPolledAt = now;
     for (const [name, proxy] of this.proxies) {
       if (isDue || proxy.state?.problem !== undefined) void proxy.poll(this.graceMs(name));
       const status = reachable.find((member) => member.name === name)?.status;
@@ -209,6 +260,7 @@ export class ClusterWatch {
   /** Ends all connections. */
   stop(): void {
     this.#cancel?.();
+    this.#pace = 'active';
     this.#sampler?.stop();
     for (const watcher of this.watchers) watcher.stop();
     for (const inspector of this.#inspectors.values()) inspector.stop();
@@ -239,6 +291,9 @@ export class ClusterWatch {
     const { platform, clock } = this.#options;
     const now = clock.now();
     this.#checkStandstill(now);
+    if (this.#pace === 'standby' && !this.#options.isRelieved()) this.#wake();
+    // A standby polls too seldom to tell a waiting commit from a hung one.
+    if (this.#pace === 'standby') this.#hungCommits.forget();
     const members = this.known();
     const row = highestRow(members);
     if (row !== undefined && !isRowPending(row, members)) this.knowEpoch(row.epoch);
@@ -265,6 +320,13 @@ export class ClusterWatch {
       initialized: platform.initialized(),
       switchover,
     };
+  }
+
+  /** Resumes the regular polls without waiting for the standby's next round. */
+  #wake(): void {
+    this.#leaveStandby();
+    this.#cancel?.();
+    this.#cancel = this.#options.clock.after(0, () => this.start());
   }
 
   /** All members with their last status, but without the durations that {@link observe} tracks. */
@@ -343,6 +405,10 @@ export class ClusterWatch {
     // its observations and never detect a failure. A stall is short if it takes less than half of
     // the margin (`graceMs`) in every member's timeouts.
     if (this.watchers.every(({ latency }) => 2 * lateMs < latency.graceMs)) return;
+    this.#discardObservations();
+  }
+
+  #discardObservations(): void {
     for (const watcher of this.watchers) watcher.discard();
     this.#errant.forgetAll();
     this.#hungCommits.forget();

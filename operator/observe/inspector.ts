@@ -1,6 +1,7 @@
 import type { Inspection } from '../decide/inspection.ts';
 import { readCatalog, readVariables } from '../mysql/inspection.ts';
 import type { AdminSession } from '../mysql/session.ts';
+import { RESTING_MS } from './pace.ts';
 import type { WatcherOptions } from './watcher.ts';
 
 /**
@@ -42,9 +43,10 @@ export class Inspector {
   /**
    * Begins an inspection if one is due. A failed inspection is not retried until the next interval.
    */
-  poll(serverUuid: string): void {
+  poll(serverUuid: string, isResting: boolean): void {
     const now = this.#options.clock.now();
-    if (this.#running !== undefined || now - this.#variablesAt < VARIABLES_MS) return;
+    const intervalMs = isResting ? RESTING_MS : VARIABLES_MS;
+    if (this.#running !== undefined || now - this.#variablesAt < intervalMs) return;
     this.#begin(serverUuid, now - this.#catalogAt >= CATALOG_MS).catch(() => undefined);
   }
 

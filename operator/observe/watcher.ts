@@ -24,13 +24,15 @@ const RESPONSE_MS = 1000;
 const BUSY_RESPONSE_MS = 8000;
 /** A member is silent if its last response is older than this, ms. Polls run every 250 ms. */
 const FRESH_MS = 600;
+/** How late a round of polls may be without being taken for the next one, ms. */
+const JITTER_MS = 100;
 /** Retries after a lost connection. Their delays of 1, 2, … ms span about one poll interval. */
 const QUICK_RETRIES = 20;
 /**
  * The statement that detects a shutdown, by being interrupted. A short sleep is repeated instead of
  * one long sleep, because tools such as mydumper refuse to run alongside a long-running query.
  */
-const SLEEP = 'DO SLEEP(1)';
+const SLEEP = 'DO SLEEP(10)';
 /**
  * Timeout for the `SLEEP` statement, ms. The timeout can be long, because the status polls already
  * detect an unresponsive member.
@@ -71,7 +73,7 @@ type Trouble = Extract<Contact, { kind: 'refused' | 'stopping' | 'unusable' }>;
  */
 export class MemberWatcher {
   readonly member: MemberAddress;
-  readonly latency = new Latency();
+  latency = new Latency();
   readonly #options: WatcherOptions;
   #session: AdminSession | undefined;
   /** The poll in flight. */
@@ -89,6 +91,9 @@ export class MemberWatcher {
   #failures = 0;
   /** The error code of the last poll, or ''. */
   #code = '';
+  /** The current pause between polls, and the longest one since the last response, ms. */
+  #pauseMs = 0;
+  #pausedMs = 0;
   #askedAt = 0;
   #respondedAt: number;
   #openedAt: number | undefined;
@@ -121,7 +126,7 @@ export class MemberWatcher {
   contact(): Contact {
     if (this.#trouble !== undefined) return this.#trouble;
     const forMs = this.#options.clock.now() - this.#respondedAt;
-    const isRecent = forMs <= FRESH_MS + this.latency.graceMs;
+    const isRecent = forMs <= FRESH_MS + this.#pausedMs + this.latency.graceMs;
     const isResponding = this.#session !== undefined && this.#isFresh && isRecent;
     return isResponding ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
   }
@@ -135,6 +140,17 @@ export class MemberWatcher {
     this.#respondedAt = this.#options.clock.now();
     this.#trouble = undefined;
     this.#isFresh = false;
+  }
+
+  /**
+   * Runs the poll of a round, or skips it if the last poll was at most `pauseMs` ago. The pause does
+   * not count as silence.
+   */
+  pollAfter(pauseMs: number): void {
+    this.#pauseMs = pauseMs;
+    this.#pausedMs = Math.max(this.#pausedMs, pauseMs);
+    const isEarly = this.#options.clock.now() - this.#askedAt < pauseMs + JITTER_MS;
+    if (pauseMs === 0 || !isEarly) void this.poll();
   }
 
   /** Polls the status, or joins the poll that is already in flight. Never rejects. */
@@ -197,6 +213,7 @@ export class MemberWatcher {
     this.#code = '';
     this.#status = status;
     this.#isFresh = true;
+    this.#pausedMs = this.#pauseMs;
     this.#askedAt = askedAt;
     this.#respondedAt = this.#options.clock.now();
     this.latency.record(this.#respondedAt - askedAt);

@@ -45,6 +45,7 @@ export function keepEventsRunning(
       signal,
       poll: (session) => keeper.reconcile(session).then(() => POLL_MS),
       failed: (error) => keeper.report(error),
+      isResting: () => keeper.isResting,
     });
   }
 }
@@ -76,6 +77,12 @@ class EventKeeper {
     this.#context = context;
     this.#loop = loop;
     this.#member = member;
+  }
+
+  /** Whether nothing can change without a write: this member is idle, and runs no event. */
+  get isResting(): boolean {
+    const { watch } = this.#context;
+    return watch.isResting(this.#member) || (watch.pace === 'resting' && !this.#hasRecords);
   }
 
   get #mayAct(): boolean {
