@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { text as collected } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { TestNamespace, until } from './testing/namespace.ts';
 
-/** Tests the entrypoint of a MySQL pod, with a single member and no operator. */
+/** Tests the entrypoint of a MySQL pod, without an operator. */
 const LIMIT = { timeout: 100_000 };
 const POD = 'mysql-0';
 const space = new TestNamespace();
@@ -14,6 +16,10 @@ const sh = (script: string): string => kubectl('exec', POD, '--', 'sh', '-c', sc
 const sql = (text: string): string => space.sql(POD, text);
 const mysqldPid = (): string => sh('cat /var/lib/mysql/data/mysqld.pid');
 const state = (path: string): string => kubectl('get', 'pod', POD, '-o', `jsonpath={${path}}`);
+
+const isReady = (): boolean => state('.status.conditions[?(@.type=="Ready")].status') === 'True';
+const OPEN_AS_PRIMARY = `SET ROLE ALL; SET GLOBAL rpl_semi_sync_source_enabled = ON;
+  SET GLOBAL super_read_only = OFF; SET GLOBAL read_only = OFF; SET GLOBAL offline_mode = OFF`;
 
 const responds = (): Promise<void> => until('mysqld answers', () => sql('SELECT 1') === '1');
 
@@ -41,6 +47,15 @@ test(
     assert.equal(sql('SELECT @@myisam_max_sort_file_size BETWEEN 1 AND 1e18'), '1', 'free space');
   },
 );
+
+test('the pod is ready while the member takes writes, and logs why it is not', LIMIT, async () => {
+  assert.equal(isReady(), false);
+  sql(OPEN_AS_PRIMARY);
+  await until('the pod is ready', isReady);
+  sql('SET ROLE ALL; SET GLOBAL offline_mode = ON');
+  await until('the pod is not ready', () => !isReady());
+  assert.match(kubectl('logs', POD), /^holdfast: ready$[^]*^holdfast: not ready: closed$/m);
+});
 
 test(
   'after SIGKILL or RESTART, the entrypoint starts mysqld again without a container restart',
@@ -120,4 +135,30 @@ test('a replacement pod waits until its predecessor no longer uses the volume', 
   assert.equal(state('.status.containerStatuses[?(@.name=="mysql")].restartCount'), '0');
   assert.doesNotMatch(kubectl('logs', POD), /Unable to lock|\[ERROR\]/);
   assert.equal(sh('ls /var/lib/mysql/alive | wc -l'), '1');
+});
+
+test('the preStop hook of a read-only old primary waits for a successor', LIMIT, async (t) => {
+  const other = (text: string): string => space.sql('mysql-1', text);
+  kubectl('scale', 'statefulset', 'mysql', '--replicas=2');
+  await until('a second member', () => other('SELECT 1') === '1');
+  await until(
+    'it is reachable',
+    () =>
+      sh('. /etc/holdfast/mysql-client.sh; ASK=mysql-1.$MEMBERS_DOMAIN query "SELECT 1"') === '1',
+  );
+  // The state in which a switchover leaves the old primary.
+  sql('SET ROLE ALL; SET GLOBAL rpl_semi_sync_source_enabled = ON');
+  const command = ['exec', POD, '--', 'sh', '/etc/holdfast/mysql-prestop.sh'];
+  const hook = spawn('kubectl', ['--namespace', space.name, ...command], { stdio: 'ignore' });
+  t.after(() => hook.kill('SIGKILL'));
+  const exited = once(hook, 'exit');
+  const sessions = `SELECT id FROM performance_schema.processlist
+    WHERE host LIKE '%${state('.status.podIP')}%'`;
+  await until('the hook polls the other member', () => other(sessions) !== '');
+  const session = other(sessions);
+  await sleep(1000);
+  assert.equal(hook.exitCode, null);
+  other(OPEN_AS_PRIMARY);
+  assert.deepEqual(await exited, [0, null]);
+  assert.equal(other(sessions), session, 'one session, which has not timed out');
 });

@@ -244,17 +244,28 @@ export const SETTINGS_MOUNT: V1VolumeMount = {
 /** An HTTP GET probe. */
 export const httpProbe = (
   path: string,
-  port: string,
+  port: string | number,
   timing: Omit<V1Probe, 'httpGet'>,
 ): V1Probe => ({ httpGet: { path, port }, ...timing });
 
 /**
  * A liveness probe that restarts a server after it has hung for a minute. Shorter stalls are
  * tolerated, because a busy node can cause them, and a restart on such a node would itself take
- * half a minute.
+ * half a minute. The startup probe suspends it for at least five minutes, until the first response.
+ * Its period is short because readiness waits for it too.
  */
-export const liveness = (port: string): V1Probe =>
-  httpProbe('/healthz', port, { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 });
+export const healthProbes = (port: string): { startupProbe: V1Probe; livenessProbe: V1Probe } => ({
+  startupProbe: httpProbe('/healthz', port, {
+    periodSeconds: 1,
+    timeoutSeconds: 5,
+    failureThreshold: 300,
+  }),
+  livenessProbe: httpProbe('/healthz', port, {
+    periodSeconds: 10,
+    timeoutSeconds: 5,
+    failureThreshold: 6,
+  }),
+});
 
 /**
  * A volume claim template for a StatefulSet, with the API server's defaults spelled out.

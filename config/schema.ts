@@ -136,7 +136,7 @@ const web = section({
     description: 'Size of the response cache in each Koa process, MB; 0 disables it.',
     variable: 'CACHE_MEMORY_MB',
   }),
-  resources: resources('a Koa container', '100m', '320Mi'),
+  resources: resources('a Koa container', '150m', '320Mi'),
 });
 
 const edge = section({
@@ -298,7 +298,7 @@ export const SCHEMA = section({
   operator: section(
     {
       replicas: integer(2, [1, 5], { description: 'Number of operator pods. One is the leader.' }),
-      resources: resources('an operator container', '100m', '256Mi'),
+      resources: resources('an operator container', '250m', '256Mi'),
       migrationResources: resources('the schema migration container', '10m', '192Mi'),
       followerMemoryMiB: integer(2048, [256, MAX_MIB], {
         description:

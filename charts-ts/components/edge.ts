@@ -22,8 +22,8 @@ import {
   SETTINGS_MOUNT,
   SETTINGS_PATH,
   containerBasics,
+  healthProbes,
   httpProbe,
-  liveness,
   podBasics,
   podVariable,
   scratch,
@@ -99,7 +99,7 @@ const containerOf = (settings: Settings): V1Container => ({
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),
-  livenessProbe: liveness('health'),
+  ...healthProbes('health'),
   // The hook waits until no new connections arrive, and then stops nginx gracefully. SIGTERM would
   // abort the requests in flight.
   lifecycle: {

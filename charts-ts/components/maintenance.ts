@@ -14,6 +14,7 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
+import { amountOf } from '../../config/quantity.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';
@@ -26,6 +27,10 @@ import {
   variable,
 } from '../pods.ts';
 import { onSecrets, rule } from '../rbac.ts';
+
+/** The operator's resources, with at most 100m of CPU, because no failover waits for this pod. */
+const resourcesOf = ({ operator: { resources } }: Settings): Settings['operator']['resources'] =>
+  amountOf(resources.cpu) > 0.1 ? { ...resources, cpu: '100m' } : resources;
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
@@ -118,7 +123,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
       ...containerBasics(
         settings,
         'holdfast',
-        settings.operator.resources,
+        resourcesOf(settings),
         settings.operator.followerMemoryMiB,
       ),
       name: WORKLOADS.maintenance,

@@ -57,6 +57,7 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
+import { readinessAccess, readinessProbe, readinessVolumes } from './mysql-readiness.ts';
 import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
 /** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */
@@ -158,6 +159,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'mysql-damage.sh': shared('damage.sh'),
   'mysql-files.sh': shared('files.sh'),
   'mysql-prestop.sh': script('mysql-prestop.sh'),
+  'mysql-readiness.sh': script('mysql-readiness.sh'),
   'mysql-ready.sh': script('mysql-ready.sh'),
   'mysql-rewind.sh': shared('rewind.sh'),
   'mysql.sh': script('mysql.sh'),
@@ -200,22 +202,17 @@ const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'mysql', settings.mysql.resources),
   name: 'mysql',
   command: ['sh', `${SETTINGS_PATH}/mysql.sh`],
-  env: [...environmentOf(settings), ...optionsOf(settings)],
+  env: [
+    ...environmentOf(settings),
+    ...readinessAccess(settings, 'write').env,
+    ...optionsOf(settings),
+  ],
   ports: [
     { name: 'mysql', containerPort: PORTS.mysql },
     { name: 'mysql-admin', containerPort: PORTS.mysqlAdmin },
   ],
   // No liveness probe: it would kill a member during crash recovery or a re-seed.
-  readinessProbe: {
-    exec: { command: ['sh', `${SETTINGS_PATH}/mysql-ready.sh`] },
-    initialDelaySeconds: 2,
-    periodSeconds: 3,
-    // The timeout is long so that a slow primary is not marked as unready. A pod that stops
-    // responding does not keep its traffic for this long, because the operator removes it from the
-    // Services much sooner.
-    timeoutSeconds: 10,
-    failureThreshold: 2,
-  },
+  readinessProbe: readinessProbe(settings),
   lifecycle: { preStop: { exec: { command: ['sh', `${SETTINGS_PATH}/mysql-prestop.sh`] } } },
   volumeMounts: [
     DATA_MOUNT,
@@ -224,6 +221,7 @@ const containerOf = (settings: Settings): V1Container => ({
     SETTINGS_MOUNT,
     PASSWORDS_MOUNT,
     CERTIFICATE_MOUNT,
+    ...readinessAccess(settings, 'write').mounts,
   ],
 });
 
@@ -248,6 +246,7 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
       scratch('run', '1Mi', 'Memory'),
       scratch('tmp', '1Gi'),
       SYNC_PROXY_VOLUME,
+      ...readinessVolumes(settings),
       ...volumes,
     ],
   };

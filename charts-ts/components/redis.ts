@@ -90,6 +90,8 @@ function accessScript(): string {
 redis_cli() {
   REDISCLI_AUTH=$(password ${SECRET.redis}) timeout 2 ${REDIS_CLI} "$@" 2>/dev/null
 }\n`,
+    `# The same without a timeout.
+redis_session() { REDISCLI_AUTH=$(password ${SECRET.redis}) ${REDIS_CLI} "$@" 2>/dev/null; }\n`,
     `certificate=${TLS_FILES.certificate}\ncertificate_key=${TLS_FILES.key}\n`,
     // These values are written into the script instead of the pod's environment. During an upgrade,
     // pods of the earlier release also run the new script, and would lack the variables.

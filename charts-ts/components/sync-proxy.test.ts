@@ -36,7 +36,7 @@ test('the sync proxy starts after mysqld, gets no Secret, and mounts the data re
   assert.doesNotMatch(JSON.stringify(proxy), /secret/i);
   assert.deepEqual(
     proxy.volumeMounts?.map(({ name, readOnly = false }) => `${name} ${readOnly}`),
-    ['data true', 'sync-proxy false', 'hosts true'],
+    ['data true', 'sync-proxy false', 'readiness true', 'hosts true'],
   );
 });
 
@@ -52,12 +52,12 @@ test('the container sets every variable that the sync proxy requires', () => {
   assert.match(stderr, /^MYSQL_MEMBER is unknown, which MYSQL_MEMBERS does not list/);
 });
 
-test("the sync proxy requests an eighth of mysqld's CPU, up to 250m", () => {
-  const requested = ['100m', '1', '16'].map((cpu) => {
+test("the sync proxy requests a quarter of mysqld's CPU, up to 250m", () => {
+  const requested = ['50m', '400m', '16'].map((cpu) => {
     const pod = podsOf('mysql', { 'mysql.resources.cpu': cpu }).get('holdfast');
     return pod?.containers[1]?.resources?.requests?.['cpu'];
   });
-  assert.deepEqual(requested, ['13m', '125m', '250m']);
+  assert.deepEqual(requested, ['13m', '100m', '250m']);
 });
 
 test('a new holdfast image changes the MySQL pods only if images.syncProxy is not pinned', () => {

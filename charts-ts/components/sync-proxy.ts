@@ -8,14 +8,15 @@ import type { Settings } from '../../config/settings.ts';
 import { SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM } from '../../servers/sync-proxy/launch.ts';
 import {
   containerBasics,
+  healthProbes,
   listening,
-  liveness,
   membersVariable,
   podVariable,
   scratch,
   variable,
 } from '../pods.ts';
 import type { Plain } from './access.ts';
+import { readinessAccess } from './mysql-readiness.ts';
 
 /* The sync proxy in each MySQL pod. See docs/internals/group-sync.md. */
 
@@ -52,15 +53,17 @@ const STATE_PATH = '/run/sync-proxy';
 /** Memory above the request. Under a UID without a compile cache, Node.js needs more to start. */
 const BURST_MIB = 64;
 
+const PROBES = healthProbes(SYNC_PROXY);
+
 /**
- * An eighth of mysqld's CPU request, up to 250m. Commits wait for the proxy, and a busy node divides
+ * A quarter of mysqld's CPU request, up to 250m. Commits wait for the proxy, and a busy node divides
  * the pod's CPU time in proportion to the requests.
  */
 const cpuOf = ({ mysql }: Settings): string =>
-  `${Math.min(250, Math.ceil(Math.round(amountOf(mysql.resources.cpu) * 1000) / 8))}m`;
+  `${Math.min(250, Math.ceil(Math.round(amountOf(mysql.resources.cpu) * 1000) / 4))}m`;
 
 /**
- * The proxy's container. It has no readiness probe, because a member also works without its proxy.
+ * The proxy's container.
  * @param data the mount of the member's volume
  */
 export const syncProxyContainer = (
@@ -78,13 +81,16 @@ export const syncProxyContainer = (
       variable('MYSQL_DATA_DIRECTORY', `${data.mountPath}/data`),
       variable('SYNC_PROXY_STATE_FILE', `${STATE_PATH}/failed-syncs.json`),
       variable('SYNC_PROXY_PORT', PORTS.syncProxy),
+      ...readinessAccess(settings, 'read').env,
     ],
   ),
   ports: [{ name: SYNC_PROXY, containerPort: PORTS.syncProxy }],
+  startupProbe: PROBES.startupProbe,
   // A frozen proxy does not handle SIGTERM, so the pod's grace period would only delay its restart.
-  livenessProbe: Object.assign(liveness(SYNC_PROXY), { terminationGracePeriodSeconds: 1 }),
+  livenessProbe: Object.assign({ terminationGracePeriodSeconds: 1 }, PROBES.livenessProbe),
   volumeMounts: [
     { ...data, readOnly: true },
     { name: SYNC_PROXY_VOLUME.name, mountPath: STATE_PATH },
+    ...readinessAccess(settings, 'read').mounts,
   ],
 });

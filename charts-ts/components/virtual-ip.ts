@@ -19,8 +19,8 @@ import type { AgentSettings } from '../../operator/virtual-ip/config.ts';
 import type { Manifest } from '../objects.ts';
 import {
   containerBasics,
+  healthProbes,
   httpProbe,
-  liveness,
   podVariable,
   pullSecretsOf,
   scratch,
@@ -65,9 +65,8 @@ function containerOf(settings: Settings): V1Container {
       podVariable('NODE_NAME', 'spec.nodeName'),
     ],
     ports: [{ name: 'status', containerPort: edge.virtualIp.statusPort }],
-    startupProbe: httpProbe('/healthz', 'status', { periodSeconds: 1, failureThreshold: 300 }),
     readinessProbe: httpProbe('/healthz', 'status', { periodSeconds: 2, timeoutSeconds: 2 }),
-    livenessProbe: liveness('status'),
+    ...healthProbes('status'),
     terminationMessagePolicy: 'FallbackToLogsOnError',
     securityContext: {
       ...basics.securityContext,

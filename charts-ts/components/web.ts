@@ -25,9 +25,9 @@ import {
   LOOKUP_THREADS,
   caVariable,
   containerBasics,
+  healthProbes,
   httpProbe,
   listening,
-  liveness,
   membersVariable,
   podBasics,
   podVariable,
@@ -126,7 +126,7 @@ const containerOf = (settings: Settings): V1Container => ({
     timeoutSeconds: 5,
     failureThreshold: 3,
   }),
-  livenessProbe: liveness('web'),
+  livenessProbe: healthProbes('web').livenessProbe,
   // Delay the shutdown, so that the pod keeps serving until kube-proxy on every node has stopped
   // routing to the pod.
   lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } },

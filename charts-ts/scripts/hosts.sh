@@ -4,25 +4,30 @@
 #   hosts.sh create FILE   copies kubelet's hosts file to FILE, and adds the members
 #   hosts.sh watch FILE    updates the members in FILE, in case a Service is recreated
 # `members` and `domain` are defined above this text. With MYSQL_SHARDS, it maps those of all shards.
+# It runs in most pods, so a check uses only builtins.
 set -u
 file=$2
 marker='# holdfast'
 
-# Prints the address of a host as the kernel lists it: 32-bit words, hexadecimal, little-endian.
-# Not every image has getent, so bash connects a UDP socket, which sends nothing.
-peer_of() (
-  exec 2>/dev/null 3<>"/dev/udp/$1/9" || exit 1
-  socket=$(readlink /proc/self/fd/3)
-  cat /proc/net/udp /proc/net/udp6 | while read -r _ _ peer _ _ _ _ _ _ inode _; do
-    [ "socket:[$inode]" != "$socket" ] || echo "${peer%:*}"
+# Sets `peer` to the address of a host as the kernel lists it: 32-bit words, hexadecimal,
+# little-endian. Not every image has getent, so bash connects a UDP socket, which sends nothing. No
+# other socket in the pod is connected to the discard port.
+find_peer() {
+  local table sockets
+  for table in /proc/net/udp /proc/net/udp6; do
+    sockets=
+    read -r -d '' sockets <"$table"
+    [[ $sockets =~ \ ([0-9A-F]+):0009\ 01\  ]] || continue
+    peer=${BASH_REMATCH[1]}
+    return 0
   done
-)
+  return 1
+} 2>/dev/null 3<>"/dev/udp/$1/9"
 
 # Sets `address` to the IPv4 or IPv6 address of a Service, given with its domain.
 resolve() {
   local peer word at
-  peer=$(peer_of "$1.")
-  [ -n "$peer" ] || return 1
+  find_peer "$1." || return 1
   if [ ${#peer} -eq 8 ]; then
     printf -v address %d.%d.%d.%d "0x${peer:6:2}" "0x${peer:4:2}" "0x${peer:2:2}" "0x${peer:0:2}"
     return 0
@@ -34,14 +39,14 @@ resolve() {
   done
 }
 
-# Prints the line of a member in a domain. Fails while DNS is down.
+# Adds the line of a member in a domain to `wanted`. Fails while DNS is down.
 entry() {
   if ! resolve "$1.$2"; then
     resolve "mysql.$domain" || return 1
     # DNS works. A member without a Service is left to it.
     resolve "$1.$2" || return 0
   fi
-  echo "$address $1.mysql.$2 $marker"
+  wanted+="$address $1.mysql.$2 $marker"$'\n'
 }
 
 # A running gateway gets further shards as files.
@@ -49,10 +54,13 @@ has_shard() {
   [ "$1" -lt "${MYSQL_SHARDS:-1}" ] || [ -e "${GATEWAY_SETTINGS:-}/MYSQL_SERVICE_PASSWORD_$1" ]
 }
 
-# Prints the new content. Fails while DNS is down, so that the known addresses stay.
-content() {
+# Sets `present` to the file's content, and `wanted` to the new one. Fails while DNS is down, so that
+# the known addresses stay.
+compose() {
+  present= wanted=
   while IFS= read -r line; do
-    case $line in *"$marker") ;; *) printf '%s\n' "$line" ;; esac
+    present+=$line$'\n'
+    case $line in *"$marker") ;; *) wanted+=$line$'\n' ;; esac
   done <"$file"
   read -r own </proc/sys/kernel/hostname
   for member in $members; do
@@ -67,11 +75,17 @@ content() {
 
 # In place, since the file is a mount point.
 update() {
-  wanted=$(content) || return 0
-  [ "$wanted" = "$(cat "$file")" ] || printf '%s\n' "$wanted" >"$file"
+  compose || return 0
+  [ "$wanted" = "$present" ] || printf '%s' "$wanted" >"$file"
+}
+
+watch() {
+  # Nothing is written to this pipe, so reading it is a sleep without a process.
+  exec 4<> <(:)
+  while read -r -t 10 -u 4 _ || [ $? -gt 128 ] || sleep 10; do update; done
 }
 
 case $1 in
   create) cat /etc/hosts >"$file" && update ;;
-  watch) while sleep 10; do update; done ;;
+  watch) watch ;;
 esac

@@ -1,36 +1,37 @@
-# Before a MySQL pod is stopped: a primary waits up to 20 s until the operator has made another
-# one. It does not wait when no other member answers. A replica lets its readers finish.
+# Before a MySQL pod is stopped: a primary waits up to 20 s until another member takes writes, but
+# only while another member responds. A replica lets its readers finish.
 . /etc/holdfast/mysql-client.sh
 
-# It still is one while the operator moves its clients (offline_mode).
-is_primary() { [ "$(query 'SELECT NOT @@GLOBAL.super_read_only' 2>/dev/null)" = 1 ]; }
-
-another_answers() {
-  pids=
-  for member in $MEMBERS; do
-    [ "$member" != "$POD_NAME" ] || continue
-    ASK=$member.$MEMBERS_DOMAIN timeout 2 \
-      sh -c '. /etc/holdfast/mysql-client.sh; query "SELECT 1"' >/dev/null 2>&1 &
-    pids="$pids $!"
-  done
-  found=1
-  for pid in $pids; do ! wait "$pid" || found=0; done
-  return $found
+# Also true after the operator has demoted this member: it has had commits acknowledged since mysqld
+# started, and follows no other member yet.
+needs_successor() {
+  [ "$(query "SELECT NOT @@GLOBAL.super_read_only OR @@GLOBAL.rpl_semi_sync_source_enabled OR (
+    EXISTS (SELECT 1 FROM performance_schema.global_status
+      WHERE variable_name = 'Rpl_semi_sync_source_yes_tx' AND variable_value <> '0')
+    AND NOT EXISTS (SELECT 1 FROM performance_schema.replication_connection_status
+      WHERE channel_name = '' AND service_state <> 'OFF'))" 2>/dev/null)" = 1 ]
 }
 
-# A switchover has usually begun by now, and makes the member read-only in its first step. The
-# clients below and mysqld's shutdown would compete with the remaining steps, while writes wait.
+# Opens one session on each other member, since repeated logins would take CPU time from the
+# switchover. Returns at the first row, or when all sessions have ended, as they do when the whole
+# namespace is deleted.
+await_successor() {
+  poll='SELECT 1 FROM DUAL WHERE NOT @@GLOBAL.read_only AND NOT @@GLOBAL.offline_mode
+    AND @@GLOBAL.rpl_semi_sync_source_enabled; DO SLEEP(0.2);'
+  for member in $MEMBERS; do
+    [ "$member" != "$POD_NAME" ] || continue
+    ASK=$member.$MEMBERS_DOMAIN timeout 20 sh -c '. /etc/holdfast/mysql-client.sh
+      yes "$1" | run_client --unbuffered --skip-reconnect --connect-timeout=3' sh "$poll" &
+  done 2>/dev/null | read -r _
+}
+
+# A switchover is usually over by then. The logins below would compete with it, while writes wait.
 sleep 1
 
-if ! is_primary; then
+if needs_successor; then
+  await_successor
+else
   timeout 4 sh -c '. /etc/holdfast/mysql-client.sh; . /etc/holdfast/mysql-close-clients.sh
     drain_readers' >/dev/null 2>&1
-  exit 0
 fi
-another_answers || exit 0
-waited=0
-while [ $waited -lt 100 ] && is_primary; do
-  sleep 0.2
-  waited=$((waited + 1))
-done
 exit 0

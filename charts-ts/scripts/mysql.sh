@@ -1,5 +1,6 @@
 # Process 1 of a MySQL pod: starts mysqld, and restarts it when it ends, as it does after a CLONE.
-# Needs only the shell, coreutils, grep and the server's own client.
+# Needs only bash, coreutils, grep and the server's own client.
+[ -n "${BASH_VERSION:-}" ] || exec bash --posix "$0"
 set -u
 umask 077
 export LC_ALL=C
@@ -14,7 +15,16 @@ say() { printf 'holdfast: %s\n' "$*" >&2; }
 . "$settings/accounts.sh"
 . "$settings/mysql-files.sh"
 . "$settings/mysql-damage.sh"
+. "$settings/mysql-readiness.sh"
 . "$settings/mysql-rewind.sh"
+
+# The background loops start no process while nothing happens.
+
+# Like sleep, but a builtin: it reads from a pipe to which nothing is written.
+nap() { read -r -t "$1" _ <>"$run/silent" || [ $? -gt 128 ] || sleep "$1"; }
+
+# Whether the file on the standard input has grown since the last call.
+has_grown() { read -r -n 1 _ && cat >/dev/null; }
 
 # --- stopping ---
 
@@ -144,20 +154,18 @@ review() {
 
 # The interval differs between members, so that two damaged replicas do not stop at the same moment.
 kill_when_damaged() {
-  reviewed=
-  while sleep $((5 + ${POD_NAME##*-})); do
-    size=$(stat -c %s "$run_log")
-    [ "$size" != "$reviewed" ] || [ -s "$run/problem" ] || continue
-    reviewed=$size
-    review review_running
+  exec <"$run_log"
+  while nap $((5 + ${POD_NAME##*-})); do
+    has_grown || [ -s "$run/problem" ] || continue
+    review review_running </dev/null
     [ -z "$repair" ] || { say "stopping mysqld to repair its data directory"; kill -KILL "$mysqld_pid"; }
     # kubelet evicts a pod whose /tmp is too large. The messages of the start stay.
-    [ "$size" -lt 50000000 ] || truncate -s 1M "$run_log"
+    [ "$(stat -c %s "$run_log")" -lt 50000000 ] || { truncate -s 1M "$run_log"; exec <"$run_log"; }
   done
 }
 
 kill_on_request() {
-  until [ -e "$kill_request" ]; do sleep 1; done
+  until [ -e "$kill_request" ]; do nap 1; done
   say "killing mysqld for a rewind, as the operator has requested"
   kill -KILL "$mysqld_pid"
 }
@@ -168,10 +176,28 @@ kill_on_request() {
 slow_log=/tmp/slow.log
 forward_slow_log() {
   tail -n +1 -F "$slow_log" 2>/dev/null &
-  while sleep 2; do
-    [ ! -s "$slow_log" ] || [ "$(stat -c %s "$slow_log")" -lt 10485760 ] || : >"$slow_log"
+  while nap 2; do
+    [ -e "$slow_log" ] || continue
+    [ "$slow_log" -ef /dev/stdin ] || exec <"$slow_log"
+    has_grown && [ "$(stat -c %s "$slow_log")" -ge 10485760 ] || continue
+    : >"$slow_log"
+    exec <"$slow_log"
   done
 }
+
+# --- the links of binlogs ---
+
+# Old ones also go while mysqld runs for months.
+drop_binlog_links() {
+  handled= rounds=0
+  while nap 15; do
+    rounds=$((rounds + 1))
+    [ $((rounds % 240)) -ne 0 ] || drop_old_binlogs
+    read -r first <"$data/binlog.index" && [ "$first" != "$handled" ] || continue
+    drop_purged_binlogs
+    handled=$first
+  done
+} 2>/dev/null
 
 # --- the loop ---
 
@@ -210,17 +236,15 @@ run_mysqld() {
 
 write_client_settings || { say "writing $run failed"; exit 1; }
 printf '[mysqld]\n%s' "${MYSQL_OPTIONS:-}" >"$run/options.cnf" || exit 1
-rm -f "$run/output"
-mkfifo "$run/output" || exit 1
+rm -f "$run/output" "$run/silent" "$run/results"
+mkfifo "$run/output" "$run/silent" "$run/results" || exit 1
 : >"$slow_log"
-# Before hold_pipe, whose pipe it must not inherit.
+# Before hold_pipe, whose pipe they must not inherit.
 forward_slow_log &
+if [ -n "${READINESS_FILE:-}" ]; then publish_readiness & fi
 until hold_pipe; do say "the volume cannot be written: free space on it"; pause 5; done
 wait_for_others
-
-# Old binlogs also go while mysqld runs for months.
-while :; do sleep 3600; drop_old_binlogs 2>/dev/null; done &
-while :; do sleep 15; drop_purged_binlogs 2>/dev/null; done &
+drop_binlog_links &
 
 # Seconds before the next start: none at first, then doubled after each end that comes soon.
 delay=0

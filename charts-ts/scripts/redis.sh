@@ -56,22 +56,25 @@ read_renewed_certificates() {
   done
 }
 
-# Whether the Sentinels agree on another master than this server has. Sets `master` to theirs.
+# Whether the Sentinels agree on another master than this server has. Sets `master` to theirs, and
+# `is_settled` if this server is a master with replicas, or follows a master.
 is_astray() {
+  is_settled=
   # shellcheck disable=SC2046 # splits the reply into fields
   set -- $(redis_cli -p "$REDIS_PORT" ROLE)
   case ${1:-} in
     master)
       # It has replicas.
-      [ $# -le 2 ] || return 1
+      [ $# -le 2 ] || is_settled=yes
       followed=$self
       ;;
     slave)
       followed=$2
-      [ "$(redis_cli -h "$followed" -p "$REDIS_PORT" ROLE | head -n 1)" != master ] || return 1
+      [ "$(redis_cli -h "$followed" -p "$REDIS_PORT" ROLE | head -n 1)" != master ] || is_settled=yes
       ;;
     *) return 1 ;;
   esac
+  [ -z "$is_settled" ] || return 1
   ask_sentinels
   [ "$most" -ge 2 ] && [ "$master" != "$followed" ]
 }
@@ -83,16 +86,41 @@ replication_id() { redis_cli -p "$REDIS_PORT" INFO replication | grep '^master_r
 # - Sentinel discovers a replica through the master, within 10 s, and misses it in a failover before then.
 # - A Sentinel that last saw this server as a stray master can demote it just after its promotion.
 # The second check lets a failover in progress finish. With another replication ID, it has found a new one.
-rejoin_when_astray() {
+rejoin_if_astray() {
+  is_astray || return
+  first_id=$(replication_id)
+  sleep 5
+  is_astray || return
+  [ "$(replication_id)" = "$first_id" ] || return
+  say "the master is $master, and Sentinel has not reconfigured this server"
+  if [ "$master" = "$self" ]; then set -- NO ONE; else set -- "$master" "$REDIS_PORT"; fi
+  redis_cli -p "$REDIS_PORT" REPLICAOF "$@" >/dev/null
+}
+
+# Reads repeated replies to INFO. A check takes TLS logins, so a settled server is checked again only
+# when its state changes. If its master is demoted, the link breaks or the replication ID changes.
+check_on_change() {
+  state= settled=
+  while read -r line; do
+    case $line in
+      role:* | master_host:* | master_link_status:* | connected_slaves:*) state=$state$line ;;
+      master_replid:*)
+        state=$state$line
+        if [ "$state" != "$settled" ]; then
+          rejoin_if_astray </dev/null
+          case $is_settled:$state in :* | *link_status:down*) settled= ;; *) settled=$state ;; esac
+        fi
+        state=
+        ;;
+    esac
+  done
+}
+
+watch_role() {
   while sleep 10; do
-    is_astray || continue
-    first_id=$(replication_id)
-    sleep 5
-    is_astray || continue
-    [ "$(replication_id)" = "$first_id" ] || continue
-    say "the master is $master, and Sentinel has not reconfigured this server"
-    if [ "$master" = "$self" ]; then set -- NO ONE; else set -- "$master" "$REDIS_PORT"; fi
-    redis_cli -p "$REDIS_PORT" REPLICAOF "$@" >/dev/null
+    redis_session -p "$REDIS_PORT" -r -1 -i 10 INFO replication | check_on_change
+    # Sentinel disconnects all clients when it reconfigures a server.
+    rejoin_if_astray
   done
 }
 
@@ -116,5 +144,5 @@ fi
 say "the master is $master"
 touch "$run/certificate-read"
 read_renewed_certificates &
-if [ "$CACHE" = sentinel ]; then rejoin_when_astray & fi
+if [ "$CACHE" = sentinel ]; then watch_role & fi
 exec redis-server "$run/redis.conf"

@@ -32,12 +32,12 @@ if [ ! -s "$file" ]; then
     mv "$file.new" "$file" || exit 1
 fi
 
-# The processor time of a process, in hundredths of a second.
-computed() {
+# Sets `now` to the CPU time of a process, in hundredths of a second.
+read_cpu_time() {
   read -r line <"/proc/$1/stat" || return 1
   # shellcheck disable=SC2086 # splits the line into fields
   set -- ${line##*) }
-  echo $((${12} + ${13}))
+  now=$((${12} + ${13}))
 }
 
 # Starts a Sentinel again when there is a reason. It reads a renewed certificate only at its start.
@@ -46,9 +46,10 @@ computed() {
 # Redis 8.0: 5 to 30 % of a core instead of 0.7).
 watch_over() {
   busy=0
-  last=$(computed "$1") || return
+  read_cpu_time "$1" || return
+  last=$now
   while sleep 10; do
-    now=$(computed "$1") || return
+    read_cpu_time "$1" || return
     if [ $((now - last)) -gt 30 ]; then busy=$((busy + 1)); else busy=0; fi
     last=$now
     reason=

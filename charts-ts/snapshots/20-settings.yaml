@@ -155,6 +155,7 @@ data:
   mysql-damage.sh: (charts-ts/scripts)
   mysql-files.sh: (charts-ts/scripts)
   mysql-prestop.sh: (charts-ts/scripts)
+  mysql-readiness.sh: (charts-ts/scripts)
   mysql-ready.sh: (charts-ts/scripts)
   mysql-rewind.sh: (charts-ts/scripts)
   mysql.sh: (charts-ts/scripts)

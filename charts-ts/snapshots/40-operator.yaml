@@ -169,7 +169,7 @@ spec:
             limits:
               memory: 256Mi
             requests:
-              cpu: 100m
+              cpu: 250m
               memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -177,6 +177,13 @@ spec:
               drop:
                 - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            failureThreshold: 300
+            httpGet:
+              path: /healthz
+              port: operator
+            periodSeconds: 1
+            timeoutSeconds: 5
           volumeMounts:
             - mountPath: /tmp
               name: tmp
@@ -259,7 +266,7 @@ spec:
             limits:
               memory: 256Mi
             requests:
-              cpu: 100m
+              cpu: 250m
               memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false

@@ -160,6 +160,8 @@ spec:
                   key: allow-plaintext
                   name: holdfast-state
                   optional: true
+            - name: READINESS_FILE
+              value: /run/readiness/state
           image: mysql:9.7
           imagePullPolicy: IfNotPresent
           lifecycle:
@@ -175,13 +177,11 @@ spec:
             - containerPort: 33062
               name: mysql-admin
           readinessProbe:
-            exec:
-              command:
-                - sh
-                - /etc/holdfast/mysql-ready.sh
             failureThreshold: 2
-            initialDelaySeconds: 2
-            periodSeconds: 3
+            httpGet:
+              path: /readyz
+              port: 3310
+            periodSeconds: 2
             timeoutSeconds: 10
           resources:
             limits:
@@ -211,6 +211,8 @@ spec:
             - mountPath: /etc/holdfast-tls
               name: certificate
               readOnly: true
+            - mountPath: /run/readiness
+              name: readiness
             - mountPath: /etc/holdfast-hosts
               name: member-hosts
               readOnly: true
@@ -251,6 +253,8 @@ spec:
               value: /run/sync-proxy/failed-syncs.json
             - name: SYNC_PROXY_PORT
               value: "3310"
+            - name: READINESS_FILE
+              value: /run/readiness/state
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           livenessProbe:
@@ -269,7 +273,7 @@ spec:
             limits:
               memory: 128Mi
             requests:
-              cpu: 50m
+              cpu: 100m
               memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -277,12 +281,22 @@ spec:
               drop:
                 - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            failureThreshold: 300
+            httpGet:
+              path: /healthz
+              port: sync-proxy
+            periodSeconds: 1
+            timeoutSeconds: 5
           volumeMounts:
             - mountPath: /var/lib/mysql
               name: data
               readOnly: true
             - mountPath: /run/sync-proxy
               name: sync-proxy
+            - mountPath: /run/readiness
+              name: readiness
+              readOnly: true
             - mountPath: /etc/hosts
               name: hosts
               readOnly: true
@@ -397,6 +411,10 @@ spec:
             medium: Memory
             sizeLimit: 1Mi
           name: sync-proxy
+        - emptyDir:
+            medium: Memory
+            sizeLimit: 1Mi
+          name: readiness
         - configMap:
             name: member-hosts
           name: member-hosts

@@ -192,7 +192,7 @@ spec:
             limits:
               memory: 384Mi
             requests:
-              cpu: 100m
+              cpu: 150m
               memory: 384Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -200,6 +200,13 @@ spec:
               drop:
                 - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            failureThreshold: 300
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 1
+            timeoutSeconds: 5
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - mountPath: /etc/holdfast-tls
@@ -236,7 +243,7 @@ spec:
             limits:
               memory: 384Mi
             requests:
-              cpu: 100m
+              cpu: 150m
               memory: 384Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -279,7 +286,7 @@ spec:
             limits:
               memory: 384Mi
             requests:
-              cpu: 100m
+              cpu: 150m
               memory: 384Mi
           securityContext:
             allowPrivilegeEscalation: false

@@ -187,7 +187,7 @@ spec:
             limits:
               memory: 320Mi
             requests:
-              cpu: 100m
+              cpu: 150m
               memory: 320Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -236,7 +236,7 @@ spec:
             limits:
               memory: 320Mi
             requests:
-              cpu: 100m
+              cpu: 150m
               memory: 320Mi
           securityContext:
             allowPrivilegeEscalation: false

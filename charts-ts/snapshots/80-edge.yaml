@@ -127,6 +127,13 @@ spec:
               drop:
                 - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            failureThreshold: 300
+            httpGet:
+              path: /healthz
+              port: health
+            periodSeconds: 1
+            timeoutSeconds: 5
           volumeMounts:
             - mountPath: /run/nginx
               name: run

@@ -107,7 +107,7 @@ export const gateway = section({
   }),
   serviceAnnotations: stringMap('annotations', 'Annotations of that Service.'),
   clients,
-  resources: resources('a gateway container', '100m', '384Mi'),
+  resources: resources('a gateway container', '150m', '384Mi'),
 });
 
 /** The variables that a gateway applies without a restart, on both platforms. */

@@ -68,17 +68,21 @@ renew_lease() {
 
 # nginx aborts a response that it cannot store, so it caches only while the directory exists.
 check_disk() {
-  if printf '%65536s' '' >"$directory/write-test"; then
+  if printf '%65536s' '' >>"$directory/write-test"; then
     for name in cache proxy client_body; do
       [ -d "$directory/$name" ] || mkdir "$directory/$name"
     done
   else
     rm -rf "$directory/cache"
   fi
+  # Emptied in a separate step: ext4 flushes a file that is truncated and written before it is closed.
+  true >"$directory/write-test"
 }
 
+# Files of past seconds matter only if the clock is set back, so they are removed in batches.
 remove_old_files() {
-  set -- "$directory/write-test"
+  [ "$now" -lt "$previous" ] || [ $((now / 30)) -ne $((previous / 30)) ] || return 0
+  set --
   for file in "$directory"/lease/*; do
     second=${file##*/}
     second=${second%.tls}
@@ -88,12 +92,14 @@ remove_old_files() {
 }
 
 watch_over() {
+  previous=0
   while sleep 2; kill -0 "$nginx"; do
     [ -d "$directory" ] || continue
     now=$(date +%s) || continue
     renew_lease
     check_disk
     remove_old_files
+    previous=$now
   done
 }
 

@@ -8,6 +8,7 @@
  * - relay-log.ts: syncs the relay log's files
  * - read-back.ts: finds failed writes whose error the proxy has missed
  * - monitor.ts, failures.ts: sync latency and failures, which the operator polls
+ * - readiness.ts: the member's readiness, which the kubelet polls
  *
  * It imports no packages, because its memory adds to that of every member.
  */
@@ -22,12 +23,18 @@ import { port, readConfig, textSetting, type Config } from '../../config/environ
 import { forward } from './connection.ts';
 import { SyncFailures } from './failures.ts';
 import { SyncMonitor } from './monitor.ts';
+import { READINESS_PATH, READINESS_VARIABLE, readReadiness } from './readiness.ts';
 
 const SETTINGS = {
   member: textSetting('MYSQL_MEMBER', 'name of the member beside which this proxy runs'),
   members: MEMBERS_SETTING,
   directory: textSetting('MYSQL_DATA_DIRECTORY', "the member's data directory"),
   stateFile: textSetting('SYNC_PROXY_STATE_FILE', 'file that records failed syncs across restarts'),
+  readinessFile: textSetting(
+    READINESS_VARIABLE,
+    "in a pod, the file with the member's readiness",
+    '',
+  ),
   host: textSetting(
     'HOST',
     'listen address of the status endpoint; if it is a loopback address, also of the other ports',
@@ -71,7 +78,12 @@ async function main(config: Config<typeof SETTINGS>): Promise<void> {
     }),
   );
   let isStopping = false;
-  const status = createHttpServer((_, response) => {
+  const status = createHttpServer(({ url }, response) => {
+    if (url === READINESS_PATH) {
+      const readiness = readReadiness(config.readinessFile);
+      response.writeHead(readiness === 'ready' ? 200 : 503).end(`${readiness}\n`);
+      return;
+    }
     const report: SyncProxyReport = { ...monitor.report(), isStopping };
     response.setHeader('content-type', 'application/json').end(JSON.stringify(report));
   });

@@ -272,7 +272,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         cpu:
-                          description: 'CPU request of a gateway container. Default: "100m".'
+                          description: 'CPU request of a gateway container. Default: "150m".'
                           x-kubernetes-preserve-unknown-fields: true
                         memory:
                           description: 'Memory request and limit of a gateway container. Default: "384Mi".'
@@ -344,7 +344,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         cpu:
-                          description: 'CPU request of a Koa container. Default: "100m".'
+                          description: 'CPU request of a Koa container. Default: "150m".'
                           x-kubernetes-preserve-unknown-fields: true
                         memory:
                           description: 'Memory request and limit of a Koa container. Default: "320Mi".'
@@ -451,7 +451,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         cpu:
-                          description: 'CPU request of an operator container. Default: "100m".'
+                          description: 'CPU request of an operator container. Default: "250m".'
                           x-kubernetes-preserve-unknown-fields: true
                         memory:
                           description: 'Memory request and limit of an operator container. Default: "256Mi".'

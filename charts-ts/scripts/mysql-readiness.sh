@@ -1,0 +1,79 @@
+# Readiness of a MySQL pod. It is ready as a primary that takes writes, or as a replica that lets
+# clients in, is connected, can acknowledge, and is less than a second behind.
+# The caller loads mysql-client.sh first.
+
+# Returns "ready", or the reason why not. Both times are from the primary's clock.
+readiness_query="SELECT CASE
+  WHEN @@GLOBAL.offline_mode THEN 'closed'
+  WHEN NOT @@GLOBAL.super_read_only AND NOT @@GLOBAL.read_only THEN
+    IF(@@GLOBAL.rpl_semi_sync_source_enabled, 'ready', 'writable, but semi-synchronous replication is off')
+  WHEN NOT EXISTS (
+    SELECT 1 FROM performance_schema.replication_connection_status
+    WHERE channel_name = '' AND service_state = 'ON') THEN 'not connected to a primary'
+  WHEN NOT EXISTS (
+    SELECT 1 FROM performance_schema.replication_applier_status
+    WHERE channel_name = '' AND service_state = 'ON') THEN 'the replication applier is stopped'
+  WHEN (
+    SELECT variable_value FROM performance_schema.global_status
+    WHERE variable_name = 'Rpl_semi_sync_replica_status') <> 'ON' THEN 'semi-synchronous replication is off on this replica'
+  WHEN (
+    SELECT TIMESTAMPDIFF(
+      MICROSECOND, w.at, c.last_queued_transaction_original_commit_timestamp)
+    FROM performance_schema.replication_connection_status c, (
+      SELECT MAX(last_applied_transaction_original_commit_timestamp) AS at
+      FROM performance_schema.replication_applier_status_by_worker WHERE channel_name = '') w
+    WHERE c.channel_name = '' AND w.at > '1970-01-02'
+      AND NOT GTID_SUBSET(c.received_transaction_set, @@GLOBAL.gtid_executed)
+  ) > 1000000 THEN 'replication lag exceeds 1 second'
+  ELSE 'ready' END;"
+
+# New connections get a renewed certificate. The others stay.
+reload_certificate() {
+  [ /etc/holdfast-tls/tls.crt -nt "$certificate_read" ] || return 0
+  touch "$certificate_read.new"
+  query 'ALTER INSTANCE RELOAD TLS' && mv "$certificate_read.new" "$certificate_read"
+}
+
+# The operator reads the volume's free space from this variable: see operator/mysql/disk-space.ts.
+free_space_statement() {
+  stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S;' /var/lib/mysql 2>/dev/null ||
+    echo 'SET GLOBAL myisam_max_sort_file_size = DEFAULT;'
+}
+
+# --- in one long-lived session, for mysql.sh, which defines `run`, `say` and `nap` ---
+
+# The sync proxy serves the file's first line while it is recent: see servers/sync-proxy/readiness.ts.
+# The file is not truncated, so that a probe never finds it empty.
+record_readiness() {
+  recorded=
+  [ ! -e "$READINESS_FILE" ] || read -r recorded <"$READINESS_FILE"
+  printf '%s\n' "$1" 1<>"$READINESS_FILE"
+  [ "$1" != "$recorded" ] || return 0
+  if [ "$1" = ready ]; then say ready; else say "not ready: $1"; fi
+}
+
+# Prints statements for the client, and reads its results, until the client exits.
+poll_readiness() {
+  echo 'SET autocommit = ON;'
+  result= polls=0
+  while :; do
+    reload_certificate </dev/null >&2
+    # Measuring takes a process. A member that may be about to be re-seeded needs a current value.
+    [ "$result" = ready ] && [ $((polls % 5)) -ne 0 ] || free_space_statement
+    printf '%s\n' "$readiness_query"
+    read -r result || return
+    record_readiness "$result"
+    polls=$((polls + 1))
+    if [ "$result" = ready ]; then nap 2; else nap 1; fi
+  done
+}
+
+publish_readiness() {
+  while :; do
+    poll_readiness <"$run/results" |
+      run_client --unbuffered --skip-reconnect >"$run/results" 2>"$run/session-error"
+    read -r error <"$run/session-error"
+    record_readiness "no session with mysqld${error:+: $error}"
+    nap 2
+  done
+}
