@@ -1,5 +1,5 @@
 import { contains, type GtidSet } from '../../common/gtid/set.ts';
-import type { Failover } from '../decide/decision.ts';
+import { isPlanned, type Failover } from '../decide/decision.ts';
 import { everything } from '../decide/observation.ts';
 import { mayFence } from '../decide/quorum.ts';
 import { controlOf, type Context } from './context.ts';
@@ -29,8 +29,7 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
     began = clock.now();
     return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
   };
-  const isPlanned = plan.situation === 'switchover' || plan.situation === 'leaving';
-  if ((await (isPlanned ? afterGateways(context, from, close) : close())) === 'restarted')
+  if ((await (isPlanned(plan) ? afterGateways(context, from, close) : close())) === 'restarted')
     return plan;
   const { executed } = await controlOf(context, from).status();
   const until = clock.now() + CATCH_UP_MS + context.watch.commitGraceMs(from);

@@ -4,6 +4,7 @@ import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
 import { look } from './look.ts';
+import { prepare } from './prepare.ts';
 import { promote } from './promote.ts';
 import type { Promotion } from './promotion.ts';
 
@@ -14,7 +15,8 @@ import type { Promotion } from './promotion.ts';
  * @throws RefusedError when too few members are available to fence (in which case none is fenced),
  * or no member can be promoted
  */
-export async function failover(context: Context, decided: Failover): Promise<string> {
+export async function failover(unprepared: Context, decided: Failover): Promise<string> {
+  using context = await prepare(unprepared, decided);
   const began = context.clock.now();
   const plan = await drain(context, decided);
   const responding = await look(context, plan);
@@ -22,7 +24,7 @@ export async function failover(context: Context, decided: Failover): Promise<str
   const winner = await elect(context, plan, fenced);
   await promote(context, winner, fenced.leasesExpireAt);
   if (winner.relayTo !== undefined)
-    return failover(context, await afterRelay(context, plan, winner));
+    return await failover(context, await afterRelay(context, plan, winner));
   const ms = Math.round(context.clock.now() - began);
   context.journal.note('PRIMARY_PROMOTED', `${winner.name} promoted to primary after ${ms} ms`, {
     durationMs: ms,

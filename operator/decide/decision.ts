@@ -114,3 +114,7 @@ export type Decision =
   | (Base & { readonly kind: 'first-start'; readonly primary: string })
   | (Base & { readonly kind: 'repair'; readonly repairs: readonly Repair[] })
   | Failover;
+
+/** Whether an administrator or the platform has asked for the change, so that the primary may still work. */
+export const isPlanned = ({ situation }: Failover): boolean =>
+  situation === 'switchover' || situation === 'leaving';

@@ -66,6 +66,8 @@ export interface ControlOptions {
   /** The number of members in the cluster. */
   readonly members: number;
   readonly syncProxy?: ObservedProxy | undefined;
+  /** An open session for the next {@link MemberControl.inOwnSession}. */
+  readonly spare?: { session: AdminSession | undefined };
   /** Called before each statement. It throws to prevent the statement from being sent. */
   readonly guard?: () => void;
 }
@@ -112,6 +114,11 @@ export class MemberControl {
         guard();
       },
     });
+  }
+
+  /** Returns a copy of this object whose next {@link inOwnSession} needs no login. */
+  withSpare(session: AdminSession | undefined): MemberControl {
+    return new MemberControl({ ...this.#options, spare: { session } });
   }
 
   /** Returns a copy of this object that connects the member directly to any source. */
@@ -307,19 +314,22 @@ export class MemberControl {
    * replica's acknowledgment, MySQL would not release the lock.
    */
   async inOwnSession<T>(task: (session: AdminSession) => Promise<T>): Promise<T> {
-    const { open, operator, guard } = this.#options;
-    const session = await open({
-      member: this.address,
-      login: operator,
-      via: 'admin',
-      deadlineMs: QUICK_MS,
-    });
+    const { spare, guard } = this.#options;
+    const opened = spare?.session;
+    if (spare !== undefined) spare.session = undefined;
+    const session = opened?.alive === true ? opened : await this.openSession();
     try {
       guard?.();
       return await task(session);
     } finally {
       session.end();
     }
+  }
+
+  /** Opens a session that holds no lock. The caller ends it. */
+  openSession(): Promise<AdminSession> {
+    const { open, operator } = this.#options;
+    return open({ member: this.address, login: operator, via: 'admin', deadlineMs: QUICK_MS });
   }
 
   /** Lets clients read and write. */
