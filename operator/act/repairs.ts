@@ -10,6 +10,11 @@ import { killIfHung } from './rewind.ts';
 /** Backoff after the first failure, ms. It doubles with each failure, up to the maximum. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 60_000;
+/**
+ * Long pauses differ between members. Two repairs that each wait for the other member's copy of the
+ * data would otherwise keep running at the same moment, and keep postponing each other.
+ */
+const STAGGER = { fromMs: 8000, byMs: 1000 } as const;
 /** The failure count is reset after this long without a failure, ms. */
 const FORGET_MS = 120_000;
 
@@ -162,10 +167,12 @@ export class Repairs {
   }
 
   #failed(member: string, problem: string): void {
-    const { clock, journal } = this.#context;
+    const { clock, journal, platform } = this.#context;
     const now = clock.now();
     const failures = (this.#past.get(member) ?? NO_PAST).failures + 1;
-    const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** (failures - 1), LONGEST_PAUSE_MS);
+    const backoffMs = Math.min(FIRST_PAUSE_MS * 2 ** (failures - 1), LONGEST_PAUSE_MS);
+    const index = platform.members.findIndex(({ name }) => name === member);
+    const pauseMs = backoffMs - (backoffMs < STAGGER.fromMs ? 0 : index * STAGGER.byMs);
     this.#past.set(member, { failures, failedAt: now, problem, notBefore: now + pauseMs });
     journal.warn(
       'REPAIR_POSTPONED',

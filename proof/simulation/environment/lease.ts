@@ -20,6 +20,11 @@ export class Lease {
     return this.#holder !== '' && this.#holder !== name && now < this.#until;
   }
 
+  /** Whether another operator holds the Lease, and its renewal is not overdue. */
+  renewedByOther(name: string, now: number): boolean {
+    return this.heldByOther(name, now) && now <= this.#until - LEASE_MS + RENEW_MS;
+  }
+
   /** Whether an operator held the Lease recently enough to still be acting on it. */
   heldLately(name: string, now: number): boolean {
     return now - (this.#last.get(name) ?? -Infinity) < LEASE_MS + LATELY_MS;

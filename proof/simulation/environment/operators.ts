@@ -161,6 +161,7 @@ export class OperatorHost {
 
   #renew(process: Process): void {
     this.#world.lease.take(this.name, this.#world.timeline.now);
+    if (this.context?.watch.pace === 'standby') this.loop?.nudge();
     this.#world.timeline.after(RENEW_MS, () => this.#renew(process), process);
   }
 
@@ -177,6 +178,7 @@ export class OperatorHost {
       recordPause: () => Promise.resolve(),
       mayTakeLocks: () => this.#later(() => world.lease.take(this.name, world.timeline.now)),
       yields: () => world.lease.isThere && world.lease.heldByOther(this.name, world.timeline.now),
+      isRelieved: () => world.lease.renewedByOther(this.name, world.timeline.now),
       syncProxies: new Map(
         world.members.map((member) => [member.name, proxyAccess(member, this.host, process)]),
       ),
