@@ -1,4 +1,5 @@
-# One image for the service, the operator, the maintenance reconciler, the controller, the gateway, the sync proxy and backups.
+# One image for the service, the operator, the maintenance reconciler, the controller, the gateway, the sync proxy,
+# backups and the CLI.
 #   docker build -t holdfast:dev .                        in a checkout
 #   docker build -t holdfast:dev node_modules/holdfast    where the package is installed
 # A second image, only for edge.virtualIp:
@@ -9,11 +10,11 @@ WORKDIR /holdfast
 # An installed package has the lock file as package-lock.image.json.
 COPY package.json package-lock*.json ./
 COPY packaging/node packaging/node
-# The locked versions, without install scripts, and without what only the CLI loads. The image has
+# The locked versions, without install scripts, and without what only a local stack loads. The image has
 # the build of Node that the tests use: that of the base image may lack TypeScript support.
 RUN { [ -e package-lock.json ] || mv package-lock.image.json package-lock.json; } \
   && npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
-  && rm -rf node_modules/.bin node_modules/commander node_modules/@conda-org/rattler node_modules/fflate \
+  && rm -rf node_modules/.bin node_modules/@conda-org/rattler node_modules/fflate \
   && cp "$(node -p "require('./packaging/node/find.cjs').findNode('/tmp')")" /node
 
 # It runs as root, because Kubernetes grants added capabilities to no other user.
@@ -53,8 +54,10 @@ COPY import import
 COPY migrate migrate
 COPY maintenance maintenance
 COPY charts-ts charts-ts
-COPY platform/kubernetes platform/kubernetes
-RUN mkdir -m 777 compiled
+COPY platform platform
+COPY cli cli
+COPY packaging/kubectl-holdfast.sh kubectl-holdfast
+RUN mkdir -m 777 compiled && chmod 755 cli/in-pod.ts && ln -s /holdfast/cli/in-pod.ts /usr/local/bin/holdfast
 # Node keeps compiled code, which halves the processor time of a start, for each set of options.
 # These are those of the manifests. Without settings the programs end at once; the operator has not
 # loaded its code for Kubernetes then.
@@ -68,6 +71,7 @@ RUN node service/main.ts 2>/dev/null; node service/migrate.ts 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts 2>/dev/null; \
-  node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')"
+  node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')" \
+  && KUBECONFIG=/dev/null holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
 # Without npm or a shell in between, so that SIGTERM reaches Node.
 CMD ["node", "service/main.ts"]

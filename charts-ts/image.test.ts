@@ -28,6 +28,8 @@ function loadedBy(entry: string): {
     files.add(file);
     for (const [, a, b, c] of read(file).matchAll(IMPORT)) {
       const name = a ?? b ?? c ?? '';
+      // The CLI loads handlers on demand. ENTRIES has those that the image offers.
+      if (b !== undefined && file.startsWith('cli/') && !b.includes('/kubernetes/')) continue;
       if (name.startsWith('.')) open.push(relative(ROOT, join(ROOT, dirname(file), name)));
       else if (!isBuiltin(name)) packages.add(/^(@[^/]+\/)?[^/]+/.exec(name)?.[0] ?? name);
     }
@@ -41,8 +43,8 @@ const COPIED = [...LAST_STAGE.matchAll(/^COPY (\S+) \1$/gm)].map(([, path = ''])
 /** The packages that the Dockerfile deletes. */
 const REMOVED = /rm -rf (.*)/.exec(read('Dockerfile'))?.[1]?.split(/ ?node_modules\/| /) ?? [];
 
-test('the image omits the packages that only the CLI loads', () => {
-  assert.ok(REMOVED.includes('commander'));
+test('the image omits the packages that only a local stack loads', () => {
+  assert.ok(REMOVED.includes('fflate'));
 });
 
 const ENTRIES = [
@@ -61,6 +63,10 @@ const ENTRIES = [
   'gateway/main.ts',
   'gateway/install-process.ts',
   SYNC_PROXY_PROGRAM,
+  'cli/in-pod.ts',
+  ...['backup', 'events', 'operate', 'passwords', 'sessions', 'upgrade-mysql'].map(
+    (name) => `cli/operations/${name}.ts`,
+  ),
 ];
 
 test("the backup pod's init container copies every source directory that the backup programs import", () => {

@@ -9,7 +9,7 @@ const path = require('node:path');
 const NEEDED = 24;
 /**
  * The CLI's entry point: main.ts in a git checkout, whose compiled lib/ may be stale, and otherwise
- * the compiled file of an installed package.
+ * the compiled file of an installed package. That has the other sources for the image, but omits main.ts.
  */
 const MAIN = ['main.ts', '../lib/cli/main.js']
   .map((file) => path.join(__dirname, file))

@@ -357,9 +357,9 @@ export function createProgram(): Command {
 }
 
 /** Runs a command. An error is written to standard error and sets the exit code. */
-export async function run(args: readonly string[]): Promise<void> {
+export async function run(args: readonly string[], program = createProgram()): Promise<void> {
   try {
-    await createProgram().parseAsync(args, { from: 'user' });
+    await program.parseAsync(args, { from: 'user' });
   } catch (error) {
     const { text, exitCode } = failureOf(error);
     process.stderr.write(text);

@@ -3,6 +3,7 @@
 # package-chart.sh IMAGE DIRECTORY: writes the files of a release for Kubernetes. Needs Helm.
 #   holdfast-chart-VERSION.tgz       the chart, with IMAGE as the default of images.holdfast
 #   holdfast-controller-VERSION.yaml the CRD and the controller for the namespace holdfast, for kubectl
+#   kubectl-holdfast                 the kubectl plugin
 set -euo pipefail
 if [[ $# != 2 || ! $1 =~ ^[a-z0-9][A-Za-z0-9._/:@-]*$ ]]; then
   echo "Usage: $0 IMAGE DIRECTORY, such as: $0 registry.example.com/holdfast:1.0.0 out" >&2
@@ -28,4 +29,5 @@ mv "$work/holdfast-$version.tgz" "$chart"
   cat "$source/crds/holdfast.yaml"
   helm template holdfast "$chart" --namespace holdfast --show-only templates/controller.yaml
 } >"$rendered"
-printf '%s\n' "$chart" "$rendered"
+install -m 755 "$source/../kubectl-holdfast.sh" "$out/kubectl-holdfast"
+printf '%s\n' "$chart" "$rendered" "$out/kubectl-holdfast"

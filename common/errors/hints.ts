@@ -37,3 +37,13 @@ export const withTarget = (
         .replaceAll(SUGGESTED, () => `npx holdfast --target kubernetes -n ${namespace} `)
         .replaceAll(' (on Kubernetes with --target kubernetes)', '')
     : withShard(text, shard);
+
+/** Rewrites the commands that a message suggests for a user of the kubectl plugin, who has no npx. */
+export const forPlugin = (text: string, namespace: string): string =>
+  text
+    .replaceAll(' (on Kubernetes with --target kubernetes)', '')
+    .replaceAll(/npx holdfast [^\n]*?(?=npx holdfast |$)/gm, (suggestion) => {
+      const rest = suggestion.slice('npx holdfast'.length).replace(' --target kubernetes', '');
+      const hasNamespace = /^(?: [\w-]+)* (?:-n|--namespace) /.test(rest);
+      return `kubectl holdfast${hasNamespace ? '' : ` -n ${namespace}`}${rest}`;
+    });

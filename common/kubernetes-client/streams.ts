@@ -140,9 +140,10 @@ export async function forward(
 }
 
 /** The socket methods used here. The client library does not type its sockets. */
-type WebSocket = EventEmitter & Record<'ping' | 'pause' | 'resume' | 'terminate', () => void>;
+export type WebSocket = EventEmitter &
+  Record<'ping' | 'pause' | 'resume' | 'terminate', () => void>;
 
-function keepAlive(socket: WebSocket): void {
+export function keepAlive(socket: WebSocket): void {
   const timer = setInterval(() => socket.ping(), PING_INTERVAL_MS).unref();
   socket.once('close', () => clearInterval(timer));
 }
@@ -151,7 +152,7 @@ function keepAlive(socket: WebSocket): void {
  * Returns a KubeConfig that adds an abort signal and a handshake timeout to WebSocket requests,
  * because the client library has no options for either.
  */
-function configFor(api: Api, signal: AbortSignal): KubeConfig {
+export function configFor(api: Api, signal: AbortSignal): KubeConfig {
   const config = Object.create(api.config) as KubeConfig;
   config.applyToHTTPSOptions = async (options) => {
     Object.assign(options, await api.credentials(signal), {
@@ -162,7 +163,7 @@ function configFor(api: Api, signal: AbortSignal): KubeConfig {
   return config;
 }
 
-function failure(subresource: string, pod: string, error: unknown): ApiError {
+export function failure(subresource: string, pod: string, error: unknown): ApiError {
   // Do not attach the error as a cause, because the error of a failed WebSocket handshake
   // references the credentials, which could then leak.
   const { message } = error as Error;

@@ -24,9 +24,16 @@ export class UsageError extends Error {
   }
 }
 
+let reword = (text: string): string => text;
+
+/** Passes all later lines and errors through `rewrite`, which adapts the commands that they suggest. */
+export function rewordOutput(rewrite: (text: string) => string): void {
+  reword = rewrite;
+}
+
 /** Writes a line for the user. */
 export const print = (line: string): void => {
-  process.stdout.write(`${line}\n`);
+  process.stdout.write(`${reword(line)}\n`);
 };
 
 /** Exits silently when stdout's pipe is closed, as happens with `| head`. */
@@ -69,7 +76,7 @@ export function pathFrom(text: string, { preferExisting = false } = {}): string 
 
 /** The fixed form in which every command reports an error on standard error. */
 export const errorText = (message: string, code: ErrorCode): string =>
-  `${message === '' ? '' : `${printableLines(message)}\n`}Error code: ${code}\n`;
+  `${message === '' ? '' : `${printableLines(reword(message))}\n`}Error code: ${code}\n`;
 
 /** The global options that select the installation on which a command acts. */
 export interface Where {

@@ -118,6 +118,10 @@ const NOTES = `The controller now applies these values. To wait for it, and to s
   kubectl -n {{ .Release.Namespace }} wait holdfast/${RESOURCE_NAME} --for=condition=Ready --timeout=10m
   kubectl -n {{ .Release.Namespace }} get holdfast -o wide
 
+Backups, switchovers and other commands run in the controller's pod:
+
+  kubectl -n {{ .Release.Namespace }} exec deployment/${CONTROLLER} -- holdfast --help
+
 helm uninstall removes only the controller. MySQL keeps running, and keeps its data.
 {{ include "holdfast.warnings" (list "" (omit .Values "global")) }}
 `;

@@ -26,8 +26,9 @@ import { computed, literal, value } from './template.ts';
 
 const USER = 1000;
 const RESOURCES = { cpu: '20m', memory: '192Mi' };
+/** Room for a larger heap, and for the CLI, which users run in this container. */
+const BURST_MIB = 576;
 /** The manifests and live objects of 32 shards nearly fill the heap of {@link SMALL_NODE}. */
-const BURST_MIB = 192;
 const NODE = SMALL_NODE.map((word) => word.replace(/(?<=^--max-old-space-size=).*/, '192'));
 
 export const RELEASE_NAMESPACE = '{{ $.Release.Namespace }}';
@@ -58,11 +59,18 @@ function byResource(rules: readonly V1PolicyRule[]): V1PolicyRule[] {
  * needs neither `escalate` nor `bind`.
  */
 export const CONTROLLER_RULES: V1PolicyRule[] = byResource([
-  rule(API_GROUP, RESOURCE_PLURAL, ['get']),
+  rule(API_GROUP, RESOURCE_PLURAL, ['get', 'watch']),
   rule(API_GROUP, `${RESOURCE_PLURAL}/status`, ['update']),
   ...Object.values(KINDS).map(([apiVersion, resource]) =>
-    rule(apiVersion.replace(/\/?v1$/, ''), resource, ['list', 'create', 'patch', 'delete']),
+    rule(apiVersion.replace(/\/?v1$/, ''), resource, [
+      'list',
+      'watch',
+      'create',
+      'patch',
+      'delete',
+    ]),
   ),
+  rule('', 'persistentvolumeclaims', ['watch']),
   rule('', 'pods', ['get', 'create']),
   rule('', 'pods/log', ['get']),
   ...OPERATOR_RULES,

@@ -96,6 +96,14 @@ const STATUS = {
     lastBackup: text(
       'When the latest verified full backup was taken, in the shard with the oldest one.',
     ),
+    restorable: {
+      type: 'object',
+      description: 'The latest period to which every shard can be restored with restore.until.',
+      properties: {
+        from: text('The earliest time.'),
+        until: text('The latest time. It is refreshed about once a minute.'),
+      },
+    },
     conditions: {
       type: 'array',
       items: CONDITION,

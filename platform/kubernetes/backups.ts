@@ -2,8 +2,8 @@ import { onEachShard } from '../../common/deployment/each-shard.ts';
 import { shardNamespace } from '../../common/deployment/shards.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
-import { attached } from '../../common/system/run.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
+import { attach } from './attach.ts';
 import { BACKUP_CONTAINER, backupArgv, hasBackups, podsIn } from './in-pods.ts';
 import { shardsIn } from './shards.ts';
 
@@ -40,11 +40,8 @@ async function runBackupCommand(
   const length = selected === undefined ? shardsIn(pods) : 1;
   const shards = Array.from({ length }, (_, shard) => kube.in(shardNamespace(namespace, shard)));
   const argv = backupArgv(command, options);
-  const { pod, container } = BACKUP_CONTAINER;
   if (length === 1 || options['json'] !== true)
-    return await onEachShard(shards, (one) =>
-      attached(['kubectl', '-n', one.namespace, 'exec', pod, '-c', container, '--', ...argv]),
-    );
+    return await onEachShard(shards, (one) => attach(one, BACKUP_CONTAINER, argv));
   const entries: object[] = [];
   for (const [shard, one] of shards.entries()) {
     const output = await one.exec(BACKUP_CONTAINER, argv, { timeoutMs: LIST_MS });

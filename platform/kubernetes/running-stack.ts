@@ -12,16 +12,14 @@ import { Problem } from '../../common/errors/problem.ts';
 import { UNRESPONSIVE } from '../../common/health/layer-health.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
-import { attached } from '../../common/system/run.ts';
-import { UsageError } from '../../common/terminal/command.ts';
 import { operationStatus } from '../../maintenance/record.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import { withReadableTimes } from '../log-times.ts';
 import type { RunningStack } from '../running-stack.ts';
 import { lastFailoverIn, withEarlierEvents } from '../status/history.ts';
 import type { TableRow } from '../status/process.ts';
 import { throttlingIn } from '../status/throttling.ts';
 import type { StatusView } from '../status/view.ts';
+import { attach } from './attach.ts';
 import { kubernetesHistory, storedHistory } from './history.ts';
 import {
   BACKUP_CONTAINER,
@@ -35,15 +33,13 @@ import {
   sendToOperator,
 } from './in-pods.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
+import { logs } from './logs.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
 import { shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
 
-const LOG_LINES = '100';
-/** By default, kubectl follows at most five containers. A restored MySQL pod has more. */
-const FOLLOW = ['--follow', '--max-log-requests=20'];
 const STATUS_TIMEOUT = { timeoutMs: 20_000 } as const;
 
 /** The kind and the default role that the status table shows for the pods of each workload. */
@@ -70,40 +66,13 @@ export function kubernetesStack(namespace: string): RunningStack {
     migration: async () => migrationStatus(kube, await podsIn(kube)),
     sessions: async (shard) => (await import('./sessions.ts')).kubernetesSessions(kube, shard),
     sendToOperator: (order) => sendToOperator(kube, order),
-    logs: (name, { follow = false, since }) =>
-      logs(kube, name, [...linesSince(since), ...(follow ? FOLLOW : [])]),
+    logs: (name, options) => logs(kube, name, options),
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('./scale.ts')).currentCounts(kube),
     scale: async (counts, report) => (await import('./scale.ts')).scale(kube, counts, report),
     logins: async () => (await import('./migration.ts')).kubernetesLogins(namespace),
     cluster: async () => (await import('./import.ts')).kubernetesCluster(kube),
   };
-}
-
-const linesSince = (since: number | undefined): readonly string[] =>
-  since === undefined
-    ? [`--tail=${LOG_LINES}`]
-    : ['--tail=-1', `--since-time=${new Date(since).toISOString()}`];
-
-async function logs(
-  kube: Kube,
-  wanted: string | undefined,
-  options: readonly string[],
-): Promise<number> {
-  const pods = await podsIn(kube);
-  const names = pods.map(({ metadata }) => metadata.name);
-  let name = wanted;
-  if (wanted === WORKLOADS.operator) name = await leaderIn(kube);
-  if (wanted === 'follower') name = podsOf(pods, WORKLOADS.maintenance)[0]?.metadata.name;
-  if (name === undefined || !names.includes(name)) {
-    throw new UsageError(`Specify which log to show: ${names.join(', ')}.`);
-  }
-  const shown = ['--all-containers', '--prefix', ...options];
-  return await attached(
-    ['kubectl', '-n', kube.namespace, 'logs', name, ...shown],
-    {},
-    withReadableTimes,
-  );
 }
 
 /**
@@ -128,9 +97,8 @@ async function mysql(kube: Kube, options: readonly string[]): Promise<number> {
     throw new Problem(`No MySQL member is currently the primary. ${CHECK_STATUS}.`, {
       code: 'NO_PRIMARY',
     });
-  const terminal = process.stdin.isTTY ? '-it' : '-i';
-  const exec = ['-n', kube.namespace, 'exec', terminal, pod, '-c', WORKLOADS.mysql, '--'];
-  return await attached(['kubectl', ...exec, 'sh', '-c', CLIENT, 'sh', ...options]);
+  const argv = ['sh', '-c', CLIENT, 'sh', ...options];
+  return await attach(kube, { pod, container: WORKLOADS.mysql }, argv, { stdin: true });
 }
 
 /**

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { kubectl, removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { CONTROLLER, resourcePath } from '../../common/deployment/custom-resource.ts';
 import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
 import { ROOT } from '../../common/paths.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
 import type { Condition, Resource } from '../../platform/kubernetes/controller/resource.ts';
 import { runProgram } from '../../proof/drills/kubernetes/kubectl.ts';
 import { IMAGE, Installation } from '../kubernetes/fixtures/installation.ts';
@@ -30,6 +32,16 @@ export class Release extends Installation {
     const images = { holdfast: IMAGE, ...(values as { images?: object }).images };
     const input = JSON.stringify({ ...values, images });
     await this.helm([command, 'db', CHART, '--create-namespace', '-f', '-', ...more], input);
+  }
+
+  /** Installs the plugin from the image as the guide does, and returns a function that runs it. */
+  async plugin(): Promise<(args: readonly string[], input?: string) => Promise<string>> {
+    const directory = temporaryDirectory('holdfast-plugin-');
+    const read = ['exec', `deployment/${CONTROLLER}`, '--', 'cat', 'kubectl-holdfast'];
+    writeFileSync(join(directory, 'kubectl-holdfast'), await this.run(read), { mode: 0o755 });
+    const kubectl = ['env', `PATH=${directory}:${process.env['PATH']}`, 'kubectl', 'holdfast'];
+    return (args, input = '') =>
+      runProgram([...kubectl, '-n', this.namespace, ...args], { input, timeoutMs: 600_000 });
   }
 
   resource(): Promise<Resource> {

@@ -55,6 +55,23 @@ describe('a Helm release', NEEDS_HELM, () => {
     },
   );
 
+  test('is operated with kubectl alone, and its resource has the events', LIMIT, async () => {
+    const holdfast = await release.plugin();
+    await release.waitFor('Degraded=False');
+    const old = await release.primary();
+    await holdfast(['switchover']);
+    const primary = (await holdfast(['mysql', '-N'], 'SELECT @@hostname')).trim();
+    assert.notEqual(primary, old);
+    assert.match(await holdfast(['events', '--failovers']), new RegExp(primary));
+    await assert.rejects(holdfast(['mysql', '-e', 'SELECT nothing']), /Unknown column/);
+    const event = new RegExp(`PrimaryChanged .* from ${old} to ${primary}`);
+    await release.until(
+      'The event in kubectl describe',
+      async () => event.test(await release.run(['describe', 'holdfast'])),
+      1000,
+    );
+  });
+
   slowTest('is not written to by its controller at rest', LIMIT, async (t) => {
     await release.rolledOut('statefulset/mysql');
     await release.waitFor('Ready');

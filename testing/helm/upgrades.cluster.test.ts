@@ -84,6 +84,9 @@ slowTest(
     await release.waitFor('Ready');
     await release.waitFor('BackupsCurrent');
     assert.match((await release.resource()).status.lastBackup, /^20/);
+    const holdfast = await release.plugin();
+    const { from } = (await release.resource()).status.restorable;
+    assert.match(await holdfast(['backup', 'list']), new RegExp(`^ +${from} to `, 'm'));
 
     const state = async () => [await release.versions(), await release.podIdentities()];
     const earlier = await state();
@@ -96,7 +99,7 @@ slowTest(
 
     await release.deploy('upgrade', withImage(old));
     await release.waitFor('Ready');
-    await release.holdfast('upgrade-mysql', '--to', 'mysql:9.7', '--yes');
+    await holdfast(['upgrade-mysql', '--to', 'mysql:9.7', '--yes']);
     assert.match((await release.waitFor('Stalled')).message, /run 9\.7\. Set it to mysql:9\.7/);
     await release.ready();
     const pods = await release.podIdentities();

@@ -564,6 +564,16 @@ spec:
                 lastBackup:
                   type: string
                   description: When the latest verified full backup was taken, in the shard with the oldest one.
+                restorable:
+                  type: object
+                  description: The latest period to which every shard can be restored with restore.until.
+                  properties:
+                    from:
+                      type: string
+                      description: The earliest time.
+                    until:
+                      type: string
+                      description: The latest time. It is refreshed about once a minute.
                 conditions:
                   type: array
                   items:

@@ -25,6 +25,7 @@ rules:
       - holdfasts
     verbs:
       - get
+      - watch
   - apiGroups:
       - mysql.holdfast
     resources:
@@ -37,6 +38,7 @@ rules:
       - configmaps
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -48,6 +50,7 @@ rules:
       - serviceaccounts
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -57,6 +60,7 @@ rules:
       - services
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -67,6 +71,7 @@ rules:
       - roles
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -76,6 +81,7 @@ rules:
       - rolebindings
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -85,6 +91,7 @@ rules:
       - networkpolicies
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -94,6 +101,7 @@ rules:
       - poddisruptionbudgets
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -103,6 +111,7 @@ rules:
       - deployments
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -114,6 +123,7 @@ rules:
       - statefulsets
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -125,6 +135,7 @@ rules:
       - podmonitors
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -134,9 +145,19 @@ rules:
       - prometheusrules
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
+  - apiGroups:
+      - ""
+    resources:
+      - persistentvolumeclaims
+    verbs:
+      - watch
+      - list
+      - delete
+      - patch
   - apiGroups:
       - ""
     resources:
@@ -179,14 +200,6 @@ rules:
       - events
     verbs:
       - create
-  - apiGroups:
-      - ""
-    resources:
-      - persistentvolumeclaims
-    verbs:
-      - list
-      - delete
-      - patch
   - apiGroups:
       - apps
     resources:
@@ -265,7 +278,7 @@ spec:
               cpu: 20m
               memory: 192Mi
             limits:
-              memory: 384Mi
+              memory: 768Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

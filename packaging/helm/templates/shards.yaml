@@ -67,6 +67,7 @@ rules:
       - holdfasts
     verbs:
       - get
+      - watch
   - apiGroups:
       - mysql.holdfast
     resources:
@@ -79,6 +80,7 @@ rules:
       - configmaps
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -90,6 +92,7 @@ rules:
       - serviceaccounts
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -99,6 +102,7 @@ rules:
       - services
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -109,6 +113,7 @@ rules:
       - roles
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -118,6 +123,7 @@ rules:
       - rolebindings
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -127,6 +133,7 @@ rules:
       - networkpolicies
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -136,6 +143,7 @@ rules:
       - poddisruptionbudgets
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -145,6 +153,7 @@ rules:
       - deployments
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -156,6 +165,7 @@ rules:
       - statefulsets
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -167,6 +177,7 @@ rules:
       - podmonitors
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
@@ -176,9 +187,19 @@ rules:
       - prometheusrules
     verbs:
       - list
+      - watch
       - create
       - patch
       - delete
+  - apiGroups:
+      - ""
+    resources:
+      - persistentvolumeclaims
+    verbs:
+      - watch
+      - list
+      - delete
+      - patch
   - apiGroups:
       - ""
     resources:
@@ -221,14 +242,6 @@ rules:
       - events
     verbs:
       - create
-  - apiGroups:
-      - ""
-    resources:
-      - persistentvolumeclaims
-    verbs:
-      - list
-      - delete
-      - patch
   - apiGroups:
       - apps
     resources:

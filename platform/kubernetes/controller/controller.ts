@@ -1,9 +1,8 @@
 /*
  * The controller of a Holdfast resource. Each pass validates the spec (spec.ts), reads the live
- * objects (observe.ts), applies the difference (reconcile.ts), and writes the status (status.ts).
- * No failover depends on it. docs/internals/controller.md explains its guards.
+ * objects (observe.ts), applies the difference (reconcile.ts), and writes the status (reporter.ts).
+ * At rest, watches replace the reading (rest.ts). No failover depends on it. docs/internals/controller.md explains its guards.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { resourcePath } from '../../../common/deployment/custom-resource.ts';
 import { hasApplied } from '../../../common/deployment/gateway-settings.ts';
@@ -19,24 +18,31 @@ import type { Live } from './live.ts';
 import { observe } from './observe.ts';
 import { backgroundProber } from './probes.ts';
 import { reconcile, type Dependencies } from './reconcile.ts';
-import { waiting, type Obstacle, type Resource, type Status } from './resource.ts';
+import { Reporter } from './reporter.ts';
+import { waiting, type Obstacle, type Resource } from './resource.ts';
+import { Rest } from './rest.ts';
 import { unfinishedRollout } from './rollout.ts';
-import { readSpec, type Identity } from './spec.ts';
-import { statusOf } from './status.ts';
+import { readSpec, type Identity, type ValidSpec } from './spec.ts';
 
 const CONFLICT = 409;
 const BUSY_MS = 2000;
-const AT_REST_MS = 5000;
+const HINDERED_MS = 5000;
+/** How often the pods' status endpoints are polled at rest. They cannot be watched. */
+const AT_REST_MS = 15_000;
 
 export class Controller {
   readonly #own: Identity;
   readonly #dependencies: Dependencies;
+  readonly #reporter: Reporter;
+  readonly #rest: Rest;
   /** The settings that all gateways are known to have reloaded. */
   #reloaded: unknown;
   #logged = '';
 
   constructor(kube: Kube, own: Identity, log: (text: string) => void) {
     this.#own = own;
+    this.#reporter = new Reporter(kube, log);
+    this.#rest = new Rest(kube.api, log);
     const { version } = own;
     this.#dependencies = {
       kube,
@@ -50,35 +56,48 @@ export class Controller {
   /** Runs passes until the signal aborts. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const isBusy = await this.#pass().catch(({ message }: Error) => {
+      const pauseMs = await this.#pass(signal).catch(({ message }: Error) => {
         this.#logOnce(message);
-        return true;
+        return BUSY_MS;
       });
-      await sleep(isBusy ? BUSY_MS : AT_REST_MS, undefined, { signal }).catch(() => undefined);
+      await this.#rest.wait(pauseMs, signal);
     }
   }
 
-  /** @returns whether a change is in progress */
-  async #pass(): Promise<boolean> {
+  /** @returns the time until the next pass, unless an object changes */
+  async #pass(signal: AbortSignal): Promise<number> {
     const { kube } = this.#dependencies;
     const path = resourcePath(kube.namespace);
     const resource = await kube.call<Resource>({ verb: 'get', path }).catch(ignoreMissing);
     if (resource === undefined || resource.metadata.deletionTimestamp !== undefined) {
       this.#logOnce('There is no Holdfast resource named holdfast. Nothing is changed.');
-      return false;
+      return HINDERED_MS;
     }
-    const spec = readSpec(resource, this.#own);
-    const live = await observe(kube, spec.kind === 'valid' ? spec.settings.mysql.shards : 1);
-    const unapplied = spec.kind === 'valid' ? await this.#apply(spec.settings, live) : spec;
+    const settled = this.#rest.settledFor(resource);
+    const { live, outcome } = settled ?? (await this.#reconcile(resource));
     const health = await pollHealth(live);
     const obstacle =
-      spec.kind === 'valid'
-        ? (unapplied ?? (await this.#rollout(spec.settings, live, health)))
-        : spec;
+      outcome.kind === 'valid' ? await this.#rollout(outcome.settings, live, health) : outcome;
     this.#logOnce(obstacle ? `${obstacle.reason}: ${obstacle.message}` : 'The spec is rolled out.');
-    const now = new Date().toISOString().replace(/\.\d+/, '');
-    await this.#report(resource, statusOf(resource, { live, health, obstacle }, now));
-    return obstacle?.kind === 'waiting';
+    const { conditions } = await this.#reporter.report(resource, { live, health, obstacle });
+    if (obstacle !== undefined || outcome.kind !== 'valid') {
+      this.#rest.end();
+      return obstacle?.kind === 'waiting' ? BUSY_MS : HINDERED_MS;
+    }
+    if (settled === undefined) this.#rest.begin(resource, { live, outcome }, signal);
+    const isDegraded = conditions.some((one) => one.type === 'Degraded' && one.status === 'True');
+    return isDegraded ? HINDERED_MS : AT_REST_MS;
+  }
+
+  /** @returns the live objects, with the settings if they already matched them */
+  async #reconcile(
+    resource: Resource,
+  ): Promise<{ readonly live: Live; readonly outcome: ValidSpec | Obstacle }> {
+    const spec = readSpec(resource, this.#own);
+    const shards = spec.kind === 'valid' ? spec.settings.mysql.shards : 1;
+    const live = await observe(this.#dependencies.kube, shards);
+    const unapplied = spec.kind === 'valid' ? await this.#apply(spec.settings, live) : undefined;
+    return { live, outcome: unapplied ?? spec };
   }
 
   #apply(settings: Settings, live: Live): Promise<Obstacle | undefined> {
@@ -107,14 +126,6 @@ export class Controller {
       return waiting('RollingOut', `The new settings have not reached ${stale.join(', ')}`);
     this.#reloaded = [variables, shards];
     return undefined;
-  }
-
-  /** Fails if the resource has changed meanwhile, so a status never describes another spec. */
-  async #report(resource: Resource, status: Status): Promise<void> {
-    if (isDeepStrictEqual(resource.status, status)) return;
-    const { kube } = this.#dependencies;
-    const path = `${resourcePath(kube.namespace)}/status`;
-    await kube.call({ verb: 'update', path, body: { ...resource, status } });
   }
 
   #logOnce(text: string): void {

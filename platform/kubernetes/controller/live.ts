@@ -8,6 +8,7 @@ import type { OperationRecord } from '../../../maintenance/record.ts';
 import type { Members } from '../installation/releases.ts';
 import { has, podsOf } from '../objects.ts';
 import { keyFor, type LiveObjects } from './objects.ts';
+import type { Collection } from './watch.ts';
 
 /** The objects of an installation's namespaces, as one pass of the controller has read them. */
 export interface Live {
@@ -17,6 +18,8 @@ export interface Live {
   readonly pods: readonly Pod[];
   /** The namespaces of shards that the controller may not read. */
   readonly forbidden: readonly string[];
+  /** The lists that all this was read from. */
+  readonly collections: readonly Collection[];
 }
 
 /** The objects that the controller has applied, and may therefore delete. */

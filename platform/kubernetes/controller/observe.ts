@@ -2,32 +2,43 @@ import { KINDS, type Kind } from '../../../common/deployment/custom-resource.ts'
 import { APP, HISTORY_CONFIG_MAP, LABELS } from '../../../common/deployment/kubernetes.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
-import { collectionPath, type List } from '../../../common/kubernetes-client/resources.ts';
-import { isOverdue, listPods } from '../installation/observe.ts';
+import {
+  collectionPath,
+  type Claim,
+  type List,
+  type Pod,
+} from '../../../common/kubernetes-client/resources.ts';
+import { isOverdue } from '../installation/observe.ts';
+import { isOver } from '../objects.ts';
 import { installedShards, namespacesOf, type Live } from './live.ts';
 import { keyOf, type LiveObject } from './objects.ts';
+import type { Collection } from './watch.ts';
 
 const FORBIDDEN = 403;
 
-/** Lists objects without holdfast's label too, so that the plan can refuse to overwrite them. */
-async function listKind(kube: Kube, kind: Kind): Promise<readonly LiveObject[]> {
-  const path = collectionPath(KINDS[kind], kube.namespace);
-  const query = { fieldSelector: `metadata.name!=${HISTORY_CONFIG_MAP.name}` };
-  // The kinds of the Prometheus Operator may not be installed.
-  const list = await kube
-    .call<List<LiveObject>>({ verb: 'get', path }, { query })
-    .catch(ignoreMissing);
-  // The items of a list have no kind.
-  return (list?.items ?? []).map((item) => Object.assign(item, { kind }));
-}
+const OURS = { labelSelector: `${LABELS.name}=${APP}` };
+/** Includes objects without holdfast's label, so that the plan can refuse to overwrite them. */
+const ALL_BUT_HISTORY = { fieldSelector: `metadata.name!=${HISTORY_CONFIG_MAP.name}` };
 
 async function observeNamespace(kube: Kube): Promise<Live> {
+  const collections: Collection[] = [];
+  async function list<T>(path: string, query: Collection['query']): Promise<readonly T[]> {
+    const { metadata, items } = await kube.call<List<T>>({ verb: 'get', path }, { query });
+    collections.push({ path, query, resourceVersion: metadata.resourceVersion });
+    return items;
+  }
   const objects = new Map<string, LiveObject>();
-  for (const kind of Object.keys(KINDS) as Kind[])
-    for (const object of await listKind(kube, kind)) objects.set(keyOf(object), object);
-  const claims = await kube.list('claims', `${LABELS.name}=${APP}`);
-  const pods = (await listPods(kube)).filter((pod) => !isOverdue(pod));
-  return { namespace: kube.namespace, objects, claims, pods, forbidden: [] };
+  for (const kind of Object.keys(KINDS) as Kind[]) {
+    const path = collectionPath(KINDS[kind], kube.namespace);
+    // The kinds of the Prometheus Operator may not be installed.
+    const items = await list<LiveObject>(path, ALL_BUT_HISTORY).catch(ignoreMissing);
+    // The items of a list have no kind.
+    for (const item of items ?? []) objects.set(keyOf(Object.assign(item, { kind })), item);
+  }
+  const claims = await list<Claim>(kube.paths.claims(), OURS);
+  const listed = await list<Pod>(kube.paths.pods(), OURS);
+  const pods = listed.filter((pod) => !isOver(pod) && !isOverdue(pod));
+  return { namespace: kube.namespace, objects, claims, pods, forbidden: [], collections };
 }
 
 /**
@@ -53,5 +64,6 @@ export async function observe(kube: Kube, shards: number): Promise<Live> {
     claims: all.flatMap(({ claims }) => claims),
     pods: all.flatMap(({ pods }) => pods),
     forbidden,
+    collections: all.flatMap(({ collections }) => collections),
   };
 }

@@ -20,6 +20,8 @@ export interface Status {
   readonly members: string;
   /** When the latest verified full backup was taken. With shards, the oldest of these times. */
   readonly lastBackup?: string;
+  /** The latest period to which every shard can be restored, in RFC 3339. */
+  readonly restorable?: { readonly from: string; readonly until: string };
 }
 
 export interface Resource {

@@ -9,6 +9,11 @@ export interface Identity {
   readonly image: string;
 }
 
+export interface ValidSpec {
+  readonly kind: 'valid';
+  readonly settings: Settings;
+}
+
 function* unsupported(settings: Settings, namespace: string): Generator<string> {
   if (settings.namespace !== namespace)
     yield `namespace: the installation is in the namespace of its resource, ${namespace}. Remove the setting`;
@@ -31,10 +36,7 @@ function forAnotherController({ spec }: Resource, own: Identity): Obstacle | und
 }
 
 /** Validates a resource's spec, and returns its settings. */
-export function readSpec(
-  resource: Resource,
-  own: Identity,
-): Obstacle | { readonly kind: 'valid'; readonly settings: Settings } {
+export function readSpec(resource: Resource, own: Identity): Obstacle | ValidSpec {
   const { namespace, annotations } = resource.metadata;
   if (annotations?.[SUSPEND_ANNOTATION] === 'true') {
     const message = `The controller changes nothing until the annotation ${SUSPEND_ANNOTATION} is removed`;

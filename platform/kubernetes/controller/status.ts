@@ -1,4 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { COUNTS, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { forPlugin } from '../../../common/errors/hints.ts';
+import type { Primaries } from './events.ts';
 import type { Health, ShardHealth } from './health.ts';
 import { readyPods, statefulSetIn, type Live } from './live.ts';
 import type { Condition, Obstacle, Resource, Status } from './resource.ts';
@@ -55,7 +58,9 @@ const problemsOf = (
   shards
     .flatMap((shard) => {
       const problem = problemOf(shard);
-      return problem === undefined ? [] : [`In ${shard.namespace}, ${problem}`];
+      return problem === undefined
+        ? []
+        : [`In ${shard.namespace}, ${forPlugin(problem, shard.namespace)}`];
     })
     .join('\n');
 
@@ -76,12 +81,37 @@ function lastBackup({ shards }: Health): Pick<Status, 'lastBackup'> {
   return oldest === '' ? {} : { lastBackup: oldest };
 }
 
+function restorable({ shards }: Health): Pick<Status, 'restorable'> {
+  const starts = shards.map(({ backup }) => backup?.restorableFrom ?? '').toSorted();
+  const [until = ''] = shards.map(({ backup }) => backup?.restorableUntil ?? '').toSorted();
+  const from = starts.at(-1) ?? '';
+  return from === '' || starts.includes('') || until < from ? {} : { restorable: { from, until } };
+}
+
+/** Whether the only difference is a later end of the restorable range, so that `last` is still true. */
+export function onlyExtendsRange(last: Partial<Status>, next: Status): boolean {
+  if (last.restorable === undefined || next.restorable === undefined) return false;
+  const { until } = last.restorable;
+  return (
+    until < next.restorable.until &&
+    isDeepStrictEqual(last, { ...next, restorable: { ...next.restorable, until } })
+  );
+}
+
 export interface Findings {
   readonly live: Live;
   readonly health: Health;
   /** Undefined if the spec is in effect, and rolled out. */
   readonly obstacle: Obstacle | undefined;
 }
+
+export const primariesOf = ({ live, health }: Findings): Primaries =>
+  new Map(
+    health.shards.flatMap((shard) => {
+      const primary = primaryOf(shard, live);
+      return primary === undefined ? [] : [[shard.namespace, primary] as const];
+    }),
+  );
 
 /** @param now the time of the conditions that change, in RFC 3339 */
 export function statusOf(
@@ -119,5 +149,6 @@ export function statusOf(
     ...(primary !== undefined && { primary }),
     members: `${readyPods(live, WORKLOADS.mysql).length}/${health.shards.length * COUNTS.mysql}`,
     ...lastBackup(health),
+    ...restorable(health),
   };
 }

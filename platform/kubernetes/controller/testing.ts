@@ -13,6 +13,7 @@ export const NOTHING: Live = {
   claims: [],
   pods: [],
   forbidden: [],
+  collections: [],
 };
 
 export const withObjects = (live: Live, ...added: readonly object[]): Live => ({
