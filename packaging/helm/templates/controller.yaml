@@ -43,7 +43,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - ""
     resources:
@@ -116,7 +115,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - apps
     resources:
@@ -128,7 +126,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - monitoring.coreos.com
     resources:
@@ -192,6 +189,7 @@ rules:
     verbs:
       - create
       - get
+      - watch
       - update
       - patch
   - apiGroups:

@@ -85,7 +85,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - ""
     resources:
@@ -158,7 +157,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - apps
     resources:
@@ -170,7 +168,6 @@ rules:
       - patch
       - delete
       - get
-      - watch
   - apiGroups:
       - monitoring.coreos.com
     resources:
@@ -234,6 +231,7 @@ rules:
     verbs:
       - create
       - get
+      - watch
       - update
       - patch
   - apiGroups:
