@@ -66,6 +66,8 @@ export const LEASE_TABLE = `${OPERATOR_DATABASE}.gateway_leases`;
  * primary. The rest of the name is the gateway process's ID.
  */
 export const ALIVE_LOCK = 'holdfast.alive.';
+/** The same for a lock that a gateway holds while it has no sessions. 0.5.0 never takes it. */
+export const EMPTY_LOCK = 'holdfast.empty.';
 /**
  * The prefix of the user variable that marks a gateway's sessions. The rest of the name is the
  * gateway process's ID.

@@ -54,6 +54,11 @@ test('the sessions of a frozen gateway lose their locks, and the gateway serves 
     'the reader to end',
     async () => (await rows(replica, 'SHOW PROCESSLIST')).length === 1,
   );
+  const revocations = bed.operator.context.journal.events.filter(
+    ({ code }) => code === 'GATEWAY_LEASE_REVOKED',
+  );
+  assert.equal(revocations.length, 1);
+  assert.match(revocations[0]?.text ?? '', /^gateway-0 stopped sending heartbeats/);
   gateway().kill('SIGCONT');
   assert.equal(await outcomeOf(holder.query('COMMIT')), 'closed');
   const next = await throughLost('UPDATE cell SET n = n + 100', 'DO SLEEP(1)');

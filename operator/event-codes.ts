@@ -65,6 +65,9 @@ export const EVENT_CODES = {
   WRITES_BLOCKED: warning('A lock, a limit or the disk blocks writes on the primary.'),
   APPLIER_BLOCKED: warning('A lock or the disk blocks the applier thread of a replica.'),
   DIAGNOSTICS_UNAVAILABLE: info('The operator lacks a privilege to detect blocked writes.'),
+  GATEWAY_LEASE_REVOKED: info(
+    'A gateway stopped sending heartbeats. Any sessions that it still had were closed.',
+  ),
   SESSION_KILLED: info(
     'An administrator ran `holdfast kill`, or a lost gateway had left sessions.',
   ),

@@ -1,89 +1,153 @@
+import type { MemberAddress } from '../common/mysql/members.ts';
 import type { Context } from './act/context.ts';
 import { servingPrimary } from './decide/roles.ts';
-import { killSessionsOf, readLeases, sendsHeartbeats } from './mysql/gateway-leases.ts';
-import { pollMember, type Access } from './mysql/poller.ts';
+import {
+  killSessionsOf,
+  processesOn,
+  readLeases,
+  sendsHeartbeats,
+  type GatewayLease,
+} from './mysql/gateway-leases.ts';
+import { adminSession, type Access } from './mysql/poller.ts';
 import type { AdminSession } from './mysql/session.ts';
 
 const POLL_MS = 1000;
-/**
- * How long the operator keeps trying to kill the MySQL sessions of a failed gateway. The kill can
- * be delayed while a member is unreachable, or while this operator is paused or on standby.
- */
+/** The interval while no gateway has sessions. A silent gateway keeps its lease for longer. */
+const EMPTY_POLL_MS = 4000;
+/** How long the gateways get to reach a primary before a new leader takes any of them for lost. */
+const SETTLE_MS = 3000;
+/** How long the operator keeps trying to kill a lost gateway's sessions on an unreachable member. */
 const RETAIN_MS = 600_000;
 
-interface Revocation {
-  readonly at: number;
-  /** The members on which the gateway's sessions have been killed. */
-  readonly done: Set<string>;
-}
-
 /**
- * Kills the leftover MySQL sessions of a failed gateway, after the other gateways have revoked its
- * lease (`gateway/lease.ts`). Two kinds of session are left over: those on replicas, and those with
- * the SYSTEM_USER privilege.
+ * Reports each revoked lease of a gateway (`gateway/lease.ts`), and kills that gateway's leftover
+ * MySQL sessions. Two kinds of session are left over: those on replicas, and those with the
+ * SYSTEM_USER privilege.
  * Killing a SYSTEM_USER session requires the same privilege, which the gateways' account lacks. A
  * stored procedure cannot lend the privilege, because MySQL checks the caller instead of the
  * definer.
  */
 export class LostGateways {
   readonly #context: Context;
-  /** The revoked leases, keyed by the ID of the gateway process. */
-  readonly #revoked = new Map<string, Revocation>();
-  #leases: ReadonlySet<string> = new Set();
+  /** The members that may have leftover sessions, and since when. */
+  readonly #unswept = new Map<MemberAddress, number>();
+  readonly #sweeping = new Set<MemberAddress>();
+  #leases: readonly GatewayLease[] = [];
+  /** Whether leases may have been revoked while this operator was not the leader. */
+  #hasMissed = true;
+  #primary: { name: string; session: AdminSession; since: number } | undefined;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
   /**
-   * Polls every member until the signal is aborted. Poll errors are ignored, because the control
-   * loop already reports failed members.
+   * Polls the primary while this operator leads, until the signal is aborted. Errors are ignored,
+   * because the control loop already reports failed members.
    */
   start(access: Access, signal: AbortSignal): void {
-    for (const member of this.#context.platform.members) {
-      const poll = (session: AdminSession): Promise<number> => this.#poll(member.name, session);
-      void pollMember(access, member, { signal, poll, failed: () => undefined });
+    signal.addEventListener('abort', () => this.#disconnect());
+    void this.#run(access, signal);
+  }
+
+  async #run(access: Access, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#poll(access).catch(() => this.#disconnect());
+      const isCalm =
+        !this.#hasMissed &&
+        this.#unswept.size === 0 &&
+        !this.#leases.some(({ mayHaveSessions }) => mayHaveSessions);
+      await access.clock.sleep(isCalm ? EMPTY_POLL_MS : POLL_MS, signal).catch(() => undefined);
     }
-  }
-
-  async #poll(member: string, session: AdminSession): Promise<number> {
-    const { locks, platform } = this.#context;
-    if (this.#isPrimary(member)) await this.#findRevoked(member, session);
-    if (locks.leads && !platform.paused()) await this.#killSessions(member, session);
-    return POLL_MS;
-  }
-
-  #isPrimary(member: string): boolean {
-    return servingPrimary(this.#context.watch.known())?.name === member;
+    this.#disconnect();
   }
 
   /**
-   * Finds the gateways whose leases were revoked because they stopped sending heartbeats. Only the
-   * primary is queried. A replica might not have the revocation yet, because a failed gateway's
+   * Only the primary is queried. A replica might not have a revocation yet, because a lost gateway's
    * session can hold a lock that blocks replication.
    */
-  async #findRevoked(member: string, session: AdminSession): Promise<void> {
-    const now = this.#context.clock.now();
+  async #poll(access: Access): Promise<void> {
+    const { locks, platform, clock } = this.#context;
+    if (!locks.leads) {
+      this.#leases = [];
+      this.#hasMissed = true;
+    }
+    const member = locks.leads ? this.#servingPrimary() : undefined;
+    if (member?.name !== this.#primary?.name) this.#disconnect();
+    if (member === undefined) return;
+    const { session, since } = (this.#primary ??= {
+      name: member.name,
+      session: await adminSession(access, member),
+      since: clock.now(),
+    });
     const leases = await readLeases(session);
-    if (!this.#isPrimary(member)) return;
-    for (const [process, { at }] of this.#revoked)
-      if (now - at > RETAIN_MS || (await sendsHeartbeats(session, process)))
-        this.#revoked.delete(process);
-    for (const process of this.#leases.difference(leases))
-      if (!(await sendsHeartbeats(session, process)))
-        this.#revoked.set(process, { at: now, done: new Set() });
+    if (this.#servingPrimary() !== member) return;
+    const revoked = this.#leases.filter(({ id }) => !leases.some((lease) => lease.id === id));
     this.#leases = leases;
+    for (const lease of revoked) this.#report(lease);
+    const catchesUp = this.#hasMissed && clock.now() - since >= SETTLE_MS;
+    if (catchesUp) this.#hasMissed = false;
+    if (catchesUp || revoked.length > 0)
+      for (const one of platform.members) this.#unswept.set(one, clock.now());
+    if (!platform.paused())
+      for (const [one, at] of this.#unswept) void this.#sweep(access, one, at, session);
   }
 
-  async #killSessions(member: string, session: AdminSession): Promise<void> {
-    for (const [process, { done }] of this.#revoked) {
-      if (done.has(member)) continue;
-      if ((await killSessionsOf(session, process)) > 0)
-        this.#context.journal.note(
-          'SESSION_KILLED',
-          `Killed the sessions of a lost gateway on ${member}`,
-        );
-      done.add(member);
+  #servingPrimary(): MemberAddress | undefined {
+    const { platform, watch } = this.#context;
+    const primary = servingPrimary(watch.known());
+    return platform.members.find(({ name }) => name === primary?.name);
+  }
+
+  #disconnect(): void {
+    this.#primary?.session.end();
+    this.#primary = undefined;
+  }
+
+  #report({ gateway, id }: GatewayLease): void {
+    this.#context.journal.note(
+      'GATEWAY_LEASE_REVOKED',
+      `gateway-${gateway} stopped sending heartbeats, so its lease ${id.slice(0, 8)} was revoked ` +
+        'and its sessions were closed. Unless it was stopped, check its network and CPU',
+    );
+  }
+
+  /** Never rejects. A member that fails is swept again after the next poll. */
+  async #sweep(
+    access: Access,
+    member: MemberAddress,
+    dueAt: number,
+    primary: AdminSession,
+  ): Promise<void> {
+    if (this.#sweeping.has(member)) return;
+    this.#sweeping.add(member);
+    const isDone = await this.#killLeftovers(access, member, primary).then(
+      () => true,
+      () => this.#context.clock.now() - dueAt > RETAIN_MS,
+    );
+    if (isDone && this.#unswept.get(member) === dueAt) this.#unswept.delete(member);
+    this.#sweeping.delete(member);
+  }
+
+  /** Kills the sessions of each gateway process that has neither a lease nor heartbeats. */
+  async #killLeftovers(
+    access: Access,
+    member: MemberAddress,
+    primary: AdminSession,
+  ): Promise<void> {
+    const session = await adminSession(access, member);
+    try {
+      for (const process of await processesOn(session)) {
+        if (this.#leases.some((lease) => lease.process === process)) continue;
+        if (await sendsHeartbeats(primary, process)) continue;
+        if ((await killSessionsOf(session, process)) > 0)
+          this.#context.journal.note(
+            'SESSION_KILLED',
+            `Killed the sessions of a lost gateway on ${member.name}`,
+          );
+      }
+    } finally {
+      session.end();
     }
   }
 }

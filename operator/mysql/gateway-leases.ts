@@ -1,7 +1,14 @@
-import { ALIVE_LOCK, LEASE_TABLE, PROCESS_MARK } from '../../common/names.ts';
+import {
+  ALIVE_LOCK,
+  EMPTY_LOCK,
+  LEASE_TABLE,
+  MAX_GATEWAYS,
+  PROCESS_MARK,
+} from '../../common/names.ts';
 import { errnoOf, type AdminSession } from './session.ts';
 
 const QUERY_MS = 5000;
+const PROCESS_ID_LENGTH = 16;
 const ER_NO_SUCH_THREAD = 1094;
 const ER_NO_SUCH_TABLE = 1146;
 
@@ -14,15 +21,44 @@ const MARKED_SESSIONS = `SELECT processlist_id AS id
   JOIN performance_schema.user_variables_by_thread IGNORE INDEX (PRIMARY) USING (thread_id)
   WHERE variable_name = ?`;
 
-/** The IDs of the gateway processes that have a lease. Empty if no gateway is installed. */
-export async function readLeases(primary: AdminSession): Promise<ReadonlySet<string>> {
+const LEASES = `SELECT lease, process, slot % ${MAX_GATEWAYS} AS gateway,
+  IS_FREE_LOCK(CONCAT('${EMPTY_LOCK}', process)) AS mayHaveSessions FROM ${LEASE_TABLE}`;
+
+export interface GatewayLease {
+  /** Differs each time that a process acquires a lease. */
+  readonly id: string;
+  /** The ID of the gateway process. */
+  readonly process: string;
+  /** The gateway's number. */
+  readonly gateway: number;
+  readonly mayHaveSessions: boolean;
+}
+
+/** Lists the leases. There are none if no gateway is installed. */
+export async function readLeases(primary: AdminSession): Promise<readonly GatewayLease[]> {
   try {
-    const rows = await primary.query(`SELECT process FROM ${LEASE_TABLE}`, QUERY_MS);
-    return new Set(rows.map(({ process }) => String(process)));
+    const rows = await primary.query(LEASES, QUERY_MS);
+    return rows.map(({ lease, process, gateway, mayHaveSessions }) => ({
+      id: String(lease),
+      process: String(process),
+      gateway: Number(gateway),
+      mayHaveSessions: Number(mayHaveSessions) === 1,
+    }));
   } catch (error) {
     if (errnoOf(error) !== ER_NO_SUCH_TABLE) throw error;
-    return new Set();
+    return [];
   }
+}
+
+/** The IDs of the gateway processes that have sessions on a member. */
+export async function processesOn(member: AdminSession): Promise<readonly string[]> {
+  const rows = await member.query(
+    `SELECT DISTINCT variable_name AS mark FROM performance_schema.user_variables_by_thread
+      WHERE variable_name LIKE ?`,
+    QUERY_MS,
+    [PROCESS_MARK + '_'.repeat(PROCESS_ID_LENGTH)],
+  );
+  return rows.map(({ mark }) => String(mark).slice(PROCESS_MARK.length));
 }
 
 export async function sendsHeartbeats(primary: AdminSession, process: string): Promise<boolean> {
