@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { USERS } from '../common/names.ts';
 import { openReplication, value } from '../harness/replication.ts';
 import { type TestMember, startMembers } from '../harness/servers.ts';
 import { promote } from '../harness/testing/service/promote.ts';
@@ -382,6 +383,38 @@ const KINDS: readonly ((guest: string, client: Client) => Promise<unknown>)[] = 
   (guest, client) => client.write(BOOK, [guest]),
   (guest, client) => client.transaction((tx) => tx.query(BOOK, [guest])),
 ];
+
+test(
+  'an idle client stops polling the replicas, and its next read avoids one that has stopped',
+  LIMIT,
+  async () => {
+    using replica = await members[1].connect('operator');
+    await waitFor('both replicas', () => db.topology.replicas().length === 2);
+    const silence = `SELECT MIN(time) FROM performance_schema.processlist
+      WHERE user = '${USERS.service}' AND db IS NULL`;
+    await waitFor('the polls to stop', async () => (await value<number>(replica, silence)) >= 2);
+    await replica.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+    try {
+      // Two reads, because the replicas take turns.
+      const ports = await Promise.all([1, 2].map(() => db.read('SELECT @@port AS port')));
+      for (const [row] of ports) assert.notEqual(row?.['port'], members[1].port);
+    } finally {
+      await replica.query("START REPLICA IO_THREAD FOR CHANNEL ''");
+    }
+  },
+);
+
+test('a client that writes keeps a connection for writes open on a replica', LIMIT, async (t) => {
+  using replica = await members[2].connect('operator');
+  const writer = open();
+  t.after(() => writer.close());
+  const spares = `SELECT COUNT(*) FROM performance_schema.processlist
+    WHERE id > CONNECTION_ID() AND user = '${USERS.service}' AND db IS NOT NULL`;
+  await waitFor('the connection', async () => {
+    await writer.write(BOOK, ['spare']);
+    return (await value<number>(replica, spares)) === 1;
+  });
+});
 
 test('applies each write exactly once when the primary is killed under load', LIMIT, async () => {
   const [old, candidate, third] = members;

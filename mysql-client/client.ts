@@ -331,6 +331,7 @@ export class Client {
 
   /** @throws Unavailable if no member responds, or only a primary that may have been replaced */
   async #readOnce(query: Question): Promise<readonly Row[]> {
+    await this.topology.refresh();
     const primary = this.topology.primary();
     const confirm = async (): Promise<void> => {
       if (primary && !(await this.#epochLeases.of(primary).cover(performance.now(), READ_MS)))

@@ -74,6 +74,19 @@ export class EpochLease {
   }
 
   /**
+   * Queries the replica whose turn is longest ago, so that regular calls keep all connections open.
+   * Resolves when the query has ended, whatever its result.
+   */
+  async renewInTurn(): Promise<void> {
+    const now = this.#clock.now();
+    const ready = this.#replicas.filter(({ readyAt }) => readyAt <= now);
+    const [source] = ready.toSorted((a, b) => a.readyAt - b.readyAt);
+    if (source === undefined || this.#isEnded) return;
+    this.#unconfirmedSince = Math.min(this.#unconfirmedSince, now);
+    await this.#confirm(source);
+  }
+
+  /**
    * Waits until the lease covers `time`. A confirmation that is sent after `time` always does, however
    * slow it is.
    * @returns false if the epoch has ended, or the timeout has expired

@@ -3,7 +3,8 @@ import { type MemberPool, Pool, type Target } from '../connections/connections.t
 import { ConnectionShare } from '../connections/share.ts';
 import type { Log } from '../log.ts';
 import { Latency } from './latency.ts';
-import { PACE } from './pace.ts';
+import { PACE, msUntilTick } from './pace.ts';
+import { Rest } from './rest.ts';
 import { type KnownMember, type Roles, rolesOf } from './roles.ts';
 import { type Status, askStatus, waitForPromotion } from './status.ts';
 
@@ -20,10 +21,19 @@ export interface Primary {
   readonly writes: Pick<Pool, 'use' | 'run'>;
 }
 
-/** The current primary and its replicas. Never goes back to a lower epoch. */
+/**
+ * The current primary and its replicas. Never goes back to a lower epoch. While only `primary` and
+ * `onChange` are called, a healthy cluster's topology rests: it rarely polls the replicas.
+ */
 export interface Topology {
   /** The writable member with the highest epoch seen; undefined while none is reachable. */
   primary(): Primary | undefined;
+  /**
+   * Ends a rest. Call it before a read relies on {@link isCurrent} or {@link replicas}.
+   * @returns undefined if they are up to date. Otherwise a promise that resolves when they are, or
+   * after a short timeout
+   */
+  refresh(): Promise<void> | undefined;
   /**
    * True while no newer primary can exist: a quorum that includes the primary responded within the
    * last second, and none reported a higher epoch. Otherwise reads from this primary may be stale.
@@ -89,6 +99,12 @@ interface Watch extends KnownMember {
   isRefused: boolean;
   /** When the pools were last resized to this client's share of `max_connections`. */
   sharedAt: number;
+  /** At the last poll, this was the only member in offline mode. */
+  isDemoted: boolean;
+  /** The next poll is put off because the topology rests, so `last` may be stale. */
+  isResting: boolean;
+  /** When a connection for writes was last opened or checked ahead of a promotion. */
+  sparedAt: number;
 }
 
 const now = (): number => performance.now();
@@ -102,6 +118,7 @@ export class WatchedTopology implements Topology {
   readonly #watches: readonly Watch[];
   readonly #listeners = new Set<() => void>();
   readonly #connectionShare = new ConnectionShare();
+  readonly #rest = new Rest();
   #roles: Roles = { epoch: 0, currentUntil: -Infinity, replicas: [], lastResort: [] };
   #primary: Primary | undefined;
   #lastEpoch: number | undefined;
@@ -110,6 +127,9 @@ export class WatchedTopology implements Topology {
   #hurryUntil = 0;
   #slowUntil = 0;
   #readAt = -Infinity;
+  /** When the replicas were last asked for. */
+  #listedAt = -Infinity;
+  #writtenAt = -Infinity;
   #stopped = false;
   readonly #loops: readonly Promise<void>[];
   /** The error of the last failed poll. */
@@ -125,7 +145,8 @@ export class WatchedTopology implements Topology {
   /** Stops polling and closes all connections. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#wakeAll();
+    this.#rest.awake();
+    for (const { wake } of this.#watches) wake();
     for (const { pool, writes, probe } of this.#watches)
       for (const one of [pool, writes, probe]) one.close();
     await Promise.all(this.#loops);
@@ -141,21 +162,38 @@ export class WatchedTopology implements Topology {
     return this.#primary;
   }
 
+  refresh(): Promise<void> | undefined {
+    this.#use();
+    return this.#rest.waking;
+  }
+
   isCurrent(): boolean {
+    this.#use();
     this.#readAt = now();
     return now() <= this.#roles.currentUntil;
   }
 
   replicas(): readonly MemberPool[] {
-    return this.#poolsOf(this.#roles.replicas);
+    this.#use();
+    this.#listedAt = now();
+    const { replicas } = this.#roles;
+    if (this.#rest.waking !== undefined) return this.#poolsOf(replicas);
+    // A replica that has not responded since the rest may have frozen meanwhile.
+    return this.#watches
+      .filter(({ name, isResting }) => !isResting && replicas.includes(name))
+      .map(({ pool }) => pool);
   }
 
   lastResort(): readonly MemberPool[] {
+    this.#use();
     return this.#poolsOf(this.#roles.lastResort);
   }
 
   async waitForPrimary(signal: AbortSignal): Promise<Primary> {
     signal.throwIfAborted();
+    this.#use();
+    this.#writtenAt = now();
+    if (this.#primary === undefined) for (const watch of this.#watches) this.#keepSpare(watch);
     while (this.#primary === undefined) {
       const { promise: change, resolve } = withResolvers<void>();
       const stop = this.onChange(resolve);
@@ -168,6 +206,7 @@ export class WatchedTopology implements Topology {
     const watch = this.#watches.find(({ name }) => name === primary.pool.member.name);
     // Ignore a late report about a primary that has already been replaced.
     if (watch === undefined || primary.epoch < this.#roles.epoch) return;
+    this.#use();
     if (symptom === 'failed') {
       watch.doubtedAt = now();
       this.#lost(watch);
@@ -180,6 +219,13 @@ export class WatchedTopology implements Topology {
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  #use(): void {
+    if (!this.#rest.use()) return;
+    // The loss of the primary has already woken all polls.
+    if (this.#primary === undefined) this.#rest.awake();
+    else this.#wakeAll();
   }
 
   #watch(target: Target): Watch {
@@ -198,6 +244,9 @@ export class WatchedTopology implements Topology {
       problem: '',
       isRefused: false,
       sharedAt: -Infinity,
+      isDemoted: false,
+      isResting: false,
+      sparedAt: -Infinity,
     };
     return watch;
   }
@@ -210,7 +259,10 @@ export class WatchedTopology implements Topology {
       if (polledAt < watch.doubtedAt) continue;
       if (status === undefined) delete watch.last;
       else watch.last = status;
+      watch.isResting = false;
       this.#conclude();
+      if (this.#rest.waking !== undefined && this.#isAwake()) this.#rest.awake();
+      this.#keepSpare(watch);
       // Start the wait for the next poll before calling #share(), which queries the member. A
       // request for an immediate poll works by interrupting this wait, and would be lost if it
       // arrived before the wait had started.
@@ -223,13 +275,36 @@ export class WatchedTopology implements Topology {
     }
   }
 
+  /** Whether enough members have responded since a rest. */
+  #isAwake(): boolean {
+    const { primary, replicas, currentUntil } = this.#roles;
+    if (primary === undefined) return true;
+    const hasResponded = ({ name, isResting }: Watch): boolean =>
+      !isResting && replicas.includes(name);
+    return now() <= currentUntil && (replicas.length === 0 || this.#watches.some(hasResponded));
+  }
+
+  /**
+   * While there are writes, keeps a connection for them open on a replica, so that they need no
+   * login after its promotion.
+   */
+  #keepSpare(watch: Watch): void {
+    if (watch.last === undefined) watch.sparedAt = -Infinity;
+    if (watch.last?.writable !== false || this.#stopped) return;
+    if (now() - this.#writtenAt >= PACE.awake || now() - watch.sparedAt < PACE.spare) return;
+    watch.sparedAt = now();
+    watch.writes.run('DO 0', [], { deadlineMs: PACE.response }).catch(() => undefined);
+  }
+
   #mayBePromoted(status: Status | undefined): status is Status {
     if (this.#stopped || this.#primary !== undefined || status === undefined) return false;
     return !status.writable && !hasOwnRow(status);
   }
 
   async #waitForPromotion(watch: Watch, status: Status): Promise<void> {
-    const limits = { waitMs: PACE.promotion, deadlineMs: PACE.response };
+    const isReading = now() - Math.max(this.#readAt, this.#listedAt) < PACE.reading;
+    const waitMs = PACE.promotion[isReading ? 'reading' : 'otherwise'];
+    const limits = { waitMs, deadlineMs: PACE.response };
     await waitForPromotion(watch.probe, status, limits).catch(() => {
       delete watch.last;
       this.#conclude();
@@ -242,10 +317,11 @@ export class WatchedTopology implements Topology {
    * Recounts are less frequent during a failover, so that they do not delay the search for the new
    * primary.
    */
-  #isShareDue({ sharedAt }: Watch): boolean {
+  #isShareDue({ sharedAt, isResting }: Watch): boolean {
     const isCalm =
       this.#primary !== undefined && now() >= Math.max(this.#hurryUntil, this.#slowUntil);
-    const waitMs = isCalm ? PACE.share : PACE.share + 2 * PACE.suspicion;
+    const calmMs = isResting ? PACE.rest : PACE.share;
+    const waitMs = isCalm ? calmMs : calmMs + 2 * PACE.suspicion;
     return this.#options.shareConnections === true && now() - sharedAt >= waitMs;
   }
 
@@ -261,10 +337,12 @@ export class WatchedTopology implements Topology {
     const { probe, name, problem } = watch;
     try {
       const polledAt = now();
-      const status = await askStatus(probe, PACE.response);
+      const isAtRest = watch.isResting && name === this.#roles.primary && this.#rest.isUnused;
+      const status = await askStatus(probe, isAtRest ? PACE.responseAtRest : PACE.response);
       watch.latency.record(now() - polledAt);
       watch.problem = '';
       watch.isRefused = false;
+      watch.isDemoted = false;
       // `isCurrent` relies on a recent `answeredAt` to rule out a newer primary. A delayed response
       // carries an old status, so cap `answeredAt` at the poll's deadline.
       return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.response) };
@@ -274,10 +352,8 @@ export class WatchedTopology implements Topology {
       // If this member is in `offline_mode` while all others respond, assume that a switchover has
       // just demoted it. Poll this member less often, because each refused login still costs a TLS
       // handshake.
-      const isDemoted =
-        code === 'ER_SERVER_OFFLINE_MODE' &&
-        this.#watches.every((other) => other === watch || other.last !== undefined);
-      watch.isRefused = code === 'ECONNREFUSED' || isDemoted;
+      watch.isDemoted = code === 'ER_SERVER_OFFLINE_MODE' && this.#othersRespond(watch);
+      watch.isRefused = code === 'ECONNREFUSED' || watch.isDemoted;
       watch.problem = (error as Error).message;
       if (watch.problem !== problem)
         this.#options.log.info({ member: name, err: error }, 'Member is unreachable');
@@ -285,8 +361,31 @@ export class WatchedTopology implements Topology {
     }
   }
 
+  #othersRespond(watch: Watch): boolean {
+    return this.#watches.every((other) => other === watch || other.last !== undefined);
+  }
+
+  /** Whether a switchover has closed this member, and no other member's status names it again. */
+  #staysDemoted(watch: Watch): boolean {
+    if (!watch.isDemoted || !this.#othersRespond(watch)) return false;
+    const { epoch } = this.#roles;
+    return (
+      epoch === this.#lastEpoch ||
+      this.#watches.some(({ last }) => last?.epoch.number === epoch && hasOwnRow(last))
+    );
+  }
+
+  /** Whether nothing needs this member's status soon. A member in any other role is still polled. */
+  #mayRest({ name }: Watch): boolean {
+    const { primary, replicas } = this.#roles;
+    const isCalm = this.#rest.isUnused && now() >= Math.max(this.#hurryUntil, this.#slowUntil);
+    return isCalm && (name === primary || replicas.includes(name));
+  }
+
   #pause(watch: Watch, leastMs: number): Promise<void> {
     if (this.#stopped) return Promise.resolve();
+    watch.isResting = this.#mayRest(watch);
+    if (watch.isResting) this.#rest.begin();
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, Math.max(leastMs, this.#pauseMs(watch)));
       watch.wake = () => {
@@ -297,6 +396,9 @@ export class WatchedTopology implements Topology {
   }
 
   #pauseMs(watch: Watch): number {
+    if (watch.isResting)
+      return msUntilTick(watch.name === this.#roles.primary ? PACE.tick : PACE.rest);
+    if (this.#primary === undefined && this.#staysDemoted(watch)) return PACE.demoted;
     // Poll slowly while members are down, because each refused connection costs CPU. The next
     // primary is still found promptly, because a restarted member responds to polls long before the
     // operator promotes it.
@@ -319,14 +421,19 @@ export class WatchedTopology implements Topology {
   }
 
   #wakeAll(): void {
-    for (const { wake } of this.#watches) wake();
+    for (const watch of this.#watches) if (!this.#staysDemoted(watch)) watch.wake();
   }
 
   #conclude(): void {
     const before = this.#roles;
     this.#roles = rolesOf(this.#watches, before.epoch);
     const { primary, epoch, replicas } = this.#roles;
-    if (epoch > before.epoch) this.#epochAt = now();
+    if (epoch > before.epoch) {
+      this.#epochAt = now();
+      // The primary of the new epoch may be the member that was demoted.
+      for (const watch of this.#watches)
+        if (watch.isDemoted && !this.#staysDemoted(watch)) watch.wake();
+    }
     const isSamePrimary =
       before.primary === primary && (this.#primary === undefined || this.#primary.epoch === epoch);
     if (isSamePrimary && before.replicas.join() === replicas.join()) return;
@@ -354,7 +461,8 @@ export class WatchedTopology implements Topology {
     if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) {
       // The new primary is known, so poll the members less often. Finding the replicas is less
       // urgent, and the writes that were queued during the failover now need the CPU.
-      [this.#hurryUntil, this.#slowUntil] = [0, now() + PACE.suspicion];
+      this.#hurryUntil = 0;
+      this.#slowUntil = this.#rest.isUnused ? 0 : now() + PACE.suspicion;
       onFailover?.();
     }
     this.#lastEpoch = epoch;

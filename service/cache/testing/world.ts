@@ -55,6 +55,8 @@ class TopologyModel implements Topology {
     return this.#primary;
   }
 
+  refresh(): undefined {}
+
   isCurrent(): boolean {
     if (this.#weakness === 'deposed primaries are believed') return true;
     return this.#primary !== undefined && this.#time.now() - this.#lookedAt <= 1000;
