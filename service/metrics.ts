@@ -1,8 +1,8 @@
 import type { RequestListener } from 'node:http';
-import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { ClientOptions, Topology } from '../mysql-client/index.ts';
 import type { Feed } from './cache/feed.ts';
-import { collectEventLoopUtilization } from './event-loop-metrics.ts';
+import { collectRuntimeMetrics } from './runtime-metrics.ts';
 
 /** Counters for cache hits and fills. */
 export interface CacheMetrics {
@@ -79,9 +79,6 @@ function clientEvents(registry: Registry, shards: number): ServiceMetrics['event
 export function createMetrics(shards = 1): ServiceMetrics {
   const registry = new Registry();
   const registers = [registry];
-  // The default sampling interval of 10 ms would account for most of an idle process's CPU use.
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 100 });
-  collectEventLoopUtilization(registry);
   const counter = <L extends string>(name: string, help: string, ...labelNames: L[]): Counter<L> =>
     new Counter({ name, help, labelNames, registers });
   const requests = new Histogram({
@@ -130,7 +127,8 @@ export function watchTopology(registry: Registry, shards: readonly Topology[]): 
       help,
       labelNames: label.names,
       registers: [registry],
-      collect() {
+      async collect() {
+        await Promise.all(shards.map(async (topology) => topology.refresh()));
         for (const [shard, topology] of shards.entries()) this.set(label.of(shard), read(topology));
       },
     });
@@ -165,16 +163,20 @@ export function watchCoverage(
   });
 }
 
-/** Serves `GET /metrics`. */
-export const metricsHandler =
-  (registry: Registry): RequestListener =>
-  (request, response) => {
+/** Serves `GET /metrics`. The first request starts the sampling of the event loop. */
+export function metricsHandler(registry: Registry): RequestListener {
+  let sampled: Promise<void> | undefined;
+  return (request, response) => {
     if (request.url?.split('?')[0] !== '/metrics') {
       response.writeHead(404).end();
       return;
     }
-    registry.metrics().then(
-      (text) => response.writeHead(200, { 'content-type': registry.contentType }).end(text),
-      () => response.writeHead(500).end(),
-    );
+    sampled ??= collectRuntimeMetrics(registry);
+    sampled
+      .then(() => registry.metrics())
+      .then(
+        (text) => response.writeHead(200, { 'content-type': registry.contentType }).end(text),
+        () => response.writeHead(500).end(),
+      );
   };
+}

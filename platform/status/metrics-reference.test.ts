@@ -77,7 +77,7 @@ ${table(operator)}
 
 ## Web
 
-Each process also serves the default Node.js metrics of prom-client (\`process_*\`, \`nodejs_*\`).
+Each process also serves the default Node.js metrics of prom-client (\`process_*\`, \`nodejs_*\`). A Koa process samples its event loop only from its first scrape on.
 With several [shards](../guides/shards.md), the metrics of writes, failovers, the primary, replicas and
 bypassed tables also have the label \`shard\`.
 

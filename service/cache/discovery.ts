@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { type Endpoint, parseEndpoints } from '../../common/mysql/members.ts';
-
-const POLL_MS = 1000;
+import { watchDirectory } from '../../common/system/watch-directory.ts';
 
 /** Where a list of addresses comes from. */
 export interface AddressSource {
@@ -19,8 +18,7 @@ export const addressOf = ({ host, port }: Endpoint): string => `${host}:${port}`
 
 /**
  * Calls the listener with the current addresses, and again whenever the address file changes them.
- * The file is polled, because Kubernetes updates a mounted file by replacing a symbolic link, which
- * a file watcher would miss. If the file is missing or invalid, the previous addresses stay in use.
+ * If the file is missing or invalid, the previous addresses stay in use.
  */
 export function followAddresses(
   { initial, file }: AddressSource,
@@ -45,19 +43,18 @@ export function followAddresses(
       log.warn({ err: error, file }, 'Cannot read the Redis addresses; keeping the current ones');
     lastProblem = message;
   };
-  const poll = async (): Promise<void> => {
+  const hasChanged = (): boolean => {
     try {
-      if (take(await readFile(file, 'utf8'))) listener(current);
+      return take(readFileSync(file, 'utf8'));
     } catch (error) {
       logFailure(error);
+      return false;
     }
-    setTimeout(() => void poll(), POLL_MS).unref();
   };
-  try {
-    take(readFileSync(file, 'utf8'));
-  } catch (error) {
-    logFailure(error);
-  }
+  const check = (): void => {
+    if (hasChanged()) listener(current);
+  };
+  hasChanged();
   listener(current);
-  void poll();
+  watchDirectory(dirname(file), check, basename(file));
 }

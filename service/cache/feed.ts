@@ -26,8 +26,11 @@ import { Numbers } from './numbers.ts';
 
 /** Poll interval of the change feed. */
 const POLL_MS = 200;
-/** Poll interval while there are no reads. The next read triggers its own poll. */
-const IDLE_POLL_MS = 2000;
+/**
+ * Poll interval while there are no reads, depending on whether the last poll found changes. These
+ * polls purge the feed table, and limit the work of the poll that the next read triggers.
+ */
+const IDLE_POLL_MS = { changing: 2000, unchanged: 10_000 };
 /** The feed counts as idle after this long without a read. */
 const IDLE_MS = 5000;
 /**
@@ -100,6 +103,9 @@ export class Feed {
   #hasFailed = false;
   /** When a read last called {@link catchUp}. */
   #readAt = -Infinity;
+  #hasChanged = false;
+  /** Ends the wait for the next poll while there are no reads. */
+  #wake: (() => void) | undefined;
   #purgedAt = 0;
   #tables: ReadonlyMap<string, TableState> = new Map();
   #tablesReadAt = -Infinity;
@@ -118,20 +124,36 @@ export class Feed {
   async follow(): Promise<never> {
     const { topology, clock, log } = this.#options;
     const note = (error: unknown): void => log.debug({ err: error }, 'Cannot read the change feed');
-    topology.onChange(() => void this.#poll().catch(note));
+    topology.onChange(() => {
+      // Without reads, let the writes that have waited for a new primary go first.
+      if (this.#isUnread()) this.#wake?.();
+      else this.#poll().catch(note);
+    });
     for (;;) {
-      if (!this.#isIdle())
-        await this.#poll()
-          .then(() => this.#tidy())
-          .catch(note);
+      await this.#poll()
+        .then(() => this.#tidy())
+        .catch(note);
+      if (this.#isUnread() && !this.#hasFailed && this.#isOfPrimary()) await this.#rest();
       await clock.sleep(POLL_MS);
     }
   }
 
-  #isIdle(): boolean {
-    const now = this.#options.clock.now();
-    const isUnread = now - this.#readAt > IDLE_MS;
-    return isUnread && !this.#hasFailed && now - this.#askedAt < IDLE_POLL_MS;
+  #isUnread(): boolean {
+    return this.#options.clock.now() - this.#readAt > IDLE_MS;
+  }
+
+  /** Whether the last poll was from the current primary. A deposed one lacks newer writes. */
+  #isOfPrimary(): boolean {
+    const { topology } = this.#options;
+    return this.#primary !== undefined && this.#primary.epoch === topology.primary()?.epoch;
+  }
+
+  async #rest(): Promise<void> {
+    const { promise: woken, resolve } = Promise.withResolvers<void>();
+    const pauseMs = IDLE_POLL_MS[this.#hasChanged ? 'changing' : 'unchanged'] - POLL_MS;
+    this.#wake = resolve;
+    await Promise.race([woken, this.#options.clock.sleep(pauseMs)]);
+    this.#wake = undefined;
   }
 
   /** The primary's position at the last poll. Rows read at or after this position are fresh. */
@@ -150,10 +172,7 @@ export class Feed {
   /** Whether the feed has every write that was acknowledged more than a second ago. */
   isFresh(): boolean {
     const { topology, clock } = this.#options;
-    // Require the last poll to be from the current primary, because a deposed one lacks newer
-    // writes.
-    const isSame = this.#primary !== undefined && this.#primary.epoch === topology.primary()?.epoch;
-    return isSame && clock.now() - this.#askedAt <= FRESH_MS && topology.isCurrent();
+    return this.#isOfPrimary() && clock.now() - this.#askedAt <= FRESH_MS && topology.isCurrent();
   }
 
   /** Whether the feed has received every change up to the replication position of this write. */
@@ -179,17 +198,22 @@ export class Feed {
   async catchUp({ seen, newest }: MustShow): Promise<boolean> {
     const { clock, topology } = this.#options;
     this.#readAt = clock.now();
+    this.#wake?.();
+    const waking = topology.refresh();
     const isDone = (): boolean => this.isFresh() && this.knows(seen);
     if (newest !== true && isDone()) return true;
     // If the primary is unreachable or may have changed, give up at once, unless the read must
     // reflect particular writes.
-    const isLost = this.#hasFailed || !topology.isCurrent();
+    const isLost = this.#hasFailed || (waking === undefined && !topology.isCurrent());
     if (isLost && newest !== true && seen === undefined) return false;
     const until = clock.now() + CATCH_UP_MS;
     for (;;) {
       const poll = newest === true ? this.#pollForSure() : this.#poll();
       const timeOver = clock.sleep(Math.max(0, until - clock.now())).then(() => false);
-      const hasPolled = poll.then(() => true).catch(() => false);
+      const hasPolled = Promise.all([poll, waking]).then(
+        () => true,
+        () => false,
+      );
       if ((await Promise.race([hasPolled, timeOver])) && isDone()) return true;
       if (clock.now() >= until) return false;
       await clock.sleep(AGAIN_MS);
@@ -288,6 +312,7 @@ export class Feed {
       if (isNew) numbers.restart(arrived.slice(-OPEN_AT_START), now);
       else numbers.arrived(arrived, now);
     }
+    this.#hasChanged = changes.some(({ length }) => length > 0);
     this.#known = before;
     this.#position = after;
     this.#latest = latest;
