@@ -383,8 +383,12 @@ test('after kill -9 of the primary, each session either continues with its state
 
 test('a switchover delays new transactions, and waits for an open transaction that the gateway could not replay', async () => {
   const first = await bed.primary();
-  const other = await session();
-  const open = await session('BEGIN', 'SELECT UUID()');
+  const [other, open] = await Promise.all([session(), session()]);
+  // Begin after a rest, during which the gateways wait for the announcement in the server.
+  using root = await first.connectAsRoot();
+  const resting = "SELECT 1 FROM performance_schema.processlist WHERE info LIKE 'DO BENCHMARK%'";
+  await waitFor('a gateway to rest', async () => (await rows(root, resting)).length > 0);
+  await run(open, 'BEGIN', 'SELECT UUID()');
   await open.query("INSERT INTO note (name) VALUES ('finished')");
   const untilHeld = await watchHolds();
   const switchover = bed.switchover();

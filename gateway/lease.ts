@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { ALIVE_LOCK, LEASE_TABLE } from '../common/names.ts';
+import { ALIVE_LOCK, EMPTY_LOCK, LEASE_TABLE } from '../common/names.ts';
+import { unlessAborted } from '../mysql-client/async.ts';
 import type { Row, Session } from '../mysql-client/connections/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
+import { msUntilTick } from '../mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
@@ -10,6 +11,11 @@ import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
 
 export const HEARTBEAT_MS = 500;
+/**
+ * The interval while no gateway has sessions. A gateway that gets its first session and then falls
+ * silent keeps its liveness lock for at least this long, so its loss is noticed no later.
+ */
+const EMPTY_HEARTBEAT_MS = 2000;
 /**
  * After this long without a heartbeat, the primary closes the gateway's heartbeat connection. That
  * frees the named lock that shows that the gateway is alive (its liveness lock).
@@ -47,6 +53,9 @@ const hold = (lock: string, isHeld = true): string =>
     : `RELEASE_LOCK('${lock}')`;
 const without = (lock: string): string =>
   `SELECT process, lease FROM ${LEASE_TABLE} WHERE IS_FREE_LOCK(CONCAT('${lock}', process))`;
+/** The leases of the gateways that may have sessions. A dead gateway holds neither lock. */
+const SERVING = `SELECT process, lease, IS_FREE_LOCK(CONCAT('${ALIVE_LOCK}', process)) AS isAbsent
+  FROM ${LEASE_TABLE} WHERE IS_FREE_LOCK(CONCAT('${EMPTY_LOCK}', process))`;
 
 interface Options {
   readonly topology: Topology;
@@ -64,14 +73,23 @@ export class Lease {
   readonly process: string = randomBytes(8).toString('hex');
   readonly #options: Options;
   readonly #detached: DetachedSessions;
+  readonly #haveSessions: () => boolean;
+  /** Sends the next heartbeat now. Defined while the primary takes this gateway for empty. */
+  #beatNow: (() => void) | undefined;
   #reconnect: (() => void) | undefined;
   #isHurrying = false;
 
   /** Starts sending heartbeats. */
-  constructor(options: Options, detached: DetachedSessions) {
+  constructor(options: Options, detached: DetachedSessions, haveSessions: () => boolean) {
     this.#options = options;
     this.#detached = detached;
+    this.#haveSessions = haveSessions;
     void this.#run();
+  }
+
+  /** Tells the other gateways without delay that this one has sessions. */
+  announceSessions(): void {
+    this.#beatNow?.();
   }
 
   /**
@@ -146,36 +164,43 @@ export class Lease {
       await session.send(`SET wait_timeout = ${SILENT_SECONDS}, lock_wait_timeout = 1`);
       let missed = new Map<unknown, number>();
       for (let count = 0; ; count += 1) {
-        const absent = await this.#heartbeat(session);
+        const { promise: due, resolve } = Promise.withResolvers<void>();
+        const isEmpty = !this.#haveSessions();
+        this.#beatNow = isEmpty ? resolve : undefined;
+        const serving = await this.#heartbeat(session, isEmpty);
+        const absent = serving?.filter(({ isAbsent }) => isAbsent === 1) ?? [];
         if (count >= FIRST_HEARTBEATS)
           missed = new Map(absent.map(({ lease }) => [lease, (missed.get(lease) ?? 0) + 1]));
         const lost = absent.find(({ lease }) => (missed.get(lease) ?? 0) >= GRACE_HEARTBEATS);
         if (lost !== undefined) await this.#revoke(session, primary, String(lost['process']));
-        await sleep(HEARTBEAT_MS, undefined, { signal: current.signal });
+        const mayRest = isEmpty && serving?.length === 0 && count >= FIRST_HEARTBEATS;
+        using _ = setTimeout(resolve, mayRest ? msUntilTick(EMPTY_HEARTBEAT_MS) : HEARTBEAT_MS);
+        await unlessAborted(due, current.signal);
         timeout.refresh();
       }
     });
   }
 
   /**
-   * Renews this gateway's named locks. Returns the lease table's rows for gateways that may be
-   * dead, because they do not hold their ALIVE_LOCK.
+   * Renews this gateway's named locks.
+   * @returns the rows of {@link SERVING}, or undefined if the lease table is locked
    */
-  async #heartbeat(session: Session): Promise<readonly Row[]> {
+  async #heartbeat(session: Session, isEmpty: boolean): Promise<readonly Row[] | undefined> {
     const locks = [
       hold(ALIVE_LOCK + this.process),
+      hold(EMPTY_LOCK + this.process, isEmpty),
       hold(SETTLED_LOCK + this.process, !this.#detached.exist),
       hold(HURRY_LOCK, this.#isHurrying),
     ];
     this.#isHurrying = false;
-    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm; ${without(ALIVE_LOCK)}`;
+    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm; ${SERVING}`;
     // A lock wait timeout on the lease table must not close the heartbeat connection.
     const { sets } = await session.send(sql).catch((error: unknown) => {
       if (errnoOf(error) !== ERRNO.lockWaitTimeout) throw error;
       return { sets: [] };
     });
     if (sets[0]?.[0]?.['isCalm'] === 0) this.#detached.moveAtOnce();
-    return sets[1] ?? [];
+    return sets[1];
   }
 
   /**

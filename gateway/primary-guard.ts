@@ -1,12 +1,16 @@
 import type { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
+import { PACE } from '../mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { ConnectionLost, SessionEnded } from './errors.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { isReplaced } from './primary.ts';
 import { MAX_LAG_MS } from './replicas.ts';
+import { everyTick } from './tick.ts';
 
 /** The interval at which an idle gateway confirms the primary, ms. */
-const CHECK_MS = 1000;
+const CHECK_MS = PACE.tick;
+/** How long such a check waits for one replica before it queries all, ms. */
+const HEAD_START_MS = 100;
 
 export interface PrimaryGuardOptions {
   readonly topology: Topology;
@@ -26,7 +30,7 @@ export class PrimaryGuard {
 
   constructor(options: PrimaryGuardOptions) {
     this.#options = options;
-    setInterval(() => void this.#check(), CHECK_MS).unref();
+    everyTick(() => void this.#check());
   }
 
   /** For how long the gateway has reached a primary that no replica confirms, ms. */
@@ -66,10 +70,22 @@ export class PrimaryGuard {
 
   /** Also keeps the connections to the replicas open, so that no client waits for their logins. */
   async #check(): Promise<void> {
-    const { topology, epochLeases } = this.#options;
-    const primary = topology.primary();
-    const isUnconfirmed =
-      primary !== undefined && !(await epochLeases.of(primary).cover(performance.now(), CHECK_MS));
+    const primary = this.#options.topology.primary();
+    const isUnconfirmed = primary !== undefined && !(await this.#isConfirmed(primary));
     this.#failedChecks = isUnconfirmed ? this.#failedChecks + 1 : 0;
+  }
+
+  async #isConfirmed(primary: Primary): Promise<boolean> {
+    const { topology, epochLeases } = this.#options;
+    const lease = epochLeases.of(primary);
+    const time = performance.now();
+    if (lease.covers(time)) return true;
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    using _ = setTimeout(resolve, HEAD_START_MS);
+    await Promise.race([lease.renewInTurn(), late]);
+    if (lease.covers(time)) return true;
+    // The replica may have been fenced, and a topology at rest would not see the successor.
+    void topology.refresh();
+    return await lease.cover(time, time + CHECK_MS - performance.now());
   }
 }

@@ -1,7 +1,9 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../mysql-client/log.ts';
+import { msUntilTick } from '../mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { Activity } from './activity.ts';
 import { coalesced } from './coalesced.ts';
 import { Catalog, type Hazard, type Program } from './decide/programs.ts';
 import { ConnectionLost } from './errors.ts';
@@ -16,9 +18,14 @@ const POLL_MS = 1000;
  * duration. This bounds the load on a server with many stored programs.
  */
 const PAUSE_FACTOR = 50;
+/** Listings pause during a rest only if they take less than this. */
+const QUICK_MS = 50;
+/** The longest wait of a statement for the first listing after a rest. */
+const CATCH_UP_MS = 1000;
 
 interface Options {
   readonly topology: Topology;
+  readonly activity: Activity;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }
@@ -46,6 +53,9 @@ export class StoredPrograms {
   #epoch = Infinity;
   #digest = '';
   #isWatching = false;
+  /** Whether a listing was left out because no client was working. */
+  #isStale = false;
+  #catchingUp: Promise<void> | undefined;
   /** This shard's contribution to the `stateful_databases` gauge. */
   #stateful = 0;
 
@@ -61,7 +71,8 @@ export class StoredPrograms {
   });
 
   /**
-   * Polls the primary's stored programs for as long as there are client sessions. Never rejects.
+   * Polls the primary's stored programs for as long as there are client sessions. While those rest,
+   * it pauses, unless a listing is too slow for the next statement to wait for. Never rejects.
    */
   async watch(haveSessions: () => boolean): Promise<void> {
     if (this.#isWatching) return;
@@ -69,11 +80,28 @@ export class StoredPrograms {
     while (haveSessions()) {
       const began = performance.now();
       await this.refresh();
-      const pauseMs = (performance.now() - began) * PAUSE_FACTOR;
+      const elapsedMs = performance.now() - began;
+      const pauseMs = elapsedMs * PAUSE_FACTOR;
       await sleep(Math.min(Math.max(pauseMs, POLL_MS), LIST_MS), undefined, { ref: false });
+      if (elapsedMs > QUICK_MS) continue;
+      while (this.#options.activity.isResting && haveSessions()) {
+        this.#isStale = true;
+        await sleep(msUntilTick(), undefined, { ref: false });
+      }
     }
     this.#seen.clear();
     this.#isWatching = false;
+  }
+
+  /** @returns a promise if a statement must wait for the first listing after a rest. It never rejects */
+  catchUp(): Promise<void> | undefined {
+    if (!this.#isStale) return this.#catchingUp;
+    this.#isStale = false;
+    const timeout = sleep(CATCH_UP_MS, undefined, { ref: false });
+    this.#catchingUp = Promise.race([this.refresh(), timeout]).then(() => {
+      this.#catchingUp = undefined;
+    });
+    return this.#catchingUp;
   }
 
   /**

@@ -3,6 +3,7 @@ import type { SelfReport, Verdict } from '../common/health/self-test.ts';
 import { unreachablePrimary } from '../mysql-client/topology/reachability.ts';
 import { LIST_ACCOUNTS } from './procedures/lists.ts';
 import type { Context } from './session/context.ts';
+import { everyTick } from './tick.ts';
 
 const READ_MS = 2000;
 /**
@@ -16,7 +17,6 @@ const GIVE_UP_MS = 5000;
  * Whoever would send them is then on the other side of the partition.
  */
 const ISOLATED_MS = 5000;
-const ISOLATION_CHECK_MS = 1000;
 
 type TestedShard = Pick<Context, 'topology' | 'guard'>;
 
@@ -66,10 +66,10 @@ export function selfTestRoutes(dependencies: SelfTestDependencies): SelfTestRout
     closeIdleClients(shards().some(isUnconfirmed) ? 'writers' : 'all');
   };
   const routes = new SelfTestRoutes({ report, read: () => read(shards()), password, onVerdict });
-  setInterval(() => {
+  everyTick(() => {
     const isIsolated =
       shards().some(({ guard }) => guard.unconfirmedMs >= ISOLATED_MS) && servesNoShard();
     routes.decideAlone(isIsolated ? 'withdraw' : 'return');
-  }, ISOLATION_CHECK_MS).unref();
+  });
   return routes;
 }

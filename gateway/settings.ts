@@ -7,10 +7,10 @@ import {
   type GatewayVariables,
 } from '../common/deployment/gateway-settings.ts';
 import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
+import { watchDirectory } from '../common/system/watch-directory.ts';
 import type { Variables } from '../config/environment.ts';
 import type { Log } from '../mysql-client/log.ts';
 
-const POLL_MS = 1000;
 /**
  * The settings files are updated one by one, so a change is applied only after they have been
  * stable for this long.
@@ -48,20 +48,21 @@ export class LiveSettings {
   }
 
   /**
-   * Starts polling the settings directory for changes.
+   * Starts watching the settings directory for changes.
    * @param apply called after each change. If `apply` throws, it must leave the old settings in
    * effect
    */
   follow(apply: (variables: Variables) => void, log: Log): void {
-    if (this.files !== undefined) setInterval(() => void this.#poll(apply, log), POLL_MS);
+    const directory = this.#env[SETTINGS_VARIABLE];
+    if (directory !== undefined) watchDirectory(directory, () => void this.#reload(apply, log));
   }
 
-  async #poll(apply: (variables: Variables) => void, log: Log): Promise<void> {
+  async #reload(apply: (variables: Variables) => void, log: Log): Promise<void> {
     try {
       const files = this.#read();
       if (!isDeepStrictEqual(files, this.files)) {
         await sleep(SETTLE_MS);
-        if (!isDeepStrictEqual(files, this.#read())) return;
+        if (!isDeepStrictEqual(files, this.#read()) || isDeepStrictEqual(files, this.files)) return;
         apply(this.#with(files));
         this.files = files;
         log.info({}, 'The gateway has applied new settings');

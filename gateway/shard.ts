@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
+import { Activity } from './activity.ts';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
 import { DependentTables } from './dependent-tables.ts';
@@ -61,13 +62,17 @@ export class Shard {
     const holdMs = (): number => config().holdSeconds * 1000;
     const staleReadMs = (): number => config().staleReadSeconds * 1000;
     const detached = new DetachedSessions(topology, () => this.context.switchover.isReleasing);
-    const lease = new Lease(options, detached);
+    const exist = (): boolean => this.#sessions.size > 0;
+    const areQuiet = (): boolean => this.#sessions.values().every((session) => session.isQuiet);
+    const activity = new Activity(topology, areQuiet);
+    const lease = new Lease(options, detached, exist);
     this.context = {
       ...options,
       get holdMs(): number {
         return holdMs();
       },
       usesTags: () => config().tags === 'yes',
+      activity,
       guard: new PrimaryGuard({ ...options, epochLeases, holdMs, staleReadMs }),
       replicas: new FreshReplicas(topology, staleReadMs),
       credentials: new Credentials(topology),
@@ -81,7 +86,7 @@ export class Shard {
       ),
       replayOrder: new ReplayOrder(topology, index, () => this.context.barrier.advanced()),
       dependentTables: new DependentTables(options.topology),
-      programs: new StoredPrograms(options),
+      programs: new StoredPrograms({ ...options, activity }),
       flow: new FlowControl({
         ...options,
         shard,
@@ -94,9 +99,10 @@ export class Shard {
       tags: new Tags(topology, lease),
       tickets: new Tickets(topology),
       switchover: new SwitchoverDrain(topology, index, {
-        exist: () => this.#sessions.size > 0,
+        exist,
         writers: () => [...this.#writers],
-        areQuiet: () => this.#sessions.values().every((session) => session.isQuiet),
+        areQuiet,
+        areResting: () => activity.isResting,
       }),
     };
     topology.onChange(() => {
@@ -109,6 +115,8 @@ export class Shard {
   add(session: ShardClient, isReadOnly: boolean): void {
     this.#sessions.add(session);
     if (!isReadOnly) this.#writers.add(session);
+    this.context.activity.note();
+    this.context.lease.announceSessions();
     void this.context.switchover.watch();
     void this.context.programs.watch(() => this.#sessions.size > 0);
   }

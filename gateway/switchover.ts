@@ -7,6 +7,8 @@ import { isReplaced } from './primary.ts';
 
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
+/** While the sessions rest, the primary runs this many polls for each round trip. */
+const POLLS_AT_REST = 40;
 /**
  * The longest time that the gateway delays new transactions for a switchover, in case the operator
  * or the primary freezes. This is longer than the operator waits for the gateways' open
@@ -26,14 +28,19 @@ const RELEASED_PER_POLL = 8;
  * holds the operator's MEMBER_LOCK. The query also returns true in `offline_mode`, so that new
  * transactions keep waiting while MySQL closes the connections one by one.
  */
-const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}')
-  OR @@offline_mode AS yes`;
+const ANNOUNCED = `IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}')
+  OR @@offline_mode`;
+const IS_ANNOUNCED = `SELECT ${ANNOUNCED} AS yes`;
+/** Blocks until a switchover is announced, or for a few seconds. BENCHMARK serves as a loop. */
+const UNTIL_ANNOUNCED = `DO BENCHMARK(${POLLS_AT_REST}, ${ANNOUNCED} OR SLEEP(${POLL_MS / 1000}))`;
 
 /** The sessions on a gateway's read-write port and read-only port. */
 export interface Sessions {
   readonly exist: () => boolean;
   /** Whether no session has a statement in flight or an open transaction. */
   readonly areQuiet: () => boolean;
+  /** Whether they have been quiet for some seconds. */
+  readonly areResting: () => boolean;
   readonly writers: () => readonly { readonly releaseIfIdle: () => void }[];
 }
 
@@ -94,11 +101,12 @@ export class SwitchoverDrain {
     const isAnnounced = async (): Promise<boolean> =>
       Number((await session.send(IS_ANNOUNCED)).sets[0]?.[0]?.['yes']) === 1;
     const unlock = `DO RELEASE_LOCK('${this.#lock}')`;
-    await session.send(`DO GET_LOCK('${this.#lock}', 0)`);
+    // Keep UNTIL_ANNOUNCED out of the slow query log.
+    await session.send(`SET long_query_time = 3600; DO GET_LOCK('${this.#lock}', 0)`);
     while (!(await isAnnounced())) {
       this.#release?.();
       if (!this.#sessions.exist()) return void (await session.send(unlock));
-      await sleep(POLL_MS);
+      await (this.#sessions.areResting() ? session.send(UNTIL_ANNOUNCED) : sleep(POLL_MS));
     }
     await this.#releaseIdle(isAnnounced);
     if (this.hold === undefined) this.#beginHold(epoch);

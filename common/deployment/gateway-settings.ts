@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /*
- * Live reloading of gateway settings. A gateway polls a directory that has one file per variable,
+ * Live reloading of gateway settings. A gateway watches a directory that has one file per variable,
  * like a Kubernetes volume mount, and reports which values it has applied.
  */
 

@@ -1,6 +1,7 @@
 import type { Member } from '../../mysql-client/connections/connections.ts';
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology/topology.ts';
+import type { Activity } from '../activity.ts';
 import type { ReplayBarrier } from '../barrier.ts';
 import type { DependentTables } from '../dependent-tables.ts';
 import type { DetachedSessions } from '../detached.ts';
@@ -30,6 +31,7 @@ export interface Context {
   /** Whether a session that connects to a member now gets a GTID tag. */
   readonly usesTags: () => boolean;
   readonly topology: Topology;
+  readonly activity: Activity;
   readonly guard: PrimaryGuard;
   readonly replicas: FreshReplicas;
   readonly credentials: Credentials;

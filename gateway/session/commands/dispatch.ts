@@ -109,11 +109,23 @@ export class Commands {
     if (type === COM.query || type === COM.prepare) this.sqlPacket = packet;
     else if (type === COM.execute && packet.length > 4)
       this.sqlPacket = this.#prepared.get(packet.readUInt32LE(1))?.packet;
-    return this.#serve(packet);
+    // A pool's pings do not count as work.
+    const catchingUp = type === COM.ping ? undefined : this.#wake();
+    return catchingUp?.then(() => this.#serve(packet)) ?? this.#serve(packet);
   }
 
   get prepared(): IteratorObject<Prepared> {
     return this.#prepared.values();
+  }
+
+  /** Ends the shard's rest. @returns a promise if the command must wait for what has gone stale */
+  #wake(): Promise<void> | undefined {
+    const { context, identity } = this.coordinator.connector;
+    context.activity.note();
+    const catchingUp = context.programs.catchUp();
+    // A frozen primary delays both, so they must not wait in sequence.
+    if (catchingUp !== undefined && identity.isReadOnly) void context.replicas.use();
+    return catchingUp;
   }
 
   #serve(packet: Buffer): Reply {
