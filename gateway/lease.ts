@@ -74,8 +74,8 @@ export class Lease {
   readonly #options: Options;
   readonly #detached: DetachedSessions;
   readonly #haveSessions: () => boolean;
-  /** Sends the next heartbeat now. Defined while the primary takes this gateway for empty. */
-  #beatNow: (() => void) | undefined;
+  /** Defined while this gateway holds its EMPTY_LOCK. */
+  #onSession: ((event: 'session') => void) | undefined;
   #reconnect: (() => void) | undefined;
   #isHurrying = false;
 
@@ -89,7 +89,7 @@ export class Lease {
 
   /** Tells the other gateways without delay that this one has sessions. */
   announceSessions(): void {
-    this.#beatNow?.();
+    this.#onSession?.('session');
   }
 
   /**
@@ -164,9 +164,9 @@ export class Lease {
       await session.send(`SET wait_timeout = ${SILENT_SECONDS}, lock_wait_timeout = 1`);
       let missed = new Map<unknown, number>();
       for (let count = 0; ; count += 1) {
-        const { promise: due, resolve } = Promise.withResolvers<void>();
+        const firstSession = Promise.withResolvers<'session'>();
         const isEmpty = !this.#haveSessions();
-        this.#beatNow = isEmpty ? resolve : undefined;
+        this.#onSession = isEmpty ? firstSession.resolve : undefined;
         const serving = await this.#heartbeat(session, isEmpty);
         const absent = serving?.filter(({ isAbsent }) => isAbsent === 1) ?? [];
         if (count >= FIRST_HEARTBEATS)
@@ -174,8 +174,17 @@ export class Lease {
         const lost = absent.find(({ lease }) => (missed.get(lease) ?? 0) >= GRACE_HEARTBEATS);
         if (lost !== undefined) await this.#revoke(session, primary, String(lost['process']));
         const mayRest = isEmpty && serving?.length === 0 && count >= FIRST_HEARTBEATS;
+        const { promise: due, resolve } = Promise.withResolvers<void>();
         using _ = setTimeout(resolve, mayRest ? msUntilTick(EMPTY_HEARTBEAT_MS) : HEARTBEAT_MS);
-        await unlessAborted(due, current.signal);
+        const event = await unlessAborted(
+          Promise.race([due, firstSession.promise]),
+          current.signal,
+        );
+        // Absences are counted in heartbeats, so a session must not bring those forward.
+        if (event === 'session' && !mayRest) {
+          await session.send(`DO ${hold(EMPTY_LOCK + this.process, false)}`);
+          await unlessAborted(due, current.signal);
+        }
         timeout.refresh();
       }
     });
