@@ -33,7 +33,7 @@ COPY servers servers
 COPY operator operator
 # As in the main image below. Without settings the agent ends as soon as it is loaded.
 ENV NODE_COMPILE_CACHE=/holdfast/compiled
-RUN node --max-semi-space-size=1 operator/virtual-ip/main.ts 2>&1 | grep -q 'NODE_NAME is not set'
+RUN timeout -s KILL 60 node --max-semi-space-size=1 operator/virtual-ip/main.ts 2>&1 | grep -q 'NODE_NAME is not set'
 CMD ["node", "operator/virtual-ip/main.ts"]
 
 FROM node:24-slim
@@ -63,15 +63,17 @@ RUN mkdir -m 777 compiled && chmod 755 cli/in-pod.ts && ln -s /holdfast/cli/in-p
 # loaded its code for Kubernetes then.
 ENV NODE_COMPILE_CACHE=/holdfast/compiled
 # Each UID has its own cache, and the sync proxy runs with that of mysqld.
+# Node can deadlock in process.exit() while it compiles in the background, hence the timeouts.
 USER 999
-RUN node --max-semi-space-size=1 --optimize-for-size servers/sync-proxy/main.ts 2>&1 | grep 'MYSQL_MEMBER is not set'
+RUN timeout -s KILL 60 node --max-semi-space-size=1 --optimize-for-size servers/sync-proxy/main.ts 2>&1 | grep 'MYSQL_MEMBER is not set'
 USER 1000
-RUN node service/main.ts 2>/dev/null; node service/migrate.ts 2>/dev/null; \
-  node --max-semi-space-size=4 gateway/main.ts 2>/dev/null; node gateway/install-process.ts 2>/dev/null; \
-  node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts 2>/dev/null; \
-  node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts 2>/dev/null; \
-  node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts 2>/dev/null; \
+RUN warm() { timeout -s KILL 60 "$@" 2>&1; }; \
+  { warm node service/main.ts; warm node service/migrate.ts; \
+  warm node --max-semi-space-size=4 gateway/main.ts; warm node gateway/install-process.ts; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts; } >/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')" \
-  && KUBECONFIG=/dev/null holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
+  && KUBECONFIG=/dev/null timeout -s KILL 60 holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
 # Without npm or a shell in between, so that SIGTERM reaches Node.
 CMD ["node", "service/main.ts"]

@@ -8,7 +8,7 @@ import { slowTest } from '../tiers.ts';
 import { CHART, createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
 
 /*
- * HOLDFAST_RELEASES has a checkout of a998e23a, whose image is holdfast:a998e23a.
+ * HOLDFAST_RELEASES has checkouts of a998e23a and ba9cf0ad, whose images are holdfast:COMMIT.
  * HOLDFAST_MYSQL_84_IMAGE is an image of MySQL 8.4.
  */
 
@@ -158,5 +158,27 @@ slowTest(
     const [, command] = await reported(/run kubectl (.*?),/);
     await release.run(command.split(' '));
     await release.waitFor('Ready');
+  },
+);
+
+slowTest(
+  'an application sees no failed statement during helm upgrade from 0.5.0',
+  needs('HOLDFAST_RELEASES'),
+  async (t) => {
+    const release = new Release(newNamespace());
+    t.after(() => release.remove());
+    const values = { gateway: { graceSeconds: 40 } };
+    const chart = `${process.env.HOLDFAST_RELEASES}/ba9cf0ad/packaging/helm`;
+    const old = JSON.stringify({ ...values, images: { holdfast: 'holdfast:ba9cf0ad' } });
+    await release.helm(['install', 'db', chart, '--create-namespace', '-f', '-'], old);
+    await release.waitFor('Ready');
+    const application = await Application.start(t, release);
+    const upgrade = async () => {
+      await release.deploy('upgrade', values);
+      await release.waitFor('Ready');
+    };
+    assert.deepEqual(await application.writeDuring(t, upgrade, 'recycle'), []);
+    const images = await release.run(['get', 'pods', '-o', 'jsonpath={..containers[*].image}']);
+    assert.ok(images.includes(IMAGE) && !images.includes('ba9cf0ad'), images);
   },
 );
