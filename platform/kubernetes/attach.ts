@@ -1,3 +1,4 @@
+import { isatty } from 'node:tty';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Container } from '../../common/kubernetes-client/streams.ts';
 import { attached } from '../../common/system/run.ts';
@@ -23,7 +24,8 @@ export function attach(
   argv: readonly string[],
   { stdin = false } = {},
 ): Promise<number> {
-  const tty = stdin && process.stdin.isTTY;
+  // Not `isTTY`, which is undefined for a pipe: the API server reads an empty `tty` as true.
+  const tty = stdin && isatty(0);
   if (!withKubectl) return execOnTerminal(kube, where, argv, { stdin, tty });
   const flags = [...(stdin ? ['-i'] : []), ...(tty ? ['-t'] : [])];
   const exec = ['-n', kube.namespace, 'exec', ...flags, where.pod, '-c', where.container];
