@@ -67,12 +67,12 @@ ENV NODE_COMPILE_CACHE=/holdfast/compiled
 USER 999
 RUN timeout -s KILL 60 node --max-semi-space-size=1 --optimize-for-size servers/sync-proxy/main.ts 2>&1 | grep 'MYSQL_MEMBER is not set'
 USER 1000
-RUN warm() { timeout -s KILL 60 "$@" 2>&1; }; \
-  { warm node service/main.ts; warm node service/migrate.ts; \
-  warm node --max-semi-space-size=4 gateway/main.ts; warm node gateway/install-process.ts; \
-  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts; \
-  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts; \
-  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts; } >/dev/null; \
+RUN warm() { timeout -s KILL 60 "$@"; }; \
+  warm node service/main.ts 2>/dev/null; warm node service/migrate.ts 2>/dev/null; \
+  warm node --max-semi-space-size=4 gateway/main.ts 2>/dev/null; warm node gateway/install-process.ts 2>/dev/null; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 operator/main.ts 2>/dev/null; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts 2>/dev/null; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')" \
   && KUBECONFIG=/dev/null timeout -s KILL 60 holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
 # Without npm or a shell in between, so that SIGTERM reaches Node.

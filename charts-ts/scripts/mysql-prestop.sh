@@ -25,12 +25,14 @@ await_successor() {
   done 2>/dev/null | read -r _
 }
 
-# A switchover is usually over by then. The logins below would compete with it, while writes wait.
-sleep 1
-
+# These logins come before the switchover, for which the operator waits two seconds.
 if needs_successor; then
   await_successor
+  # mysqld's shutdown would compete with the clients that are moving to the successor.
+  sleep 1
 else
+  # The Services stop sending new readers meanwhile.
+  sleep 1
   timeout 4 sh -c '. /etc/holdfast/mysql-client.sh; . /etc/holdfast/mysql-close-clients.sh
     drain_readers' >/dev/null 2>&1
 fi

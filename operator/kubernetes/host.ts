@@ -12,6 +12,7 @@ import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
 import type { OperatorView } from '../view.ts';
 import { CertificateReconciler } from './certificate.ts';
+import { Deletions } from './deletions.ts';
 import { EventQueue, type Subject } from './events.ts';
 import { gatewaysOf } from './gateways.ts';
 import { historyConfigMap } from './history-store.ts';
@@ -86,6 +87,7 @@ class KubernetesHost implements Host {
   readonly #config: KubernetesConfig;
   readonly #parts: Dependencies;
   readonly #pods = new Pods();
+  readonly #deletions = new Deletions();
   readonly #watch: PodWatch;
   readonly #events: EventQueue;
   readonly lease: LeaseRenewer;
@@ -193,7 +195,10 @@ class KubernetesHost implements Host {
   }
 
   #notice(member: string): MemberNotice {
-    return this.#watch.silentMs > STALE_MS ? NO_NOTICE : this.#pods.notice(member);
+    if (this.#watch.silentMs > STALE_MS) return NO_NOTICE;
+    const notice = this.#pods.notice(member);
+    const lingers = this.#deletions.mayLinger(this.#pods.get(member), clock.now());
+    return lingers ? { ...notice, leaving: false } : notice;
   }
 
   /**
