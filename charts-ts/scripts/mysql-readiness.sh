@@ -54,7 +54,8 @@ record_readiness() {
 
 # Prints statements for the client, and reads its results, until the client exits.
 poll_readiness() {
-  echo 'SET autocommit = ON;'
+  # The global values are chosen for applications. A query without a row would block the read below.
+  echo 'SET autocommit = ON, wait_timeout = 60, sql_select_limit = 1;'
   result= polls=0
   while :; do
     reload_certificate </dev/null >&2

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { run } from '../../common/system/run.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
+import { startMembers, testPrograms } from '../../harness/servers.ts';
+import { supervisorClient } from '../../servers/mysql/client.ts';
+
+/** Two polls with a pause that exceeds the global wait_timeout. Prints their results. */
+const TWO_POLLS = `. "$1"
+  reload_certificate() { :; }
+  record_readiness() { echo "$1" >&3; }
+  nap() { [ "$polls" -lt 2 ] || exit 0; sleep 2; }
+  mkfifo "$2"
+  exec 3>&1
+  poll_readiness <"$2" | eval "timeout 20 $3 --unbuffered --skip-reconnect" >"$2"`;
+
+test("the readiness session is unaffected by the applications' wait_timeout and sql_select_limit", async (t) => {
+  const cluster = await startMembers({ count: 1, settings: { members: 3 } });
+  t.after(() => cluster.stop());
+  const member = cluster.members[0] ?? assert.fail();
+  await member.run('SET GLOBAL wait_timeout = 1, GLOBAL sql_select_limit = 0');
+  const script = join(import.meta.dirname, 'mysql-readiness.sh');
+  const pipe = join(temporaryDirectory('holdfast-readiness-'), 'results');
+  const client = `${supervisorClient((await testPrograms()).mysql)} --port=${member.adminPort}`;
+  const results = await run(['bash', '--posix', '-c', TWO_POLLS, 'bash', script, pipe, client], {
+    env: { MYSQL_PWD: cluster.passwords.supervisor },
+  });
+  assert.deepEqual(results.stdout.trim().split('\n'), ['closed', 'closed']);
+});
