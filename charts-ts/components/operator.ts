@@ -31,7 +31,6 @@ import {
 import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
   LOOKUP_THREADS,
-  SMALL_NODE,
   caVariable,
   containerBasics,
   domainVariable,
@@ -51,6 +50,9 @@ import { syncProxiesVariable } from './sync-proxy.ts';
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
+
+/** With `--optimize-for-size`, the work of a failover would trigger full garbage collections. */
+const NODE = ['node', '--max-semi-space-size=4', '--max-old-space-size=96'];
 
 /**
  * The operator's RBAC permissions in its namespace, explained in docs/reference/rbac.md. The
@@ -107,7 +109,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.resources),
   name: 'operator',
-  ...listening([...SMALL_NODE, 'operator/main.ts'], [...environmentOf(settings), ...variables]),
+  ...listening([...NODE, 'operator/main.ts'], [...environmentOf(settings), ...variables]),
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   ...healthProbes('operator'),

@@ -72,6 +72,7 @@ rules:
       - leases
     verbs:
       - get
+      - watch
       - update
   - apiGroups:
       - ""

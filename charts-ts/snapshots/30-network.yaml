@@ -404,6 +404,14 @@ spec:
               app.kubernetes.io/component: mysql
               app.kubernetes.io/name: holdfast
     - ports:
+        - port: 8080
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: operator
+              app.kubernetes.io/name: holdfast
+    - ports:
         - port: 26379
           protocol: TCP
       to:
@@ -445,6 +453,14 @@ spec:
         - port: 16443
           protocol: TCP
   ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: operator
+              app.kubernetes.io/name: holdfast
+      ports:
+        - port: 8080
+          protocol: TCP
     - from:
         - podSelector:
             matchLabels:

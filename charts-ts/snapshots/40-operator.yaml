@@ -71,8 +71,7 @@ spec:
             - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
             - sh
             - node
-            - --max-semi-space-size=1
-            - --optimize-for-size
+            - --max-semi-space-size=4
             - --max-old-space-size=96
             - operator/main.ts
           env:

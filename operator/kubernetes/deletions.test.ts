@@ -3,7 +3,12 @@ import { test } from 'node:test';
 import { Deletions } from './deletions.ts';
 
 const pod = (uid, role, deletionGracePeriodSeconds) => ({
-  metadata: { name: `mysql-${uid}`, uid, labels: { 'holdfast/role': role }, deletionGracePeriodSeconds },
+  metadata: {
+    name: `mysql-${uid}`,
+    uid,
+    labels: { 'holdfast/role': role },
+    deletionGracePeriodSeconds,
+  },
 });
 
 test('a gracefully deleted primary lingers for two seconds, each from its own deletion', () => {

@@ -37,7 +37,7 @@ interface EventQueueOptions {
 export class EventQueue {
   readonly #options: EventQueueOptions;
   readonly #queue: (readonly [OperatorEvent, Subject])[] = [];
-  #sending: Promise<void> | undefined;
+  #isSending = false;
 
   constructor(options: EventQueueOptions) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class EventQueue {
 
   add(event: OperatorEvent, subject: Subject): void {
     if (this.#queue.length < QUEUE_LIMIT) this.#queue.push([event, subject]);
-    this.#sending ??= this.#sendSoon();
+    if (!this.#isSending) void this.#sendSoon();
   }
 
   /** Sends the waiting Events now. Never rejects. */
@@ -57,6 +57,7 @@ export class EventQueue {
 
   async #sendSoon(): Promise<void> {
     const { clock, isBusy } = this.#options;
+    this.#isSending = true;
     const latest = clock.now() + LONGEST_DELAY_MS;
     while (this.#queue.length > 0) {
       // The last delay leaves the CPU to the clients that reconnect.
@@ -67,7 +68,7 @@ export class EventQueue {
       } while ((wasBusy || isBusy()) && clock.now() < latest);
       await this.flush();
     }
-    this.#sending = undefined;
+    this.#isSending = false;
   }
 }
 

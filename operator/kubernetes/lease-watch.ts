@@ -19,24 +19,21 @@ interface LeaseWatch<T> {
  * Reports each version of a Lease until the signal aborts. Never rejects, and reports no failure:
  * the caller reads the Lease itself when a renewal is overdue.
  */
-export async function watchLease<T>(
+export async function watchLease<T>(watch: LeaseWatch<T>, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted)
+    await Promise.allSettled([watchOnce(watch, signal), watch.clock.sleep(AGAIN_MS, signal)]);
+}
+
+/** Runs one watch request. With resourceVersion 0, it begins with the Lease in the API server's cache. */
+async function watchOnce<T>(
   { api, path, name, clock, changed }: LeaseWatch<T>,
   signal: AbortSignal,
 ): Promise<void> {
-  const query = `watch=true&timeoutSeconds=${SERVER_ENDS_S}&fieldSelector=metadata.name%3D${name}`;
-  while (!signal.aborted) {
-    const paused = clock.sleep(AGAIN_MS, signal).catch(() => undefined);
-    const dead = new AbortController();
-    const cancel = clock.after(DEAD_MS, () => dead.abort());
-    try {
-      const ended = AbortSignal.any([signal, dead.signal]);
-      const events = api.watch<{ type: string; object: T }>(`${path}?${query}`, ended);
-      for await (const { type, object } of events)
-        if (type === 'ADDED' || type === 'MODIFIED') changed(object);
-    } catch {
-      // The next request starts with the current version.
-    }
-    cancel();
-    await paused;
-  }
+  const query = `watch=true&resourceVersion=0&timeoutSeconds=${SERVER_ENDS_S}&fieldSelector=metadata.name%3D${name}`;
+  const dead = new AbortController();
+  using _timer = { [Symbol.dispose]: clock.after(DEAD_MS, () => dead.abort()) };
+  const ended = AbortSignal.any([signal, dead.signal]);
+  const events = api.watch<{ type: string; object: T }>(`${path}?${query}`, ended);
+  for await (const { type, object } of events)
+    if (type === 'ADDED' || type === 'MODIFIED') changed(object);
 }

@@ -95,6 +95,11 @@ test('a standby idles until the holder has been silent for 800 ms, or releases t
   );
 });
 
+test('a holder without the locks renews too seldom for a standby to stay idle', () => {
+  const idle = acting(holding(0), 'stands by', 0);
+  assert.deepEqual([nextStep(idle, 999), nextStep(idle, 1000)], ['wait', 'renew']);
+});
+
 test('when the Lease has no holder, the active operator takes it at once, but a standby operator waits briefly', () => {
   const free = seen(unseen('a', 0), { holder: '', version: '2' }, 100);
   assert.deepEqual(

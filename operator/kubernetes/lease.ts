@@ -4,6 +4,8 @@ export const LEASE_MS = {
   duration: 3000,
   /** Interval between renewals. */
   renew: 500,
+  /** The same for a holder without the locks. It exceeds `silent`, so that a standby tries them. */
+  renewIdle: 1000,
   /**
    * The holder stops relying on the lease after this long without a renewal, one second before
    * another operator can take it.
@@ -186,7 +188,8 @@ export function nextStep(state: LeaseState, now: number): LeaseStep {
   const { me, record, renewedAt, seenAt, idleSince, restUntil } = state;
   if (holds(state, now)) {
     if (idleSince !== undefined && now - idleSince >= LEASE_MS.idle) return 'give back';
-    return now - (renewedAt ?? now) >= LEASE_MS.renew ? 'renew' : 'wait';
+    const intervalMs = idleSince === undefined ? LEASE_MS.renew : LEASE_MS.renewIdle;
+    return now - (renewedAt ?? now) >= intervalMs ? 'renew' : 'wait';
   }
   if (untilOverdue(state, now) > 0) return 'wait';
   if (now - seenAt >= LEASE_MS.look) return 'look';

@@ -52,7 +52,8 @@ export async function pollMember(
       if (!signal.aborted) failed(error as Error);
     }
     const restsUntil = clock.now() + RESTING_MS;
+    const mayRest = (): boolean => isResting?.() === true && clock.now() < restsUntil;
     do await clock.sleep(delayMs, signal).catch(() => undefined);
-    while (isResting?.() === true && clock.now() < restsUntil && !signal.aborted);
+    while (mayRest() && !signal.aborted);
   }
 }

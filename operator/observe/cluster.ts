@@ -12,7 +12,7 @@ import {
   type SyncProxy,
 } from '../decide/observation.ts';
 import { isBusy } from '../decide/overload.ts';
-import { follows, isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
+import { isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
 import { DiskProbe } from './disk-probe.ts';
@@ -21,9 +21,10 @@ import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
 import { Inspector } from './inspector.ts';
 import { LoadSampler } from './load.ts';
-import { Rest, RESTING_MS, type Pace } from './pace.ts';
+import { Rest, type Pace } from './pace.ts';
 import { Standstill } from './standstill.ts';
-import { SyncProxyWatcher, withProxySync } from './sync-proxy.ts';
+import { SyncProxies } from './sync-proxies.ts';
+import { withProxySync } from './sync-proxy.ts';
 import { MemberWatcher } from './watcher.ts';
 
 /** Interval between polls of all members, ms. */
@@ -72,7 +73,7 @@ interface Stall {
 /** Polls all members. {@link ClusterWatch.observe} returns the combined result. */
 export class ClusterWatch {
   readonly watchers: readonly MemberWatcher[];
-  readonly proxies: ReadonlyMap<string, SyncProxyWatcher>;
+  readonly proxies: SyncProxies;
   readonly #options: ClusterWatchOptions;
   readonly #inspectors: ReadonlyMap<string, Inspector>;
   readonly #disks: ReadonlyMap<string, DiskProbe>;
@@ -85,7 +86,6 @@ export class ClusterWatch {
   #lastEpoch = 0;
   #sampler: LoadSampler | undefined;
   #pace: Pace = 'active';
-  #proxiesPolledAt = -Infinity;
   #stalledMs = 0;
   #timeoutsAt: readonly number[] = [];
   #coldStartAt: number | undefined;
@@ -104,12 +104,7 @@ export class ClusterWatch {
           isBusy: () => this.#isBusy(member.name),
         }),
     );
-    this.proxies = new Map(
-      [...(platform.syncProxies ?? [])].map(([name, access]) => [
-        name,
-        new SyncProxyWatcher(access, rest.clock, rest.nudge),
-      ]),
-    );
+    this.proxies = new SyncProxies(platform, rest.clock, rest.nudge);
     this.#disks = new Map(platform.members.map((one) => [one.name, new DiskProbe(rest, one)]));
     this.#inspectors = new Map(
       platform.members.map((member) => [member.name, new Inspector({ ...rest, member })]),
@@ -146,15 +141,12 @@ export class ClusterWatch {
     for (const { name, status } of reachable) {
       this.#inspectors.get(name)?.poll(status.serverUuid, this.isResting(name));
     }
-    this.#pollProxies(reachable, now);
+    this.proxies.poll(reachable, this.#pace, (name) => this.graceMs(name));
     if (!isStandby) this.#sampleLoad(now);
     this.#probeDisks(reachable);
     nudge();
-    const delay = isStandby
-      ? STANDBY_ROUND_MS
-      : this.#isPrimarySilent(now)
-        ? SUSPICIOUS_ROUND_MS
-        : ROUND_MS;
+    const roundMs = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
+    const delay = isStandby ? STANDBY_ROUND_MS : roundMs;
     const next = Math.max(due + delay, now + delay / 2);
     this.#standstill.expect(next);
     this.#cancel = clock.after(next - now, () => this.#round(next));
@@ -181,18 +173,6 @@ export class ClusterWatch {
     this.#pace = 'active';
     this.#discardObservations();
     for (const watcher of this.watchers) watcher.latency = new Latency();
-  }
-
-  #pollProxies(reachable: readonly ReachableMember[], now: number): void {
-    // An idle proxy has no sync to report. If it fails, its replica misses heartbeats, which ends the rest.
-    const isDue = this.#pace === 'active' || now - this.#proxiesPolledAt >= RESTING_MS;
-    if (isDue) this.#proxiesPolledAt = now;
-    for (const [name, proxy] of this.proxies) {
-      if (isDue || proxy.state?.problem !== undefined) void proxy.poll(this.graceMs(name));
-      const status = reachable.find((member) => member.name === name)?.status;
-      const hasSource = status && reachable.some(({ address }) => follows(status, address));
-      proxy.checkConnection(hasSource ? status.receiver : undefined);
-    }
   }
 
   /** The state of a member's sync proxy; undefined if it has none. */
@@ -310,7 +290,11 @@ export class ClusterWatch {
         load: this.#loadOf(member.name),
         stalledMs: member.name === stalled.name ? stalledMs : 0,
         commitWaitMs: member.name === primary?.name ? this.#hungCommits.waitingMs(now) : 0,
-        errantMs: this.#errantMs(member, primary?.name, now),
+        errantMs: this.#errant.of(
+          this.#watcherOf(member.name),
+          this.#watcherOf(primary?.name),
+          now,
+        ),
       })),
       leaving: noticed('leaving'),
       outdated: noticed('outdated'),
@@ -450,28 +434,5 @@ export class ClusterWatch {
       return { name, ms: Math.max(0, hungMs - this.#hungCommits.allowanceMs) };
     }
     return { name, ms: servingPrimary(members) === undefined ? 0 : stalledMs };
-  }
-
-  /** For how long a replica has had transactions that the primary lacks, ms. */
-  #errantMs({ name, status }: MemberObservation, primary: string | undefined, now: number): number {
-    const source = this.#watcherOf(primary);
-    const watcher = this.#watcherOf(name);
-    if (
-      source?.status === undefined ||
-      status === undefined ||
-      watcher === undefined ||
-      watcher === source
-    ) {
-      this.#errant.forget(name);
-      return 0;
-    }
-    const { serverUuid: uuid, executed, waiting, awaitsAcknowledgment } = source.status;
-    const isCommitting = waiting > 0 || awaitsAcknowledgment;
-    return this.#errant.lastingMs(name, {
-      executed: status.executed,
-      respondedAt: watcher.times.respondedAt,
-      primary: { uuid, executed, askedAt: source.times.askedAt, isCommitting },
-      now,
-    });
   }
 }

@@ -1,5 +1,8 @@
 import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
 import { withoutPending } from '../decide/compare.ts';
+import type { MemberWatcher } from './watcher.ts';
+
+type Polled = Pick<MemberWatcher, 'member' | 'status' | 'times'>;
 
 /** Poll results of a member and the primary. Times are on the operator's monotonic clock, ms. */
 export interface Responses {
@@ -36,6 +39,24 @@ interface Suspicion {
  */
 export class ErrantTransactions {
   readonly #suspicions = new Map<string, Suspicion>();
+
+  /** {@link lastingMs} for the latest polls of a member and the primary; 0 if either is unknown. */
+  of(member: Polled | undefined, source: Polled | undefined, now: number): number {
+    if (member === undefined) return 0;
+    const { name } = member.member;
+    if (source?.status === undefined || member.status === undefined || member === source) {
+      this.forget(name);
+      return 0;
+    }
+    const { serverUuid: uuid, executed, waiting, awaitsAcknowledgment } = source.status;
+    const isCommitting = waiting > 0 || awaitsAcknowledgment;
+    return this.lastingMs(name, {
+      executed: member.status.executed,
+      respondedAt: member.times.respondedAt,
+      primary: { uuid, executed, askedAt: source.times.askedAt, isCommitting },
+      now,
+    });
+  }
 
   /** How long the member has had confirmed errant transactions, ms; 0 when it has none. */
   lastingMs(member: string, { executed, respondedAt, primary, now }: Responses): number {

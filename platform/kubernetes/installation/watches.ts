@@ -113,10 +113,13 @@ export class Watches {
     }
   }
 
-  /** Runs one watch request. It has no resourceVersion, so it begins with the current object. */
+  /**
+   * Runs one watch request. With resourceVersion 0, it begins with the object in the API server's
+   * cache. Without it, the request fails if etcd does not tell that cache that it is current.
+   */
   async #watch(path: string): Promise<void> {
     const [, collection, name] = WATCHED.exec(path) ?? [];
-    const query = `watch=true&timeoutSeconds=${WATCH_S}&fieldSelector=metadata.name%3D${name}`;
+    const query = `watch=true&resourceVersion=0&timeoutSeconds=${WATCH_S}&fieldSelector=metadata.name%3D${name}`;
     const startedAt = performance.now();
     const dead = new AbortController();
     using _timer = setTimeout(() => dead.abort(new Error('the connection is dead')), DEAD_MS);
