@@ -60,7 +60,7 @@ poll_readiness() {
   while :; do
     reload_certificate </dev/null >&2
     # Measuring takes a process. A member that may be about to be re-seeded needs a current value.
-    [ "$result" = ready ] && [ $((polls % 5)) -ne 0 ] || free_space_statement
+    if [ "$result" != ready ] || [ $((polls % 5)) -eq 0 ]; then free_space_statement; fi
     printf '%s\n' "$readiness_query"
     read -r result || return
     record_readiness "$result"
@@ -71,6 +71,7 @@ poll_readiness() {
 
 publish_readiness() {
   while :; do
+    # shellcheck disable=SC2094 # a FIFO
     poll_readiness <"$run/results" |
       run_client --unbuffered --skip-reconnect >"$run/results" 2>"$run/session-error"
     read -r error <"$run/session-error"

@@ -21,9 +21,11 @@ say() { printf 'holdfast: %s\n' "$*" >&2; }
 # The background loops start no process while nothing happens.
 
 # Like sleep, but a builtin: it reads from a pipe to which nothing is written.
+# shellcheck disable=SC3045 # this script runs in bash
 nap() { read -r -t "$1" _ <>"$run/silent" || [ $? -gt 128 ] || sleep "$1"; }
 
 # Whether the file on the standard input has grown since the last call.
+# shellcheck disable=SC3045
 has_grown() { read -r -n 1 _ && cat >/dev/null; }
 
 # --- stopping ---
@@ -179,7 +181,8 @@ forward_slow_log() {
   while nap 2; do
     [ -e "$slow_log" ] || continue
     [ "$slow_log" -ef /dev/stdin ] || exec <"$slow_log"
-    has_grown && [ "$(stat -c %s "$slow_log")" -ge 10485760 ] || continue
+    has_grown || continue
+    [ "$(stat -c %s "$slow_log")" -ge 10485760 ] || continue
     : >"$slow_log"
     exec <"$slow_log"
   done
@@ -193,7 +196,8 @@ drop_binlog_links() {
   while nap 15; do
     rounds=$((rounds + 1))
     [ $((rounds % 240)) -ne 0 ] || drop_old_binlogs
-    read -r first <"$data/binlog.index" && [ "$first" != "$handled" ] || continue
+    read -r first <"$data/binlog.index" || continue
+    [ "$first" != "$handled" ] || continue
     drop_purged_binlogs
     handled=$first
   done
