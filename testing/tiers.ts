@@ -51,6 +51,16 @@ const IDLE_MACHINE_FILES: readonly string[] = [
   'testing/**/*.cluster.*',
 ];
 
+/**
+ * Patterns of the test files that keep more than one CPU busy. They also run alone: beside other
+ * files they would take twice as long and approach their timeouts, without shortening the run.
+ */
+const MULTI_CORE_FILES: readonly string[] = [
+  'backup/restore/restore.integration.*',
+  'cli/readme.integration.*',
+  'proof/simulation/*.property.*',
+];
+
 /** Patterns of test files by what they protect, most important first. All others come last. */
 const RANKS: readonly (readonly string[])[] = [
   // Acknowledged writes and stored data.
@@ -72,7 +82,8 @@ export const rankOf = (file: string): number =>
 export const startsServers = (file: string): boolean =>
   /\.(integration|cluster|mutants)\.test\.ts$/.test(file);
 
-export const needsIdleMachine = (file: string): boolean => matches(file, IDLE_MACHINE_FILES);
+export const needsIdleMachine = (file: string): boolean =>
+  matches(file, [...IDLE_MACHINE_FILES, ...MULTI_CORE_FILES]);
 
 const sourceOf = (file: string): string =>
   existsSync(join(ROOT, file)) ? readFileSync(join(ROOT, file), 'utf8') : '';

@@ -28,3 +28,15 @@ for (const [what, source, status] of [
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
     assert.equal(spawnSync(node, args, { cwd: ROOT, env }).status, status);
   });
+
+test('a file that keeps several CPUs busy runs alone, whether or not it starts servers', () => {
+  const files = [
+    'backup/restore/restore.integration.test.ts',
+    'proof/simulation/simulation.property.test.ts',
+    'common/gtid/set.property.test.ts',
+  ];
+  assert.deepEqual(
+    batchedJobsOf(files).map(({ needs }) => needs),
+    ['machine', 'machine', 'core'],
+  );
+});

@@ -29,11 +29,12 @@ const isPure = (file: string): boolean =>
   suiteOf(file) === 'unit' && !SHARES_STATE.test(readFileSync(join(ROOT, file), 'utf8'));
 
 export function jobOf(file: string): Job {
-  if (!startsServers(file)) return { name: file, argv: [...UNIT_TEST, file], needs: 'core' };
+  const needs = needsIdleMachine(file) ? 'machine' : 'core';
+  if (!startsServers(file)) return { name: file, argv: [...UNIT_TEST, file], needs };
   const argv = [...TEST, ...serverTestOptions(file.endsWith('.cluster.test.ts')), file];
   if (suiteOf(file) === 'release')
     return { name: file, argv: ['env', 'HOLDFAST_TIER=full', ...argv], needs: 'machine' };
-  return { name: file, argv, needs: needsIdleMachine(file) ? 'machine' : 'core' };
+  return { name: file, argv, needs };
 }
 
 /** Most unit test files take less time than Node needs to load them, so they share processes. */
