@@ -171,8 +171,7 @@ export async function runOne<S extends DrillContext>(
     if (outcome.kind === 'judged') say(`Replay: npx holdfast dashboard ${file}`);
     return outcome;
   } finally {
-    await removeRowsOf(stage, marker);
-    if (scenario.hasFleet === true) await removeFleetOf(stage);
+    await (scenario.hasFleet === true ? removeFleetOf(stage) : removeRowsOf(stage, marker));
   }
 }
 

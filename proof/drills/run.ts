@@ -106,7 +106,10 @@ async function execute<S extends DrillContext>(
     await background?.stop();
     const unequal = await differences(stack, EQUAL_MS, signal);
     const primary = await primaryOf(stack, signal);
-    const rows = await withSql(stack, primary, (sql) => markedRows(sql, marker));
+    const rows =
+      scenario.hasFleet === true
+        ? []
+        : await withSql(stack, primary, (sql) => markedRows(sql, marker));
     const inspected = await clients?.inspect();
     const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
     const history = checkHistory(textOf(marker, entries, final));

@@ -9,7 +9,10 @@ import { Stack } from './stack/stack.ts';
 export type Common = Pick<DrillContext, 'now' | 'signal' | 'note' | 'recording'>;
 
 /** A drill's requirements for its stack. */
-export type Needs = Pick<Scenario, 'name' | 'needs' | 'needsNewStack' | 'cache' | 'durability'>;
+export type Needs = Pick<
+  Scenario,
+  'name' | 'needs' | 'needsNewStack' | 'cache' | 'durability' | 'hasFleet'
+>;
 
 /** Provides the stack for each drill in a sequence. */
 export interface Stages<S extends DrillContext = Stage> {
@@ -36,13 +39,13 @@ export const refusalOfShards = (count: number, remedy: string): Problem =>
 
 /** Runs drills on the local stack that is already running, and leaves it running. */
 export const runningStages = (dataDir: string, common: Common): Stages => ({
-  stageFor: async ({ name, needs, cache, durability }) => {
+  stageFor: async ({ name, needs, cache, durability, hasFleet }) => {
     if (needs !== 'any stack' || cache !== undefined || durability !== undefined) {
       throw new Problem(`${name} requires its own stack: omit --here.`);
     }
     const stack = await Stack.find(dataDir);
     const { databaseOnly, shards } = await stack.status();
-    if (databaseOnly === true) throw needsApi(`The drill ${name}`);
+    if (databaseOnly === true && hasFleet !== true) throw needsApi(`The drill ${name}`);
     if (shards !== undefined) throw refusalOfShards(shards.length, 'Omit --here.');
     return { ...common, own: null, stack };
   },

@@ -43,8 +43,9 @@ export type ClusterFault = Fault<ClusterStage>;
 export function clusterStages(options: ClusterOptions, common: Common): Stages<ClusterStage> {
   let found: Cluster | undefined;
   return {
-    stageFor: async () => {
+    stageFor: async ({ name, hasFleet }) => {
       found ??= await Cluster.find(options, common.signal);
+      if (!found.hasApi && hasFleet !== true) throw needsApi(`The drill ${name}`);
       const shards = shardsIn(await found.pods(common.signal));
       if (shards > 1)
         throw refusalOfShards(shards, 'Use --namespace of an installation with one shard.');
@@ -64,6 +65,8 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   readonly commands: Commands;
   /** For the faults that are kubectl commands, such as `drain`. */
   readonly kubectl = new Kubectl(this.kube.namespace, this.kube.api);
+  /** False in a database-only installation. */
+  hasApi = true;
   #tls: TlsPeer | undefined;
 
   private constructor({ urls, commands }: ClusterOptions, access: Access) {
@@ -79,7 +82,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   static async find(options: ClusterOptions, signal: AbortSignal): Promise<Cluster> {
     const kube = new Kube(options.namespace);
     const cluster = new Cluster(options, await findStack(kube, signal));
-    if (!(await kube.find('deployments', WORKLOADS.web, { signal }))) throw needsApi('This drill');
+    cluster.hasApi = Boolean(await kube.find('deployments', WORKLOADS.web, { signal }));
     cluster.#tls = await memberTls(kube);
     return cluster;
   }
@@ -122,7 +125,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
         this.snapshot(signal),
         this.operator(signal),
       ]);
-      return problemsOfCluster(snapshot, operator, this.memberNames);
+      return problemsOfCluster(snapshot, operator, this.memberNames, this.hasApi);
     };
     const silent = 'the Kubernetes API is not responding';
     await untilHealthy({ look, silent, timeoutMs, everyMs: HEALTH_EVERY_MS }, signal);

@@ -59,6 +59,17 @@ test('a healthy stack has no problems', () => {
   assert.deepEqual(found({}), []);
 });
 
+test('a database-only installation is healthy without the web stack, but not without MySQL', () => {
+  const only = (...names) => ({
+    ...HEALTHY,
+    workloads: HEALTHY.workloads.filter(({ metadata }) => names.includes(metadata.name)),
+  });
+  assert.deepEqual(problemsOfCluster(only('mysql', 'operator'), OPERATOR, MEMBERS, false), []);
+  assert.deepEqual(problemsOfCluster(only('operator'), OPERATOR, MEMBERS, false), [
+    'the workload mysql does not exist',
+  ]);
+});
+
 test('the health check reports nodes that are not ready or not schedulable', () => {
   const lost = node('node2', { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
   const drained = node('node3', { spec: { unschedulable: true } });

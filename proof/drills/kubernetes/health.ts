@@ -12,6 +12,8 @@ import { problemsOfMembers } from '../stack/health.ts';
 
 /** Workloads that the settings can leave out, or that earlier releases lack. */
 const OPTIONAL = new Set<string>([WORKLOADS.backup, WORKLOADS.gateway, WORKLOADS.maintenance]);
+/** Workloads that a database-only installation lacks. */
+const API = new Set<string>([WORKLOADS.edge, WORKLOADS.web, WORKLOADS.redis, WORKLOADS.sentinel]);
 
 /**
  * Lists the health problems of a stack on Kubernetes, a few words each. In a healthy stack every
@@ -22,9 +24,12 @@ export const problemsOfCluster = (
   { nodes, pods, workloads }: Snapshot,
   operator: OperatorView | null,
   members: readonly string[],
+  hasApi = true,
 ): readonly string[] => [
   ...nodes.flatMap((node) => problemOfNode(node) ?? []),
-  ...Object.values(WORKLOADS).flatMap((name) => problemsOfWorkload(name, workloads)),
+  ...Object.values(WORKLOADS)
+    .filter((name) => hasApi || !API.has(name))
+    .flatMap((name) => problemsOfWorkload(name, workloads)),
   ...pods.filter((pod) => !isOver(pod)).flatMap((pod) => problemOfPod(pod) ?? []),
   ...(operator === null
     ? ['no operator holds the leader lease']
