@@ -42,7 +42,12 @@ slowTest(
       const kinds = new Set(processes.map(({ kind }) => kind));
       assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator', 'sync']);
       assert.equal((await stack.run('status')).code, 0);
-      for (const args of [['scale'], ['scale', 'web=3'], ['seed', '--rows=1']])
+      for (const args of [
+        ['scale'],
+        ['scale', 'web=3'],
+        ['seed', '--rows=1'],
+        ['drill', '--here', 'no-fault'],
+      ])
         assert.match((await stack.run(...args)).stderr, /needs the API/);
     });
 
@@ -93,6 +98,14 @@ slowTest(
         await stack.assertEverywhere(PARIS, ['2024-07-01 14:00:00']);
       },
     );
+
+    await t.test('a drill with only SQL clients runs without the API', async () => {
+      const out = temporaryDirectory('holdfast-drill-');
+      const args = ['--here', 'gateway-fleet', '--no-time-limits', '--out', out];
+      const { code, stdout, stderr } = await stack.run('drill', ...args);
+      assert.equal(code, 0, stdout + stderr);
+      assert.match(stdout, /1000 SQL clients: \d+ acknowledged writes, 0 errors/);
+    });
 
     await t.test(
       "restarting without databaseOnly adds the API, and keeps the user's changes to the time zone tables",

@@ -107,9 +107,7 @@ async function execute<S extends DrillContext>(
     const unequal = await differences(stack, EQUAL_MS, signal);
     const primary = await primaryOf(stack, signal);
     const rows =
-      scenario.hasFleet === true
-        ? []
-        : await withSql(stack, primary, (sql) => markedRows(sql, marker));
+      clients === undefined ? await withSql(stack, primary, (sql) => markedRows(sql, marker)) : [];
     const inspected = await clients?.inspect();
     const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
     const history = checkHistory(textOf(marker, entries, final));

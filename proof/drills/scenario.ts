@@ -137,8 +137,8 @@ export interface Scenario<S extends DrillContext = Stage> {
   /** Starts the clients that replace the HTTP load. */
   readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
   /**
-   * True if `clients` starts a `Fleet` (many SQL connections). The drill then needs no API, and
-   * `--production` does not add its own background connections.
+   * True if `clients` starts a `Fleet` (many SQL connections). `--production` then adds no
+   * background connections of its own, and a database-only installation accepts the drill.
    */
   readonly hasFleet?: boolean;
   /** How long the load runs around the fault. Default: three seconds before it, five after it. */
