@@ -603,7 +603,7 @@ const CHAIN: readonly Fault[] = [
  * `unmarked-errant-wins` and `copy-of-an-errant-wins`.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 6,
+  seed: 83,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
@@ -629,7 +629,7 @@ const FOLLOWERS: readonly Scenario[] = [
   scenario(
     'chain-without-its-primary',
     "R1 dies after errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
-    [...CHAIN, fault({ at: 15_450, kind: 'kill', target: 'primary', forMs: 9000 })],
+    [...CHAIN, fault({ at: 15_750, kind: 'kill', target: 'primary', forMs: 9000 })],
     CHAIN_TIMES,
   ),
   scenario(
