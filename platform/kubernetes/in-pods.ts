@@ -15,7 +15,8 @@ export async function podsIn(kube: Kube): Promise<readonly Pod[]> {
   if (pods.length > 0) return pods;
   throw new NotRunningError(
     `holdfast is not running in the namespace ${kube.namespace} of the current kubectl context. ` +
-      'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace.',
+      'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace. ' +
+      `If Helm has just installed it, check kubectl -n ${kube.namespace} get holdfast -o wide.`,
   );
 }
 

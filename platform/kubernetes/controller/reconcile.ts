@@ -77,5 +77,5 @@ export async function reconcile(
     await deleteObject(kube, object);
   }
   await writeInventory(kube, inventory);
-  return waiting('RollingOut', 'The changes have been applied');
+  return waiting('RollingOut', 'Waiting for the applied changes to roll out');
 }
