@@ -92,10 +92,10 @@ function addStack(program: Command): void {
     .action(does(async () => (await import('./seed/seed.ts')).seed));
   program
     .command('footprint')
-    .description('Measure the memory and CPU usage of each process or container')
+    .description('Measure the memory and CPU usage of each local process')
     .option('--seconds <n>', 'duration of the measurement, in seconds', whole(1, 600), 10)
     .option('--json', 'print the result as JSON')
-    .action(does(async () => (await import('./operations/footprint.ts')).footprint));
+    .action(does(async () => (await import('../platform/local/commands/footprint.ts')).footprint));
   program
     .command('passwords')
     .helpCommand(false)

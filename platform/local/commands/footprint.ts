@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { cpuMsOf, groupMembers } from '../../../common/system/processes.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
-import { footprintLines } from '../../status/footprint.ts';
 import { requireRunning, requireStatus } from './running.ts';
 
 interface Options {
@@ -11,6 +10,8 @@ interface Options {
   readonly seconds: number;
   readonly json?: boolean;
 }
+
+const MEBI = 1024 * 1024;
 
 /** `holdfast footprint`: prints the memory and CPU usage of each process of a running stack. */
 export async function footprint({
@@ -36,8 +37,20 @@ export async function footprint({
     { name: 'supervisor', kind: 'supervisor', pid: supervisor.pid },
   ];
   const measured = await measureFootprint(groups, seconds * 1000);
-  const rows = measured.map((one) => ({ ...one, bytes: one.pssBytes }));
-  print(json ? JSON.stringify(measured, undefined, 2) : footprintLines(rows).join('\n'));
+  if (json) {
+    print(JSON.stringify(measured, undefined, 2));
+    return EXIT.ok;
+  }
+  const all = {
+    name: 'all',
+    pssBytes: sum(measured.map(({ pssBytes }) => pssBytes)),
+    cpu: sum(measured.map(({ cpu }) => cpu)),
+  };
+  const width = Math.max(12, ...measured.map(({ name }) => name.length));
+  for (const { name, pssBytes, cpu } of [...measured, all]) {
+    const memory = `${(pssBytes / MEBI).toFixed(0).padStart(6)} MiB`;
+    print(`${name.padEnd(width)} ${memory} ${(cpu * 100).toFixed(1).padStart(7)} % of a core`);
+  }
   return EXIT.ok;
 }
 
