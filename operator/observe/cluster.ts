@@ -29,8 +29,6 @@ import { MemberWatcher } from './watcher.ts';
 
 /** Interval between polls of all members, ms. */
 const ROUND_MS = 250;
-/** The interval between polls of a replica while the cluster is at rest, ms. */
-const RESTING_ROUND_MS = 500;
 /** The interval between polls by a standby, which only reports what it sees, ms. */
 const STANDBY_ROUND_MS = 3000;
 /** The shorter poll interval that is used while the primary is silent, ms. */
@@ -131,10 +129,10 @@ export class ClusterWatch {
     this.#checkStandstill(now);
     this.#choosePace(now);
     const isStandby = this.#pace === 'standby';
-    const pauseMs = (isStandby ? STANDBY_ROUND_MS : RESTING_ROUND_MS) - ROUND_MS;
+    const pauseMs = isStandby ? STANDBY_ROUND_MS - ROUND_MS : 0;
     for (const watcher of this.watchers) {
       const { name } = watcher.member;
-      watcher.pollAfter(this.isResting(name) ? pauseMs : 0);
+      watcher.pollAfter(pauseMs);
       this.#inspectors.get(name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
     }
     const reachable = responding(this.known());

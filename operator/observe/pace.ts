@@ -5,7 +5,7 @@ import { hears, servingPrimary } from '../decide/roles.ts';
 /**
  * How closely an operator watches the members.
  * - `active`: there are writes, or something is wrong.
- * - `resting`: the cluster is healthy and idle. The primary is polled as usual, and the rest less often.
+ * - `resting`: the cluster is healthy and idle. The members' status is polled as usual, and the rest less often.
  * - `standby`: another operator does the work.
  */
 export type Pace = 'active' | 'resting' | 'standby';
