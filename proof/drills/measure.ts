@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../common/terminal/command.ts';
 import { measureFootprint } from '../../platform/local/commands/footprint.ts';
 import { say, untilInterrupted } from '../command.ts';
@@ -16,6 +17,8 @@ import { OwnStack } from './stack/own.ts';
 
 /** The argument of `holdfast measure` that selects startup time and idle resource usage. */
 const STACK = 'stack';
+/** How long a new stack gets to finish its setup and to slow its polling. */
+const SETTLE_MS = 60_000;
 const REST_MS = 30_000;
 
 /** `holdfast measure`: runs drills and records their results in the documentation. */
@@ -46,7 +49,10 @@ export async function measure(options: DrillOptions, names: readonly string[]): 
 
 async function measureStack(): Promise<Omit<StackFigures, keyof Circumstances>> {
   await using own = await OwnStack.create({}, (line) => say(`  | ${line}`));
-  const stack = await own.start(untilInterrupted('The measurement was interrupted.'));
+  const signal = untilInterrupted('The measurement was interrupted.');
+  const stack = await own.start(signal);
+  say('Waiting a minute for the stack to come to rest …');
+  await sleep(SETTLE_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
   const { readySeconds, processes, pid } = await stack.status();
   const groups = processes.flatMap(({ name, kind, pid: group }) =>
     group === null ? [] : [{ name, kind, pid: group }],
