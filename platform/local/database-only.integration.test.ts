@@ -104,7 +104,7 @@ slowTest(
       const args = ['--here', 'gateway-fleet', '--no-time-limits', '--out', out];
       const { code, stdout, stderr } = await stack.run('drill', ...args);
       assert.equal(code, 0, stdout + stderr);
-      assert.match(stdout, /1000 SQL clients: \d+ acknowledged writes, 0 errors/);
+      assert.match(stderr, /1000 SQL clients: \d+ acknowledged writes, 0 errors/);
     });
 
     await t.test(
