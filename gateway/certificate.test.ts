@@ -46,3 +46,25 @@ test('the gateway does not serve a renewed certificate until the key file matche
   served.refresh();
   assert.equal(await servedName(served), 'DNS:second');
 });
+
+test('the gateway starts with an expired certificate, warns of it, and loads its renewal', async () => {
+  const file = join(temporaryDirectory('holdfast-gateway-tls-'), 'both.pem');
+  const write = (name: string, days: number) => {
+    const { certificate, key } = makeCertificate(makeAuthority(), { names: [name], days });
+    writeFileSync(file, certificate + key);
+  };
+  const warnings: string[] = [];
+  write('expired', -0.5);
+  const served = new ServedCertificate(
+    { certificate: file, key: file },
+    { ...SILENT, warn: (_, text) => warnings.push(text) },
+  );
+  assert.equal(await servedName(served), 'DNS:expired');
+  assert.match(warnings.join(), /^Clients that verify .*both\.pem expired at .*Renew it\.$/);
+
+  write('renewed', 1);
+  served.refresh();
+  write('expired-again', -0.5);
+  served.refresh();
+  assert.equal(await servedName(served), 'DNS:renewed');
+});

@@ -1,6 +1,11 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Log } from '../mysql-client/log.ts';
-import { readCertificate, type PemFiles } from '../servers/certificate.ts';
+import {
+  dateWarning,
+  readCertificate,
+  readCertificateOfAnyDate,
+  type PemFiles,
+} from '../servers/certificate.ts';
 
 /**
  * The TLS certificate that the gateway presents to clients. New connections use a renewed
@@ -14,13 +19,16 @@ export class ServedCertificate {
   #problem = '';
 
   /**
-   * Loads the certificate and its key.
+   * Loads the certificate and its key. An expired one causes only a warning, since most clients do
+   * not verify it.
    * @throws Problem when the files are not usable
    */
   constructor(files: PemFiles, log: Log) {
     this.#files = files;
     this.#log = log;
-    this.#pem = readCertificate(files).pem;
+    const { pem, dateProblem } = readCertificateOfAnyDate(files);
+    if (dateProblem !== undefined) log.warn({}, dateWarning(dateProblem));
+    this.#pem = pem;
     this.#context = createSecureContext({ cert: this.#pem, key: this.#pem });
   }
 

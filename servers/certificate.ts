@@ -9,13 +9,19 @@ export interface PemFiles {
   readonly key: string;
 }
 
-/** A validated certificate that is within its validity period. */
+/** A validated certificate. */
 export interface Certificate {
   /** The certificate, its intermediates and its private key. */
   readonly pem: string;
   /** The certificate's host names and expiry date, for logs. */
   readonly summary: string;
+  /** The cause and the remedy, if the certificate is outside its validity period. */
+  readonly dateProblem: string | undefined;
 }
+
+/** The warning for a gateway's certificate that has a {@link Certificate.dateProblem}. */
+export const dateWarning = (dateProblem: string): string =>
+  `Clients that verify the gateway's TLS certificate cannot connect: ${dateProblem}.`;
 
 const refusal = (reason: string, cause?: unknown): Problem =>
   new Problem(`The TLS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
@@ -67,25 +73,35 @@ function readKey(path: string): KeyObject {
   );
 }
 
+function dateProblemOf(leaf: X509Certificate, path: string): string | undefined {
+  const { validFromDate: from, validToDate: until } = leaf;
+  if (until.getTime() < Date.now()) return `${path} expired at ${until.toISOString()}. Renew it`;
+  if (from.getTime() > Date.now())
+    return `${path} is not valid before ${from.toISOString()}. Check the clock`;
+  return undefined;
+}
+
 /**
  * Reads and validates a certificate with its key.
  * @throws Problem that names the cause and the remedy
  */
 export function readCertificate(files: PemFiles): Certificate {
+  const certificate = readCertificateOfAnyDate(files);
+  if (certificate.dateProblem !== undefined) throw refusal(certificate.dateProblem);
+  return certificate;
+}
+
+/**
+ * Like {@link readCertificate}, but accepts a certificate outside its validity period. mysqld starts
+ * with one, and only the clients that verify it fail.
+ */
+export function readCertificateOfAnyDate(files: PemFiles): Certificate {
   const chain = readChain(files.certificate);
   const privateKey = readKey(files.key);
   const leaf = chain.find((one) => one.checkPrivateKey(privateKey));
   if (leaf === undefined)
     throw refusal(
       `the key in ${files.key} does not match ${files.certificate}. Use the key that it was issued for`,
-    );
-  const from = leaf.validFromDate;
-  const until = leaf.validToDate;
-  if (until.getTime() < Date.now())
-    throw refusal(`${files.certificate} expired at ${until.toISOString()}. Renew it`);
-  if (from.getTime() > Date.now())
-    throw refusal(
-      `${files.certificate} is not valid before ${from.toISOString()}. Check the clock`,
     );
   // Put the leaf certificate first, because nginx uses the first one as the server certificate.
   const cert = [leaf, ...chain.filter((one) => one !== leaf)].map((one) => one.toString()).join('');
@@ -98,5 +114,9 @@ export function readCertificate(files: PemFiles): Certificate {
       `OpenSSL rejects ${files.certificate} (${message}). Use SHA-256, and ECDSA or RSA with at least 2048 bits`,
   );
   const names = JSON.stringify(leaf.subjectAltName ?? leaf.subject);
-  return { pem: cert + key, summary: `${names}, valid until ${until.toISOString()}` };
+  return {
+    pem: cert + key,
+    summary: `${names}, valid until ${leaf.validToDate.toISOString()}`,
+    dateProblem: dateProblemOf(leaf, files.certificate),
+  };
 }

@@ -7,10 +7,13 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
+import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { connectSql } from '../../harness/sql.ts';
 import { set, TestStack } from '../../harness/testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';
@@ -105,6 +108,23 @@ slowTest(
       const { code, stdout, stderr } = await stack.run('drill', ...args);
       assert.equal(code, 0, stdout + stderr);
       assert.match(stderr, /1000 SQL clients: \d+ acknowledged writes, 0 errors/);
+    });
+
+    await t.test('with an expired certificate, only clients that verify it fail', async () => {
+      const ca = makeAuthority();
+      const { certificate, key } = makeCertificate(ca, { names: ['localhost'], days: -0.5 });
+      const file = join(temporaryDirectory('holdfast-expired-'), 'both.pem');
+      writeFileSync(file, certificate + key);
+      await stack.query("CREATE USER visitor IDENTIFIED BY 'visitor'");
+      await stack.stop();
+      await stack.start(...set('databaseOnly=true', `gateway.tls.certificate=${file}`));
+      assert.match(stack.supervisor.output(), /Warning: Clients that verify .* expired at/);
+      const login = { host: '127.0.0.1', port, user: 'visitor', password: 'visitor' };
+      for (const more of [{ ssl: { rejectUnauthorized: false } }, {}]) {
+        using session = await connectSql({ ...login, ...more });
+        await session.query('DO 1');
+      }
+      await assert.rejects(connectSql({ ...login, ssl: { ca: ca.certificate } }), /has expired/);
     });
 
     await t.test(

@@ -3,9 +3,7 @@ import { LOOPBACK } from '../../common/names.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import { gatewayPort } from '../../config/sections/gateway.ts';
 import type { Settings } from '../../config/settings.ts';
-import { readCertificate } from '../../servers/certificate.ts';
 import type { GatewayAddress } from '../status/view.ts';
-import { ownCertificate } from './gateway/tls.ts';
 import { requireFree } from './stack/free-ports.ts';
 import { portsFrom } from './stack/layout.ts';
 
@@ -42,15 +40,13 @@ export function interruptGateway(pid: number): Promise<void> {
 }
 
 /**
- * Checks the gateways' certificate and ports. Gateways bind with SO_REUSEPORT, so they would not
+ * Checks the gateways' ports. Gateways bind with SO_REUSEPORT, so they would not
  * notice another stack on the same port.
  * @throws Problem
  */
 export async function checkGateway(settings: Settings): Promise<void> {
   const { gateway, local } = settings;
   if (gateway.replicas === 0) return;
-  const files = ownCertificate(settings);
-  if (files !== undefined) readCertificate(files);
   for (const name of ['port', 'readPort'] as const)
     await requireFree(
       [{ port: gatewayPort(settings, name), name: 'the gateway' }],

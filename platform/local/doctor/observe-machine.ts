@@ -13,6 +13,7 @@ import { testRead, type TestRead } from '../../doctor/test-reads.ts';
 import type { StackStatus, StatusView } from '../../status/view.ts';
 import { leftoversOn, requireStatus } from '../commands/running.ts';
 import { checkGateway } from '../gateway.ts';
+import { checkOwnCertificate } from '../gateway/tls.ts';
 import { canFetch } from '../programs/fetch.ts';
 import { checkShards } from '../shards/config.ts';
 import type { LocalConfig } from '../stack/config.ts';
@@ -103,6 +104,7 @@ function portRefusals(config: LocalConfig): Promise<Refusals> {
   const https = databaseOnly || edge.tls.certificate === '' ? [] : [edge.tls.port];
   return refusals(
     async () => await (await claimPorts(config))(),
+    () => checkOwnCertificate(config.settings),
     () => checkGateway(config.settings),
     () =>
       requireFree(

@@ -5,13 +5,18 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { makeAuthority, makeCertificate } from '../../../common/security/certificate.ts';
 import { pathFrom } from '../../../common/terminal/command.ts';
 import type { Settings } from '../../../config/settings.ts';
-import { readCertificate, type PemFiles } from '../../../servers/certificate.ts';
+import {
+  dateWarning,
+  readCertificate,
+  readCertificateOfAnyDate,
+  type PemFiles,
+} from '../../../servers/certificate.ts';
 
 const DIRECTORY = 'gateway-tls';
 const VALID_DAYS = 3650;
 
 /** The absolute paths of `gateway.tls`, if it is set. */
-export const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undefined =>
+const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undefined =>
   tls.certificate === ''
     ? undefined
     : { certificate: pathFrom(tls.certificate), key: pathFrom(tls.key || tls.certificate) };
@@ -38,18 +43,29 @@ function isUsable(files: PemFiles): boolean {
   }
 }
 
+/** @throws Problem if the user supplies a certificate that is not usable, or has expired */
+export function checkOwnCertificate(settings: Settings): void {
+  const files = ownCertificate(settings);
+  if (settings.gateway.replicas > 0 && files !== undefined) readCertificate(files);
+}
+
 /**
  * Validates the user's certificate, if one is configured. Otherwise generates a CA and a
  * certificate, unless a usable certificate exists. The CA's key is discarded, so a client that
  * trusts the CA trusts only this certificate.
+ * @returns a warning if the user's certificate is outside its validity period
  * @throws Problem
  */
-export function prepareGatewayTls(dataDir: string, settings: Settings): void {
-  if (settings.gateway.replicas === 0) return;
+export function prepareGatewayTls(dataDir: string, settings: Settings): string | undefined {
+  if (settings.gateway.replicas === 0) return undefined;
   const files = gatewayCertificate(dataDir, settings);
   const caFile = gatewayCaFile(dataDir, settings);
-  if (caFile === undefined) readCertificate(files);
-  else if (!existsSync(caFile) || !isUsable(files)) generate(dataDir, caFile, files.certificate);
+  if (caFile === undefined) {
+    const { dateProblem } = readCertificateOfAnyDate(files);
+    return dateProblem && dateWarning(dateProblem);
+  }
+  if (!existsSync(caFile) || !isUsable(files)) generate(dataDir, caFile, files.certificate);
+  return undefined;
 }
 
 function generate(dataDir: string, caFile: string, serverFile: string): void {

@@ -59,7 +59,8 @@ export async function bringUp(options: BringUp): Promise<Stack> {
     const secrets = readSecrets(pathsIn(dataDir).secrets);
     if (!config.settings.databaseOnly) await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
-    prepareGatewayTls(dataDir, config.settings);
+    const tlsWarning = prepareGatewayTls(dataDir, config.settings);
+    if (tlsWarning !== undefined) stack.warnings.push(`Warning: ${tlsWarning}`);
     await stack.open();
     const { programs, network } = await find(options);
     const upgrade = await upgradeAtStart(dataDir, programs);

@@ -4,7 +4,7 @@ import { ConfigError, type Variables } from '../../../config/environment.ts';
 import { fieldAt } from '../../../config/fields.ts';
 import { validateOptions } from '../../../servers/mysql/options.ts';
 import { prepareEdge } from '../edge.ts';
-import { prepareGatewayTls } from '../gateway/tls.ts';
+import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
 import { findRestic } from '../programs/programs.ts';
 import { mysqlOf } from '../upgrade/record.ts';
@@ -100,6 +100,7 @@ export async function reloadedParts(
   await validateForMembers(parts, config);
   if (config.backupRepository !== undefined)
     await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
+  checkOwnCertificate(config.settings);
   prepareGatewayTls(parts.dataDir, config.settings);
   if (!config.settings.databaseOnly)
     await prepareEdge(parts.dataDir, config.settings, parts.config.settings);
