@@ -16,7 +16,7 @@ const DIRECTORY = 'gateway-tls';
 const VALID_DAYS = 3650;
 
 /** The absolute paths of `gateway.tls`, if it is set. */
-const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undefined =>
+export const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undefined =>
   tls.certificate === ''
     ? undefined
     : { certificate: pathFrom(tls.certificate), key: pathFrom(tls.key || tls.certificate) };
