@@ -28,7 +28,8 @@ const plan = (tail: Partial<BinlogTail>, successor: Sketch = {}, replica: Sketch
   );
 
 test("truncates the old primary's binary log after the last transaction that the new primary has", () => {
-  assert.deepEqual(plan({}), { kind: 'cut', offset: 11_000, dropped: gtids('0:11-12') });
+  const dropped = gtids('0:11-12');
+  assert.deepEqual(plan({}), { kind: 'cut', offset: 11_000, dropped, isUuidReusable: true });
   assert.deepEqual(plan({}, { executed: '0:1-10:12' }), { kind: 'keep' });
 });
 
@@ -63,4 +64,25 @@ test('refuses to rewind an old primary if a transaction to be dropped is unreada
     [head(10), head(11), { ...head(12), isAtomic: false }],
   ])
     assert.equal(plan({ transactions }).kind, 'refuse');
+});
+
+test('a server UUID is reusable only if every other member has provably never had a dropped transaction', () => {
+  const isReusable = (last: Sketch, transactions = [10, 11].map(head)) => {
+    const members = [gone(0), primary(1, LATER), member(2, LATER), member(3, LATER)];
+    const tail = { member: 'mysql-0', serverUuid: uuidOf(0), size: 12_000, isWhole: true };
+    const order = planRewind([...members, member(4, { ...LATER, ...last })], {
+      ...tail,
+      transactions,
+    });
+    return order.kind === 'cut' ? order.isUuidReusable === true : order;
+  };
+  assert.equal(isReusable({}), true);
+  assert.equal(isReusable({ executed: '0:1-5', row: [1, 0], purged: '0:1-4' }), true, 'lagging');
+  assert.equal(isReusable({ contact: { kind: 'refused' } }), false, 'away');
+  assert.equal(isReusable({ executed: '0:1-11', row: [1, 0] }), false, 'errant');
+  assert.equal(isReusable({ received: '0:11' }), false, 'in its relay log');
+  assert.equal(isReusable({ executed: '0:1-5', row: [1, 0], promise: 1 }), false, 'not fenced');
+  assert.equal(isReusable({ purged: '0:1-10,1:1' }), false, 're-seeded');
+  assert.equal(isReusable({ executed: '', promise: null }), false, 'wiped');
+  assert.equal(isReusable({}, [head(11)]), false, 'no earlier transaction to compare');
 });

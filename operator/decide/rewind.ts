@@ -1,8 +1,13 @@
 import type { TransactionHead } from '../../common/binlog/transaction-head.ts';
-import { contains, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
+import { contains, intersection, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import { isSameLineage } from '../../common/mysql/lineage.ts';
 import { quorum } from '../../common/mysql/members.ts';
-import { responding, type ReachableMember, type MemberObservation } from './observation.ts';
+import {
+  everything,
+  responding,
+  type ReachableMember,
+  type MemberObservation,
+} from './observation.ts';
 import { counts } from './quorum.ts';
 import { isHalfDone, servingPrimary } from './roles.ts';
 
@@ -21,7 +26,16 @@ export interface BinlogTail {
 }
 
 export type RewindOrder =
-  | { readonly kind: 'cut'; readonly offset: number; readonly dropped: GtidSet }
+  | {
+      readonly kind: 'cut';
+      readonly offset: number;
+      readonly dropped: GtidSet;
+      /**
+       * The dropped transactions never left the member. It may therefore return to its present
+       * server UUID at a later rewind, which keeps the number of UUIDs in GTID sets bounded.
+       */
+      readonly isUuidReusable?: true;
+    }
   /** Nothing to truncate: the primary has all of the member's transactions. */
   | { readonly kind: 'keep' }
   /**
@@ -96,8 +110,38 @@ export function planRewind(members: readonly MemberObservation[], tail: BinlogTa
     ({ gtid, isAtomic }) => !isAtomic || !isSameLineage(uuidIn(gtid), tail.serverUuid),
   );
   if (lasting !== undefined) return refuse(`crash recovery cannot roll back ${lasting.gtid}`);
-  const gtids = dropped.map(({ gtid }) => gtid).join(',');
-  return { kind: 'cut', offset: first.offset, dropped: parseGtidSet(gtids) };
+  const gtids = parseGtidSet(dropped.map(({ gtid }) => gtid).join(','));
+  const before = tail.transactions[lastKept];
+  const others = members.filter(({ name }) => name !== tail.member);
+  const isUuidReusable =
+    before !== undefined &&
+    responding(others).length === others.length &&
+    responding(others).every((one) => hasNeverHad(one, gtids, { before, primary }));
+  return {
+    kind: 'cut',
+    offset: first.offset,
+    dropped: gtids,
+    ...(isUuidReusable && { isUuidReusable }),
+  };
+}
+
+/**
+ * Whether a member has provably never applied one of the `dropped` transactions, and never will.
+ * If that holds for all members, it also holds for backups and for the gateway's binary log
+ * consumers, which get only transactions that a replica has.
+ * @param before the transaction that precedes the dropped ones
+ */
+function hasNeverHad(
+  member: ReachableMember,
+  dropped: GtidSet,
+  { before, primary }: { readonly before: TransactionHead; readonly primary: ReachableMember },
+): boolean {
+  const { promise, purged } = member.status;
+  const isFenced = (promise?.epoch ?? 0) >= (primary.status.row?.epoch ?? Infinity);
+  // A re-seed erases errant transactions. A clone has no binary logs, so a member that still has
+  // `before` in its own has not been re-seeded since.
+  const hasKeptItsData = counts(member) && !contains(purged, parseGtidSet(before.gtid));
+  return isFenced && hasKeptItsData && intersection(everything(member), dropped).size === 0;
 }
 
 const refuse = (reason: string): RewindOrder => ({ kind: 'refuse', reason });
@@ -117,7 +161,7 @@ const isContiguous = (transactions: readonly TransactionHead[], size: number): b
 
 /**
  * Returns `set` without the GTIDs that the member wrote under its earlier server UUIDs. A member
- * gets a new UUID at each rewind, which cuts unacknowledged transactions from the binary log and
+ * changes its UUID at each rewind, which cuts unacknowledged transactions from the binary log and
  * saves them elsewhere. The caller looks for transactions that a re-seed would destroy, and can
  * ignore these saved ones.
  */

@@ -67,7 +67,9 @@ export async function readRequests(primary: MemberControl): Promise<readonly Rew
 function wordFor(order: RewindOrder): string {
   if (order.kind === 'read')
     return order.transactions.map(({ offset, headBytes }) => `${offset}+${headBytes}`).join(',');
-  return order.kind === 'cut' ? String(order.offset) : order.kind;
+  if (order.kind !== 'cut') return order.kind;
+  // The offset comes last, because the script of release 0.5.0 reads only the last word.
+  return order.isUuidReusable === true ? `reusable ${order.offset}` : String(order.offset);
 }
 
 export async function sendOrder(

@@ -10,6 +10,10 @@
 # does after the operator had mysqld killed. That is a partition, in which a start would not help.
 order_wait_s=5 outage_wait_s=1 partition_wait_s=600
 chunk_bytes=1048576
+# An earlier server_uuid of this member, whose dropped GTIDs may be used again.
+spare_uuid=$data/spare.uuid
+# Whether the operator has proved that the dropped transactions never left this member.
+is_reusable=
 
 # rewind MEMBER: may be interrupted at any point. Whatever it returns, mysqld can start.
 rewind() {
@@ -25,6 +29,7 @@ rewind() {
   case $order in *+*)
     await_order "$1 $old_uuid $(echo "$order" | tr ,+ '\n ' | describe $((most + 1)))" ;;
   esac
+  case $order in 'reusable '*) is_reusable=yes order=${order#* } ;; *) is_reusable= ;; esac
   case $order in '' | *[!0-9]*) return 0 ;; esac
   cut_at "$order" || say "could not be rewound, and may need a re-seed: check its disk"
 }
@@ -91,7 +96,7 @@ describe() {
 # request_statements ID REQUEST: on a primary they wait up to a second for the order. Without one
 # they print "none", or "lagging" on a fenced member whose replication lag exceeds order_wait_s.
 request_statements() {
-  response="(SELECT SUBSTRING_INDEX(variable_value, ' ', -1)
+  response="(SELECT SUBSTRING(variable_value, LOCATE(' ', variable_value) + 1)
     FROM performance_schema.user_variables_by_thread
     WHERE thread_id = PS_THREAD_ID(IS_USED_LOCK('holdfast.operator'))
       AND variable_name = 'holdfast_rewind_order' AND variable_value LIKE '$1 %')"
@@ -108,8 +113,8 @@ request_statements() {
   echo "SELECT IFNULL($response, IF($is_lagging, 'lagging', 'none'));"
 }
 
-# await_order REQUEST: sets `order` to an offset, a word, or "OFFSET+BYTES,…" to describe next.
-# It is empty if no order comes in time.
+# await_order REQUEST: sets `order` to "OFFSET", "reusable OFFSET", a word, or "OFFSET+BYTES,…" to
+# describe next. It is empty if no order comes in time.
 await_order() {
   statements=$(request_statements "$(new_uuid)" "$1")
   asked_at=$(date +%s)
@@ -143,11 +148,14 @@ await_order() {
 cut_at() {
   saved=$kept/rewound-$old_uuid/${binlog##*/}
   save_tail "$1" || { rm -f "$saved"; return 1; }
-  # Links to the live logs. prepare_start makes them again under the new server_uuid.
-  rm -rf "${kept:?}/$old_uuid" &&
-    write_identity "$(next_uuid)" &&
-    dd if=/dev/null of="$binlog" bs=1 seek="$1" 2>/dev/null && sync "$binlog" &&
-    say "was rewound: its unacknowledged transactions are saved for one week in $saved"
+  successor=$(next_uuid)
+  # prepare_start links the live logs again under the next server_uuid.
+  rm -rf "${kept:?}/$old_uuid" "$spare_uuid" &&
+    write_identity "$successor" &&
+    dd if=/dev/null of="$binlog" bs=1 seek="$1" 2>/dev/null && sync "$binlog" || return 1
+  # It needs no sync: without it, the next rewind takes a new UUID.
+  [ -z "$is_reusable" ] || echo "$old_uuid" >"$spare_uuid"
+  say "was rewound: its unacknowledged transactions are saved for one week in $saved"
 }
 
 # A copy, since a hard link would be cut too. With the log's first event, mysqlbinlog can read it.
@@ -157,7 +165,10 @@ save_tail() {
     sync "$saved" "${saved%/*}" "$kept" "$volume"
 }
 
-# The dropped GTIDs must never be used again. Only seven digits change: see common/mysql/lineage.ts.
+# Prints the spare UUID, or else a new one. Only seven digits change: see common/mysql/lineage.ts.
+# CLONE leaves the file, so a spare UUID with other digits belongs to data that was replaced.
 next_uuid() {
-  printf '%s' "${old_uuid%%-*}-$(new_uuid | cut -c 20-27)$(echo "$old_uuid" | cut -c 18-)"
+  prefix=${old_uuid%%-*}- suffix=$(echo "$old_uuid" | cut -c 18-)
+  grep -a -x -E "${prefix}[0-9a-f]{4}-[0-9a-f]{3}$suffix" "$spare_uuid" 2>/dev/null |
+    grep -v -x -m 1 "$old_uuid" || echo "$prefix$(new_uuid | cut -c 20-27)$suffix"
 }

@@ -59,7 +59,7 @@ export const REWIND_MUTANTS = [
   {
     name: 'rewind-reuses-gtids',
     scenario: 'rewound-after-partition',
-    rule: 'A member gets a new server_uuid before the cut.',
+    rule: 'A member changes its server_uuid before the cut.',
     edits: [script('[saveTail, renewUuid, truncate]', '[saveTail, truncate, renewUuid]')],
   },
   {

@@ -14,6 +14,10 @@ export interface Source {
 /** A member's on-disk state, which survives kill -9. */
 export interface Disk {
   uuid: string;
+  /** How many UUIDs rewinds have generated. */
+  newUuids: number;
+  /** The earlier UUID to which the next rewind returns, and what was dropped under it. */
+  spare?: { readonly uuid: string; readonly dropped: readonly Transaction[] } | undefined;
   /**
    * All transactions logged since the data directory was created or replaced. The first
    * `purgedUntil` of them have been purged.
@@ -70,6 +74,7 @@ export interface Disk {
 export function emptyDisk(uuid = ''): Disk {
   return {
     uuid,
+    newUuids: 0,
     log: [],
     purgedUntil: 0,
     purged: new Gtids(),
@@ -122,6 +127,7 @@ export function clonedDisk(donor: Disk): Disk {
 export function commitTo(disk: Disk, transaction: Transaction): void {
   disk.executed = disk.executed.with(transaction);
   disk.content.add(transaction);
+  if (!disk.uuid.startsWith(transaction.uuid.slice(0, 8))) transaction.wasReplicated = true;
   if (transaction.key !== undefined) disk.keys.add(transaction.key);
   if (transaction.row !== undefined) disk.row = transaction.row;
   if (transaction.kind === 'schema') disk.hasTable = true;

@@ -107,11 +107,12 @@ export class Rewind {
     const poll = (): void => {
       const { now } = world.timeline;
       const peers = this.#send(request);
-      const order = peers
+      const words = peers
         .map(({ lockHolder }) => lockHolder && orders.get(lockHolder)?.split(' '))
-        .find((words) => words?.[0] === id)?.[1];
+        .find((one) => one?.[0] === id);
+      const order = words?.at(-1);
       if (order === 'more') return this.start(most * 8);
-      if (order !== undefined) return this.#obey(Number(order) / BYTES);
+      if (order !== undefined) return this.#obey(Number(order) / BYTES, words?.[1] === 'reusable');
       if (peers.filter(isLagging).length === world.members.length - 1) return this.end();
       if (this.#wasRequested && peers.length === 0 && now - askedAt < WAIT_MS.partition)
         since = now;
@@ -154,13 +155,19 @@ export class Rewind {
     });
   }
 
-  #obey(index: number): void {
+  #obey(index: number, isReusable = false): void {
     if (Number.isNaN(index)) return this.end();
+    const { disk } = this.#member;
+    const spare = { uuid: disk.uuid, dropped: disk.log.slice(index) };
     const steps = [saveTail, renewUuid, truncate];
     const next = (): void => {
       const step = steps.shift();
       if (step === undefined) return this.end();
       step(this.#member, index);
+      if (steps.length === 0 && isReusable) {
+        disk.spare = spare;
+        checkSpare(this.#member);
+      }
       this.#after(this.#member.world.random.between(...STEP_MS), next);
     };
     next();
@@ -171,8 +178,24 @@ function saveTail({ disk, saved }: ModelMember, index: number): void {
   for (const transaction of disk.log.slice(index)) saved.add(transaction);
 }
 
-function renewUuid({ disk }: ModelMember): void {
-  disk.uuid = disk.uuid.replace(/(?<=-)\d{4}/, (old) => String(Number(old) + 1).padStart(4, '0'));
+function renewUuid(member: ModelMember): void {
+  const { disk } = member;
+  checkSpare(member);
+  if (disk.spare === undefined) disk.newUuids += 1;
+  disk.uuid =
+    disk.spare?.uuid ?? disk.uuid.replace(/(?<=-)\d{4}/, String(disk.newUuids).padStart(4, '0'));
+  disk.spare = undefined;
+}
+
+function checkSpare({ name, disk, bit }: ModelMember): void {
+  const shared = disk.spare?.dropped.find(
+    ({ holders, wasReplicated }) => wasReplicated === true || (holders & ~bit) !== 0,
+  );
+  if (shared !== undefined)
+    throw new Violation(
+      'no GTID is used twice',
+      `${name} may reuse the GTID of ${describe(shared)}, which has reached another member`,
+    );
 }
 
 /**

@@ -48,13 +48,15 @@ export interface Transaction {
    * Set on the transaction that wrote an epoch row, once the primary of that epoch accepts clients.
    */
   wasOpened?: true;
+  /** Set once another member has applied the transaction, so that a backup may have it. */
+  wasReplicated?: true;
 }
 
 /** Formats a transaction for the log as its short GTID and key, such as `0.0:17 (w1-4)`. */
 export const describe = ({ uuid, number, kind, key, row }: Transaction): string =>
   `${shortUuid(uuid)}:${number} (${row === undefined ? (key ?? kind) : `epoch ${row.epoch}`})`;
 
-/** Abbreviates a simulated server_uuid as `member.generation`, plus one `'` per rewind. */
+/** Abbreviates a simulated server_uuid as `member.generation`, plus one `'` per new UUID. */
 export const shortUuid = (uuid: string): string =>
   `${Number(uuid.slice(0, 8))}.${Number(uuid.slice(-12))}` + "'".repeat(Number(uuid.slice(9, 13)));
 

@@ -24,6 +24,15 @@ export const REWINDS: readonly Scenario[] = [
     REQUIRED,
   ),
   scenario(
+    'rewound-again',
+    'Six primaries in a row die with hung commits, and return to their earlier server UUIDs.',
+    [5000, 11_000, 17_000, 23_000, 29_000, 35_000].flatMap((at) => [
+      fault({ at, kind: 'isolate-from-members', target: 'primary', forMs: 900 }),
+      fault({ at: at + 600, kind: 'kill', target: 'primary', forMs: 1000 }),
+    ]),
+    REQUIRED,
+  ),
+  scenario(
     'no-rewind-behind-a-backlog',
     'P dies while R1 and R2 lag. It starts without waiting for a rewind command, and wins the ' +
       'election.',
