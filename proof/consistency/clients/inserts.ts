@@ -11,6 +11,12 @@ export async function insert(client: Client, round: Round): Promise<void> {
   );
 }
 
+/** Works like a program without a connection pool, so that a gateway keeps reassigning GTID tags. */
+export async function insertOnNewConnection(client: Client, round: Round): Promise<void> {
+  client.sql.close();
+  if (await client.connect(round)) await insert(client, round);
+}
+
 export async function readLatestInsert(client: Client, round: Round): Promise<void> {
   const action: Action = { type: 'replica read' };
   const query =

@@ -1,5 +1,5 @@
 import type { Client } from './client.ts';
-import { insert, readAllInserts, readLatestInsert } from './inserts.ts';
+import { insert, insertOnNewConnection, readAllInserts, readLatestInsert } from './inserts.ts';
 import { readAllLists, useLists } from './lists.ts';
 import { holdNamedLock, holdRowLock } from './locks.ts';
 import { changeRegister, readAllRegisters, readRegister, rewriteRegister } from './registers.ts';
@@ -46,6 +46,7 @@ export const ROLES: readonly Role[] = [
   { name: 'row lock', turn: holdRowLock, pauseMs: 150 },
   { name: 'named lock', turn: holdNamedLock, pauseMs: 150 },
   { name: 'read port', turn: readLatestInsert, pauseMs: 250, usesReadPort: true },
+  { name: 'short-lived', turn: insertOnNewConnection, pauseMs: 200, windowMs: BURST },
 ];
 
 /** One client has this role. Its timeout keeps a lost session's locks from stopping all writers. */

@@ -26,7 +26,7 @@ export const REWINDS: readonly Scenario[] = [
   scenario(
     'rewound-again',
     'Six primaries in a row die with hung commits, and return to their earlier server UUIDs.',
-    [5000, 11_000, 17_000, 23_000, 29_000, 35_000].flatMap((at) => [
+    [3000, 7000, 11_000, 15_000, 19_000, 23_000].flatMap((at) => [
       fault({ at, kind: 'isolate-from-members', target: 'primary', forMs: 900 }),
       fault({ at: at + 600, kind: 'kill', target: 'primary', forMs: 1000 }),
     ]),
