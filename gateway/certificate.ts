@@ -1,4 +1,5 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { certificateBlocks } from '../common/expiry/certificates.ts';
 import type { Log } from '../mysql-client/log.ts';
 import {
   dateWarning,
@@ -34,6 +35,11 @@ export class ServedCertificate {
 
   get context(): SecureContext {
     return this.#context;
+  }
+
+  /** The certificates that clients receive, as PEM. */
+  get chain(): string {
+    return certificateBlocks(this.#pem).join('');
   }
 
   /**

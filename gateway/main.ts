@@ -83,6 +83,7 @@ async function main(): Promise<void> {
   const status = statusServer(metrics.registry, settings, selfTest, {
     sessions,
     failovers: () => gateway.failovers(),
+    certificate: () => ({ chain: tls?.chain ?? '' }),
   });
   await once(status.listen(config.metricsPort, host), 'listening');
   log.info({ port: config.port, readPort: config.readPort }, 'The gateway is listening');

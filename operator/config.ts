@@ -83,6 +83,12 @@ const LOCAL = {
       'comma-separated HOST:PORT of the metrics of each gateway, in the order of their names',
     fallback: [] as readonly Endpoint[],
   },
+  httpsCertificate: {
+    variable: 'HTTPS_CERTIFICATE_FILE',
+    parse: text,
+    meaning: 'path of the certificate that nginx serves, whose expiry is reported',
+    fallback: '',
+  },
   outdated: {
     variable: 'OUTDATED_MEMBERS',
     parse: text,

@@ -76,6 +76,8 @@ export const EVENT_CODES = {
     'A scheduled event stays disabled: its earlier state is unknown.',
   ),
   SCHEDULED_EVENTS_FAILED: warning('Enabling or recording scheduled events failed.'),
+  EXPIRY_NEAR: warning('A certificate or a password expires soon. Repeated daily.'),
+  EXPIRY_PASSED: warning('A certificate or a password has expired. Repeated daily.'),
   OPERATOR_PAUSED: info('An administrator ran `holdfast pause`.'),
   OPERATOR_RESUMED: info('An administrator ran `holdfast resume`.'),
   OPERATOR_STALLED: warning('The operator was starved of CPU, which delays failure detection.'),

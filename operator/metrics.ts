@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { Expiry } from '../common/expiry/expiry.ts';
 import { count, subtract } from '../common/gtid/set.ts';
 import { decide } from './decide/decide.ts';
 import type { Situation } from './decide/decision.ts';
@@ -10,6 +11,7 @@ import { BLOCKER_KINDS } from './diagnose/blockers.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
+import { expiryGauges } from './expiry/metrics.ts';
 import type { Tally } from './ports.ts';
 
 const PREFIX = 'holdfast_operator_';
@@ -36,6 +38,7 @@ export interface Snapshot {
   readonly paused: boolean;
   /** How long ago each member last responded, ms. */
   readonly lastContactMs: ReadonlyMap<string, number>;
+  readonly expiries?: readonly Expiry[];
 }
 
 /** The operator's counters. `page` renders all metrics for Prometheus. */
@@ -81,9 +84,14 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     buckets: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30],
     registers,
   });
-  const fills = [clusterGauges, diagnosisGauges, syncGauges, repairGauges, tableGauges].map(
-    (gauges) => gauges(registers),
-  );
+  const fills = [
+    clusterGauges,
+    diagnosisGauges,
+    syncGauges,
+    repairGauges,
+    tableGauges,
+    expiryGauges,
+  ].map((gauges) => gauges(registers));
   return {
     registry,
     failover: (situation) => failovers.inc({ situation }),

@@ -2,6 +2,7 @@ import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { OPERATOR_API, operatorToken } from '../common/deployment/operator-api.ts';
+import { expiryViews } from '../common/expiry/expiry.ts';
 import { USERS } from '../common/names.ts';
 import { statusServer, type Page } from '../common/system/status-server.ts';
 import { encryptionBy } from '../mysql-client/connections/encryption.ts';
@@ -10,6 +11,8 @@ import { assemble } from './assemble.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killOrder } from './diagnose/kill.ts';
 import { locksOrder } from './diagnose/locks.ts';
+import { ExpiryMonitor } from './expiry/monitor.ts';
+import { accountPasswords, type Source } from './expiry/sources.ts';
 import { OperatorHistory, type HistoryAccess } from './history/history.ts';
 import type { OperatorEvent } from './journal.ts';
 import type { ControlLoop } from './loop.ts';
@@ -50,6 +53,8 @@ export interface Host {
   readonly report: (event: OperatorEvent) => void;
   /** The platform's own fields in the operator's status. */
   readonly status?: () => Pick<OperatorView, 'impairedPods'>;
+  /** The certificates whose expiry the operator reports. */
+  readonly certificates?: readonly Source[];
   /** Without it, the operator keeps its events only in memory. */
   readonly history?: HistoryAccess | undefined;
   /** Called once the operator has started. */
@@ -86,7 +91,7 @@ export interface OperatorOptions {
 export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const { platform, passwords } = host;
   const access = accessOf(host);
-  const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics }));
+  const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics, expiry }));
   const isChanging = (): boolean => loop.isChangePending;
   const history = host.history && new OperatorHistory(name, host.history, log, isChanging);
   const { context, loop } = assemble({
@@ -103,8 +108,10 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   });
   loop.outage.onEnd = (entry) => history?.promoted(entry);
   const diagnostics = new Diagnostics(context);
+  const sources = [...(host.certificates ?? []), accountPasswords(context, access)];
+  const expiry = new ExpiryMonitor(sources, context.journal);
   const server = statusServer({
-    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics }),
+    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry }),
     orders: {
       ...ordersOf(context, loop),
       [OPERATOR_API.kill]: killOrder(context, access),
@@ -116,6 +123,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   diagnostics.start(access, stopped.signal);
   keepEventsRunning({ context, loop }, access, stopped.signal);
   new LostGateways(context).start(access, stopped.signal);
+  void expiry.run(CLOCK, stopped.signal);
   context.watch.start();
   const operator: Operator = {
     server,
@@ -146,9 +154,10 @@ const accessOf = ({ ca, allowPlaintext = false, passwords }: Host): Access => ({
 
 interface Dependencies extends Pick<Operator, 'context' | 'loop'> {
   readonly diagnostics: Diagnostics;
+  readonly expiry: ExpiryMonitor;
 }
 
-function snapshotOf({ context, loop, diagnostics }: Dependencies): Snapshot {
+function snapshotOf({ context, loop, diagnostics, expiry }: Dependencies): Snapshot {
   const observation = loop.observe();
   return {
     observation,
@@ -156,17 +165,19 @@ function snapshotOf({ context, loop, diagnostics }: Dependencies): Snapshot {
     leads: context.locks.leads,
     paused: context.platform.paused(),
     lastContactMs: context.watch.lastContactMs(),
+    expiries: expiry.expiries,
   };
 }
 
 function pagesOf(
   { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
-  { context, loop, diagnostics }: Dependencies,
+  { context, loop, diagnostics, expiry }: Dependencies,
 ): Readonly<Record<string, Page>> {
   const status = (): string =>
     JSON.stringify({
       ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
+      expiries: expiryViews(expiry.expiries, Date.now()),
       ...host.status?.(),
     });
   return {

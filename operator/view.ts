@@ -1,3 +1,4 @@
+import type { ExpiryView } from '../common/expiry/expiry.ts';
 import type { ServiceState } from '../common/health/layer-health.ts';
 import type { Durability } from '../common/mysql/durability.ts';
 import type { KeylessTable } from './decide/inspection.ts';
@@ -75,6 +76,8 @@ export interface OperatorView {
   readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** The certificates and passwords that expire. Operators up to 0.5.0 omit it. */
+  readonly expiries?: readonly ExpiryView[];
   /** On Kubernetes, the pods that fail their self-test. Operators up to 0.4.0 omit it. */
   readonly impairedPods?: readonly PodHealth[];
   readonly events: readonly EventView[];

@@ -23,6 +23,10 @@ export interface Certificate {
 export const dateWarning = (dateProblem: string): string =>
   `Clients that verify the gateway's TLS certificate cannot connect: ${dateProblem}.`;
 
+/** Like {@link dateWarning}, for nginx. */
+export const httpsDateWarning = (dateProblem: string): string =>
+  `Clients that verify the HTTPS certificate cannot connect: ${dateProblem}.`;
+
 const refusal = (reason: string, cause?: unknown): Problem =>
   new Problem(`The TLS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
 
@@ -92,8 +96,8 @@ export function readCertificate(files: PemFiles): Certificate {
 }
 
 /**
- * Like {@link readCertificate}, but accepts a certificate outside its validity period. mysqld starts
- * with one, and only the clients that verify it fail.
+ * Like {@link readCertificate}, but accepts a certificate outside its validity period. mysqld and
+ * nginx start with one, and only the clients that verify it fail.
  */
 export function readCertificateOfAnyDate(files: PemFiles): Certificate {
   const chain = readChain(files.certificate);

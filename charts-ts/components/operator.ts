@@ -47,6 +47,7 @@ import {
 import { rule } from '../rbac.ts';
 import { procedureContainers } from './gateway.ts';
 import { syncProxiesVariable } from './sync-proxy.ts';
+import { WATCHED_MOUNT, watchedCertificates } from './watched-certificates.ts';
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
@@ -116,6 +117,7 @@ const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Cont
   volumeMounts: [
     { name: 'tmp', mountPath: '/tmp' },
     { name: 'virtual-ip', mountPath: VIRTUAL_IP_CONFIG_MAP.mountPath, readOnly: true },
+    WATCHED_MOUNT,
   ],
 });
 
@@ -167,6 +169,7 @@ const podOf = (
   volumes: [
     scratch('tmp', '64Mi'),
     { name: 'virtual-ip', configMap: { name: VIRTUAL_IP_CONFIG_MAP.name, optional: true } },
+    watchedCertificates(settings),
   ],
 });
 

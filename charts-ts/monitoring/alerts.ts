@@ -156,6 +156,18 @@ function syncProxyAlert({ namespace, minutes }: Scope): Alert {
   };
 }
 
+function expiryAlert({ namespace, minutes }: Scope): Alert {
+  const own = selector(namespace);
+  return {
+    name: 'HoldfastCredentialExpiring',
+    severity: 'warning',
+    // Includes standby operators, because none is active once the members' certificate has expired.
+    expr: `min by (kind, name) (holdfast_operator_expiry_seconds${own} < holdfast_operator_expiry_warning_seconds${own})`,
+    forSeconds: minutes(5),
+    summary: 'The {{ $labels.name }} {{ $labels.kind }} expires soon, or has expired.',
+  };
+}
+
 function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
   const jobs = components.map(jobOf);
   const endpoints = jobs.filter((job) => job === jobOf('gateway') || job === jobOf('web'));
@@ -265,7 +277,12 @@ export function alertsFor(scope: Scope): readonly Alert[] {
   const { components } = scope;
   return [
     ...(components.includes('operator')
-      ? [...operatorAlerts(scope), ...memberAlerts(scope), syncProxyAlert(scope)]
+      ? [
+          ...operatorAlerts(scope),
+          ...memberAlerts(scope),
+          syncProxyAlert(scope),
+          expiryAlert(scope),
+        ]
       : []),
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),

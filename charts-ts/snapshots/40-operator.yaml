@@ -189,6 +189,9 @@ spec:
             - mountPath: /etc/holdfast-virtual-ip
               name: virtual-ip
               readOnly: true
+            - mountPath: /etc/holdfast-certificates
+              name: watched-certificates
+              readOnly: true
             - mountPath: /etc/holdfast-hosts
               name: member-hosts
               readOnly: true
@@ -329,6 +332,28 @@ spec:
             name: holdfast-virtual-ip
             optional: true
           name: virtual-ip
+        - name: watched-certificates
+          projected:
+            defaultMode: 288
+            sources:
+              - secret:
+                  items:
+                    - key: tls.crt
+                      path: mysql.crt
+                  name: holdfast-tls
+                  optional: true
+              - secret:
+                  items:
+                    - key: redis.crt
+                      path: redis.crt
+                  name: holdfast-tls
+                  optional: true
+              - secret:
+                  items:
+                    - key: sentinel.crt
+                      path: sentinel.crt
+                  name: holdfast-tls
+                  optional: true
         - configMap:
             name: member-hosts
           name: member-hosts

@@ -118,6 +118,9 @@ export const CERTIFIED = {
 /** One of {@link CERTIFIED}. */
 export type CertifiedServer = keyof typeof CERTIFIED;
 
+/** The directory in the operator's pod with the servers' certificates, each as `SERVER.crt`. */
+export const WATCHED_CERTIFICATES_PATH = '/etc/holdfast-certificates';
+
 /** The directory where a server's TLS files are mounted in its pods. */
 const TLS_PATH = '/etc/holdfast-tls';
 /** The paths in a pod of the CA certificate, and of the server's certificate and private key. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { Api } from './api.ts';
-import { defaultKubeConfig } from './kubeconfig.ts';
+import { defaultKubeConfig, library } from './kubeconfig.ts';
 
 const directory = temporaryDirectory('holdfast-kubeconfig-');
 
@@ -78,4 +78,20 @@ test('the client impersonates the user and the groups that the kubeconfig names'
   const api = new Api(defaultKubeConfig({ KUBECONFIG }));
   const { headers } = await api.credentials(new AbortController().signal);
   assert.deepEqual(headers, { 'Impersonate-User': 'dba', 'Impersonate-Group': ['one', 'two'] });
+});
+
+test("a long-lived client in a pod uses its service account's renewed token", async (t) => {
+  const mount = join(directory, 'var/run/secrets/kubernetes.io/serviceaccount');
+  mkdirSync(mount, { recursive: true });
+  writeFileSync(join(mount, 'ca.crt'), '');
+  const config = new (library().KubeConfig)();
+  config.loadFromCluster(directory);
+  const api = new Api(config);
+  t.mock.timers.enable({ apis: ['Date'] });
+  for (const token of ['first', 'renewed']) {
+    writeFileSync(join(mount, 'token'), token);
+    t.mock.timers.tick(120_000);
+    const { headers } = await api.credentials(t.signal);
+    assert.deepEqual(headers, { Authorization: `Bearer ${token}` });
+  }
 });

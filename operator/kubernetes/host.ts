@@ -5,6 +5,7 @@ import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubern
 import { USERS } from '../../common/names.ts';
 import { fetchJsonFrom } from '../../common/system/http.ts';
 import type { KubernetesConfig } from '../config.ts';
+import type { Source } from '../expiry/sources.ts';
 import type { HistoryAccess } from '../history/history.ts';
 import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
@@ -29,6 +30,7 @@ import { ensureSecret, type Passwords } from './secret.ts';
 import { State } from './state.ts';
 import { guardSyncProxies } from './sync-proxies.ts';
 import { PodWatch } from './watch.ts';
+import { watchedCertificates } from './watched-certificates.ts';
 
 /** Delay between attempts to read the passwords, ms. */
 const AGAIN_MS = 250;
@@ -84,6 +86,7 @@ class KubernetesHost implements Host {
   readonly ca: string;
   readonly allowPlaintext: boolean;
   readonly history: HistoryAccess;
+  readonly certificates: readonly Source[];
   readonly #config: KubernetesConfig;
   readonly #parts: Dependencies;
   readonly #pods = new Pods();
@@ -111,6 +114,7 @@ class KubernetesHost implements Host {
       isRecording: () => this.#leads,
     };
     this.ca = dependencies.ca;
+    this.certificates = watchedCertificates(this.history.gateways, this.ca);
     this.allowPlaintext = dependencies.allowPlaintext;
     this.passwords = {
       operator: passwords[USERS.operator] ?? '',

@@ -4,7 +4,9 @@ import { dirname, join } from 'node:path';
 import { historyFile } from '../../common/history/file.ts';
 import { runnableThreads } from '../../common/system/processes.ts';
 import type { LocalConfig } from '../config.ts';
+import { certificateFile, gatewayCertificate, type Source } from '../expiry/sources.ts';
 import type { HistoryAccess } from '../history/history.ts';
+import type { Gateways } from '../history/sessions.ts';
 import type { Host } from '../operator.ts';
 import type { Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
@@ -13,7 +15,12 @@ type Settings = Pick<
   LocalConfig,
   'members' | 'initializedMark' | 'operatorPassword' | 'replicationPassword'
 > &
-  Partial<Pick<LocalConfig, 'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard'>>;
+  Partial<
+    Pick<
+      LocalConfig,
+      'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard' | 'httpsCertificate'
+    >
+  >;
 
 /** The adapter for a single machine. It publishes no events, and has nothing to close. */
 export const localHost = (settings: Settings): Host => ({
@@ -21,19 +28,32 @@ export const localHost = (settings: Settings): Host => ({
   ca: '',
   passwords: { operator: settings.operatorPassword, replication: settings.replicationPassword },
   history: historyOf(settings),
+  certificates: certificatesOf(settings),
   report: () => undefined,
   attend: () => undefined,
   close: () => Promise.resolve(),
 });
 
-function historyOf(settings: Settings): HistoryAccess | undefined {
-  const { historyFile: path = '', gateways = [], shard = 0 } = settings;
-  if (path === '') return undefined;
+function gatewaysOf({ gateways = [], shard = 0 }: Settings): Gateways {
   const named = gateways.map(({ host, port }, index) => ({ name: `gateway-${index}`, host, port }));
+  return { shard, list: () => Promise.resolve(named) };
+}
+
+function certificatesOf(settings: Settings): readonly Source[] {
+  const { httpsCertificate: path = '' } = settings;
+  return [
+    gatewayCertificate(gatewaysOf(settings), 'local'),
+    ...(path === '' ? [] : [certificateFile('https', path, 'local')]),
+  ];
+}
+
+function historyOf(settings: Settings): HistoryAccess | undefined {
+  const { historyFile: path = '' } = settings;
+  if (path === '') return undefined;
   return {
     update: historyFile(path),
     intervalMs: 1000,
-    gateways: { shard, list: () => Promise.resolve(named) },
+    gateways: gatewaysOf(settings),
     isRecording: () => true,
   };
 }

@@ -5,6 +5,7 @@ import { BACKUP_CUT_OFF, processProblem } from '../status/health.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
+import { checkExpiries } from './check-expiry.ts';
 import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
@@ -124,6 +125,7 @@ export const checkStatus = (status: StatusView): readonly Finding[] => [
   ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
     warning('tables', reason, remedy),
   ),
+  ...checkExpiries(status),
   ...judgeBackup(status),
   ...judgeMigration(status),
   ...judgeShards(status),

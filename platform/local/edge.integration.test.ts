@@ -37,12 +37,12 @@ async function prepare() {
   return { local, httpsPort, write, writePair };
 }
 
-test('holdfast start rejects an expired certificate before it starts any process', async () => {
+test('holdfast start rejects a key of another certificate before it starts any process', async () => {
   const { local, writePair } = await prepare();
-  writePair(issue(-0.5));
+  writePair({ ...issue(), key: issue().key });
   const { code, stderr } = await local.run('start');
   assert.notEqual(code, 0);
-  assert.match(stderr, /cert\.pem expired at .*Renew it/);
+  assert.match(stderr, /key\.pem does not match .*cert\.pem/);
   assert.equal(existsSync(pathsIn(local.dataDir).process('mysql-0')), false);
 });
 

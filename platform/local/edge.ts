@@ -4,7 +4,12 @@ import { pathFrom } from '../../common/terminal/command.ts';
 import { ConfigError } from '../../config/environment.ts';
 import type { Settings } from '../../config/settings.ts';
 import { readTextFile } from '../../config/text-file.ts';
-import { type PemFiles, readCertificate } from '../../servers/certificate.ts';
+import {
+  httpsDateWarning,
+  type PemFiles,
+  readCertificate,
+  readCertificateOfAnyDate,
+} from '../../servers/certificate.ts';
 import { CertificateStore, type Following } from '../../servers/nginx/certificate-store.ts';
 import { parseTokenFile } from '../../service/access/token-file.ts';
 import { hold, takenText } from './stack/free-ports.ts';
@@ -15,7 +20,7 @@ import { hold, takenText } from './stack/free-ports.ts';
 export const certificateDirectory = (dataDir: string): string => join(dataDir, 'https');
 
 /** The paths of the certificate and its key, or undefined if HTTPS is off. */
-const certificateFiles = ({ edge: { tls } }: Settings): PemFiles | undefined =>
+export const httpsCertificate = ({ edge: { tls } }: Settings): PemFiles | undefined =>
   tls.certificate === ''
     ? undefined
     : {
@@ -59,25 +64,28 @@ async function checkPort(port: number): Promise<void> {
  * Validates the token file, the certificate and the HTTPS port, and stores the certificate for
  * nginx.
  * @param running during a reload, the settings that are currently in effect
+ * @returns a warning if the stack starts with a certificate outside its validity period
  * @throws ConfigError or Problem, with the cause
  */
 export async function prepareEdge(
   dataDir: string,
   settings: Settings,
   running?: Settings,
-): Promise<void> {
+): Promise<string | undefined> {
   const { api, edge } = settings;
   if (api.auth !== 'none') {
     const file = pathFrom(api.tokensFile);
     const problems = tokenProblems(file).map((problem) => `api.tokensFile (${file}): ${problem}`);
     if (problems.length > 0) throw new ConfigError(problems);
   }
-  const files = certificateFiles(settings);
-  if (files === undefined) return;
-  const certificate = readCertificate(files);
+  const files = httpsCertificate(settings);
+  if (files === undefined) return undefined;
+  // A reload must not replace a valid certificate with an expired one.
+  const certificate = (running === undefined ? readCertificateOfAnyDate : readCertificate)(files);
   const isOurs = running?.edge.tls.port === edge.tls.port && running.edge.tls.certificate !== '';
   if (!isOurs) await checkPort(edge.tls.port);
   new CertificateStore(certificateDirectory(dataDir)).install(certificate);
+  return certificate.dateProblem && httpsDateWarning(certificate.dateProblem);
 }
 
 /**
@@ -91,5 +99,5 @@ export const followCertificate = (
 ): Promise<void> =>
   new CertificateStore(certificateDirectory(dataDir)).follow({
     ...following,
-    files: () => certificateFiles(settings()),
+    files: () => httpsCertificate(settings()),
   });

@@ -5,9 +5,13 @@ export function shardHealth(
   status?: Pick<StackStatus, 'operator' | 'backup'> & {
     readonly processes: readonly { readonly name: string; readonly state: string }[];
   },
-): Pick<ShardView, 'situation' | 'paused' | 'primary' | 'members' | 'problems' | 'keylessTables'> {
+): Pick<
+  ShardView,
+  'situation' | 'paused' | 'primary' | 'members' | 'problems' | 'keylessTables' | 'expiries'
+> {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
+  const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
@@ -24,5 +28,6 @@ export function shardHealth(
     })),
     problems: problems.filter((problem) => typeof problem === 'string'),
     ...(keylessTables.length > 0 && { keylessTables }),
+    ...(expiries.length > 0 && { expiries }),
   };
 }

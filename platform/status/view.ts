@@ -1,4 +1,5 @@
 import type { BackupView } from '../../backup/status.ts';
+import type { ExpiryView } from '../../common/expiry/expiry.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
 import type { OperationView } from '../../maintenance/record.ts';
 import type { MigrationStatus } from '../../migrate/state.ts';
@@ -44,6 +45,8 @@ export interface ShardView {
   readonly problems: readonly string[];
   /** The shard's large tables without a primary key. Undefined if there are none. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** The shard's certificates and passwords that expire soon, or have. Undefined if there are none. */
+  readonly expiries?: readonly ExpiryView[];
 }
 
 /** The supervisor's response to `GET /status`. */

@@ -5,7 +5,7 @@
  */
 
 import { parseArgs } from 'node:util';
-import { readCertificate } from '../certificate.ts';
+import { httpsDateWarning, readCertificateOfAnyDate } from '../certificate.ts';
 import { CertificateStore } from './certificate-store.ts';
 
 const {
@@ -29,9 +29,10 @@ if (follow === true) {
   });
 } else {
   try {
-    const first = readCertificate(files);
+    const first = readCertificateOfAnyDate(files);
     store.install(first);
     log('info', `HTTPS uses the certificate for ${first.summary}`);
+    if (first.dateProblem !== undefined) log('warn', httpsDateWarning(first.dateProblem));
   } catch (error) {
     log('fatal', (error as Error).message);
     process.exitCode = 1;

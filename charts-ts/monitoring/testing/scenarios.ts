@@ -115,6 +115,19 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '14m': [], '15m': ['TableWithoutKey table="visit" statement="ALTER"'], '31m': [] },
   },
   {
+    name: 'a certificate alerts once from its warning period, also after its expiry, until its renewal',
+    series: {
+      ...both('expiry_seconds', '1170-60x29 9000x30', ',kind="certificate",name="gateway"'),
+      ...both('expiry_warning_seconds', '600x60', ',kind="certificate",name="gateway"'),
+    },
+    firing: {
+      '14m': [],
+      '15m': ['CredentialExpiring kind="certificate" name="gateway"'],
+      '29m': ['CredentialExpiring kind="certificate" name="gateway"'],
+      '31m': [],
+    },
+  },
+  {
     name: 'blocked writes alert once after a minute, and resolve',
     series: {
       ...both('writes_blocked', '0x9 1x4 0x45'),

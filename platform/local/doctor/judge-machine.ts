@@ -1,6 +1,7 @@
 import { LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
 import { OPEN_FILES } from '../../../servers/nginx/conf.ts';
 import { MINIMUM, TITLE } from '../../../servers/programs/version.ts';
+import { judgeExpiries } from '../../doctor/check-expiry.ts';
 import { checkProcesses, checkStatus } from '../../doctor/check-status.ts';
 import { error, errorFrom, judged, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { checkKindHost } from '../../doctor/kind-host.ts';
@@ -84,7 +85,11 @@ const refused = (check: string, refusals: Machine['directory'], text: string): r
   );
 
 function judgeStack({ stack }: Machine): readonly Finding[] {
-  if (stack.state === 'stopped') return refused('ports', stack.ports, 'All ports are free.');
+  if (stack.state === 'stopped')
+    return [
+      ...refused('ports', stack.ports, 'All ports are free.'),
+      ...judgeExpiries(stack.expiries ?? []),
+    ];
   if (stack.state === 'orphaned') {
     const cause = `The supervisor was killed, and left these running: ${stack.processes.join(', ')}.`;
     const remedy = 'Run npx holdfast start to restart with the same data, or npx holdfast stop.';

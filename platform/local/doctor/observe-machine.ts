@@ -1,6 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import type { ExpiryView } from '../../../common/expiry/expiry.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { freeBytes } from '../../../common/system/directories.ts';
@@ -13,7 +14,6 @@ import { testRead, type TestRead } from '../../doctor/test-reads.ts';
 import type { StackStatus, StatusView } from '../../status/view.ts';
 import { leftoversOn, requireStatus } from '../commands/running.ts';
 import { checkGateway } from '../gateway.ts';
-import { checkOwnCertificate } from '../gateway/tls.ts';
 import { canFetch } from '../programs/fetch.ts';
 import { checkShards } from '../shards/config.ts';
 import type { LocalConfig } from '../stack/config.ts';
@@ -21,6 +21,7 @@ import { checkContents, isDataDirectory } from '../stack/data-directory.ts';
 import { claimPorts, requireFree } from '../stack/free-ports.ts';
 import { pathsIn, portsFrom } from '../stack/layout.ts';
 import { runningRecord } from '../supervisor/record.ts';
+import { configuredExpiries } from './certificates.ts';
 
 /** The error messages with which `holdfast start` would fail. */
 type Refusals = Observed<readonly string[]>;
@@ -43,7 +44,11 @@ export interface Machine {
   readonly openFiles: Observed<number>;
   readonly kindHost: KindHost | undefined;
   readonly stack:
-    | { readonly state: 'stopped'; readonly ports: Refusals }
+    | {
+        readonly state: 'stopped';
+        readonly ports: Refusals;
+        readonly expiries?: readonly ExpiryView[];
+      }
     | { readonly state: 'orphaned'; readonly processes: readonly string[] }
     | {
         readonly state: 'running';
@@ -104,7 +109,7 @@ function portRefusals(config: LocalConfig): Promise<Refusals> {
   const https = databaseOnly || edge.tls.certificate === '' ? [] : [edge.tls.port];
   return refusals(
     async () => await (await claimPorts(config))(),
-    () => checkOwnCertificate(config.settings),
+    () => configuredExpiries(config.settings),
     () => checkGateway(config.settings),
     () =>
       requireFree(
@@ -139,7 +144,9 @@ async function stackOn(dataDir: string, config: LocalConfig): Promise<Machine['s
   }
   const processes = valueOr(await observe(() => leftoversOn(dataDir)), []);
   if (processes.length > 0) return { state: 'orphaned', processes };
-  return { state: 'stopped', ports: await portRefusals(config) };
+  // An unusable certificate is among the refusals.
+  const expiries = valueOr(await observe(() => configuredExpiries(config.settings)), []);
+  return { state: 'stopped', ports: await portRefusals(config), expiries };
 }
 
 async function openFiles(): Promise<number> {

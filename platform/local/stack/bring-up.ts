@@ -57,10 +57,13 @@ export async function bringUp(options: BringUp): Promise<Stack> {
     openDataDirectory(dataDir);
     if (options.inherited !== undefined) writeUpgrade(dataDir, options.inherited);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
-    if (!config.settings.databaseOnly) await prepareEdge(dataDir, config.settings);
+    const httpsWarning = config.settings.databaseOnly
+      ? undefined
+      : await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
     const tlsWarning = prepareGatewayTls(dataDir, config.settings);
-    if (tlsWarning !== undefined) stack.warnings.push(`Warning: ${tlsWarning}`);
+    for (const warning of [httpsWarning, tlsWarning])
+      if (warning !== undefined) stack.warnings.push(`Warning: ${warning}`);
     await stack.open();
     const { programs, network } = await find(options);
     const upgrade = await upgradeAtStart(dataDir, programs);

@@ -12,12 +12,13 @@ import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
 import { gatewayPort } from '../../../../config/sections/gateway.ts';
 import { shardBasePort } from '../../../../config/sections/shards.ts';
 import { memberDirectory } from '../../../../servers/mysql/files.ts';
+import { servedFile } from '../../../../servers/nginx/certificate-store.ts';
 import { MYSQL_PROGRAMS } from '../../../../servers/programs/installed.ts';
 import {
   SYNC_PROXY_NODE_OPTIONS,
   SYNC_PROXY_PROGRAM,
 } from '../../../../servers/sync-proxy/launch.ts';
-import { accessVariables } from '../../edge.ts';
+import { accessVariables, certificateDirectory } from '../../edge.ts';
 import { gatewayAddress, gatewayMetricsEndpoints, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
 import { gatewayVariables, reloadable } from '../../gateway/variables.ts';
@@ -118,6 +119,7 @@ function specForAllShards(parts: StackDependencies, { env, ...program }: OwnProg
 
 export function operatorSpec({ dataDir, config, secrets }: StackDependencies): ProcessSpec {
   const port = portsFrom(config.basePort).operator;
+  const { databaseOnly, edge } = config.settings;
   const env = {
     NAME: 'operator',
     LOG_LEVEL: config.settings.logLevel,
@@ -132,6 +134,10 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     GATEWAY_METRICS: endpointsText(
       gatewayMetricsEndpoints(config.shard?.installation ?? config.settings),
     ),
+    ...(!databaseOnly &&
+      edge.tls.certificate !== '' && {
+        HTTPS_CERTIFICATE_FILE: servedFile(certificateDirectory(dataDir)),
+      }),
   };
   return ownSpec(dataDir, {
     name: 'operator',
