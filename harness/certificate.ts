@@ -9,8 +9,8 @@ const base = temporaryDirectory('holdfast-tls-');
 export const tls = { ca: `${base}/ca.crt`, certificate: `${base}/tls.crt`, key: `${base}/tls.key` };
 
 /** Issues a new certificate for the host `name`, and writes it to the {@link tls} files. */
-export function renew(name: string): void {
-  const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
+export function renew(name: string, days = 1): void {
+  const { certificate, key } = makeCertificate(authority, { names: [name], days });
   writeFileSync(tls.ca, authority.certificate);
   writeFileSync(tls.certificate, certificate);
   writeFileSync(tls.key, key);

@@ -5,6 +5,7 @@ import { makeAuthority } from '../../common/security/certificate.ts';
 import { authority, renew, tls } from '../../harness/certificate.ts';
 import { type TestMember, startMembers } from '../../harness/servers.ts';
 import { waitFor } from '../../harness/wait.ts';
+import { slowTest } from '../../testing/tiers.ts';
 import { clientOf } from '../testing/client.ts';
 import { Session } from './connections.ts';
 import { encryptionBy } from './encryption.ts';
@@ -87,3 +88,18 @@ test('reloading the certificate keeps connections open and creates no GTID', LIM
   // connections use it.
   await assert.rejects(open(secure, 'localhost', authority.certificate), /altnames/);
 });
+
+slowTest(
+  'a member starts with an expired certificate, and a reload replaces it',
+  { timeout: 90_000 },
+  async () => {
+    renew('localhost', -0.5);
+    await secure.kill('SIGKILL');
+    await secure.start();
+    await assert.rejects(open(secure, 'localhost', authority.certificate), /has expired/);
+    renew('localhost');
+    const root = await secure.connectAsRoot();
+    await root.query('ALTER INSTANCE RELOAD TLS').finally(() => root.destroy());
+    (await open(secure, 'localhost', authority.certificate)).destroy();
+  },
+);
