@@ -117,13 +117,13 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'a certificate alerts once from its warning period, also after its expiry, until its renewal',
     series: {
-      ...both('expiry_seconds', '1170-60x29 9000x30', ',kind="certificate",name="gateway"'),
-      ...both('expiry_warning_seconds', '600x60', ',kind="certificate",name="gateway"'),
+      ...both('expiry_seconds', '1170-60x29 9000x30', ',kind="certificate",name="mysql"'),
+      ...both('expiry_warning_seconds', '600x60', ',kind="certificate",name="mysql"'),
     },
     firing: {
       '14m': [],
-      '15m': ['CredentialExpiring kind="certificate" name="gateway"'],
-      '29m': ['CredentialExpiring kind="certificate" name="gateway"'],
+      '15m': ['CredentialExpiring kind="certificate" name="mysql"'],
+      '29m': ['CredentialExpiring kind="certificate" name="mysql"'],
       '31m': [],
     },
   },
