@@ -121,6 +121,7 @@ function addOperator(program: Command): void {
         podNames('mysql'),
       ),
     )
+    .option('--force', 'interrupt long statements and large transactions instead of refusing')
     .action(does(async () => (await import('./operations/operate.ts')).switchover));
   program
     .command('pause')

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATOR_API, type Order } from '../common/deployment/operator-api.ts';
 import { Problem } from '../common/errors/problem.ts';
+import { LONG_WRITER_REFUSAL } from '../common/mysql/switchover.ts';
 import type { Installation } from './installation.ts';
 import type { Context } from './operation.ts';
 import type { Request } from './record.ts';
@@ -18,10 +19,11 @@ export interface SwitchoverCheckpoint {
 /**
  * Builds the operator command for a switchover.
  * @param to the member to promote; by default, the operator chooses
+ * @param force interrupts long writers instead of waiting for them
  */
-export const switchoverCommand = (to?: string): Order => ({
+export const switchoverCommand = (to?: string, force = false): Order => ({
   path: OPERATOR_API.switchover,
-  body: to === undefined ? {} : { to },
+  body: { ...(to !== undefined && { to }), ...(force && { force: 'yes' }) },
   timeoutMs: SWITCHOVER_MS,
 });
 
@@ -29,7 +31,8 @@ export const switchoverCommand = (to?: string): Order => ({
  * Runs a switchover as a step of a maintenance operation.
  * @returns the operator's summary
  * @throws Problem on failure. The error is retryable for up to ATTEMPTS attempts, because the cause
- * may only be a busy member that responded slowly.
+ * may only be a busy member that responded slowly. A refusal for a long writer pauses no write, and
+ * does not count.
  */
 export async function switchOver(
   installation: Pick<Installation, 'sendToOperator'>,
@@ -39,10 +42,12 @@ export async function switchOver(
   try {
     return (await installation.sendToOperator(switchoverCommand(to))).text;
   } catch (cause) {
-    const failedSwitchovers = (checkpoint.failedSwitchovers ?? 0) + 1;
+    const { message } = cause as Error;
+    const isWaiting = message.includes(LONG_WRITER_REFUSAL);
+    const failedSwitchovers = (checkpoint.failedSwitchovers ?? 0) + (isWaiting ? 0 : 1);
     await save({ failedSwitchovers });
     await sleep(RETRY_MS, undefined, { signal });
     const code = failedSwitchovers < ATTEMPTS ? 'UNAVAILABLE' : 'OPERATION_REFUSED';
-    throw new Problem((cause as Error).message, { code, cause });
+    throw new Problem(message, { code, cause });
   }
 }

@@ -7,6 +7,10 @@ const warning = (description: string) => ({ level: 'warning', description }) as 
 /** All events of the operator. Programs match on these codes: never rename or reuse one. */
 export const EVENT_CODES = {
   PRIMARY_CHANGE_STARTED: info('A failover or switchover has started. The text gives the reason.'),
+  LONG_WRITER: info('A planned change of the primary found a long statement or large transaction.'),
+  ROLLBACK_DEFERRED: warning(
+    'A planned change interrupted a long writer, and did not await its rollback.',
+  ),
   GATEWAYS_DRAINED: info('Before a switchover, the gateways hold new transactions.'),
   PRIMARY_DRAINED: info('The old primary has stopped accepting writes, so that replicas catch up.'),
   MEMBERS_FENCED: info('A quorum has stopped replicating from the old primary.'),

@@ -10,6 +10,7 @@ import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';
 import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { Outage } from './history/outage.ts';
+import { WriterWatch } from './observe/writers.ts';
 
 /** The timeout for polling the replicas again when the primary does not respond, in ms. */
 const REPOLL_TIMEOUT_MS = 50;
@@ -29,11 +30,12 @@ export class ControlLoop {
   readonly outage = new Outage();
   readonly #context: Context;
   readonly #rewinds: Rewinds;
+  readonly #writers: WriterWatch;
   #decided: Decided | undefined;
   #stopped = false;
   #running = false;
   #again = false;
-  #switchover: { readonly to: string | undefined } | undefined;
+  #switchover: ClusterObservation['switchover'];
   /**
    * The number of primary changes in flight: two while a forced failover replaces an automatic one.
    */
@@ -48,6 +50,7 @@ export class ControlLoop {
   constructor(context: Context) {
     this.#context = context;
     this.#rewinds = new Rewinds(context);
+    this.#writers = new WriterWatch(context, () => this.nudge());
     this.repairs = new Repairs(context, () => this.nudge());
   }
 
@@ -83,12 +86,15 @@ export class ControlLoop {
     if (platform.paused()) this.repairs.abort('an administrator paused the operator');
     const mayAct =
       locks.leads && !platform.paused() && this.#changes === 0 && clock.now() >= this.#notBefore;
-    if (mayAct) await this.#act(decision, observation);
+    if (!mayAct) return;
+    if (decision.kind !== 'failover') this.#writers.poll(observation);
+    await this.#act(decision, observation);
   }
 
   /** Returns the current observation of the cluster, without polling. */
   observe(): ClusterObservation {
-    return this.#context.watch.observe({ work: this.repairs.work, switchover: this.#switchover });
+    const own = { work: this.repairs.work, switchover: this.#switchover };
+    return this.#writers.addTo(this.#context.watch.observe(own));
   }
 
   /**
@@ -266,10 +272,11 @@ export class ControlLoop {
 
   /**
    * Requests a switchover to the named member, or to any member if `to` is undefined.
+   * @param force interrupts long writers instead of waiting for them
    * @returns a function that cancels the request, unless a newer one has replaced it
    */
-  requestSwitchover(to: string | undefined): () => void {
-    const request = { to };
+  requestSwitchover(to: string | undefined, force = false): () => void {
+    const request = { to, force };
     this.#switchover = request;
     this.nudge();
     return () => {

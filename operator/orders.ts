@@ -13,7 +13,8 @@ export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<s
   [OPERATOR_API.resume]: () => resume(context, loop),
   [OPERATOR_API.switchover]: (body) => {
     const to = readText(body, 'to');
-    return switchover(context, loop, to, () => checkNotHeld(loop, to));
+    const force = readText(body, 'force') === 'yes';
+    return switchover(context, loop, to, () => checkNotHeld(loop, to), { force });
   },
   [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),

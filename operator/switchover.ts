@@ -1,11 +1,16 @@
 import { RequestError } from '../common/errors/api-error.ts';
+import { LONG_WRITER_REFUSAL } from '../common/mysql/switchover.ts';
 import type { JsonResponse } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { whyNotSwitchTo } from './decide/series.ts';
+import { isDispensable, whyAwaitWriters } from './decide/switchover.ts';
+import { command } from './diagnose/text.ts';
 import type { ControlLoop } from './loop.ts';
 
 const TIMEOUT_MS = 30_000;
+/** How long a switchover waits for long writers before it is refused, ms. */
+const WRITERS_MS = 5000;
 const POLL_MS = 10;
 /**
  * The maximum number of switchover attempts. A retry is needed if the requested member responds
@@ -21,12 +26,14 @@ const primaryOf = (loop: ControlLoop): string | undefined =>
  * Requests a switchover to the member `to`, or to any member if `to` is undefined. Waits until the
  * new primary accepts writes.
  * @param check called before each attempt, and may throw to refuse the switchover
+ * @param options `force` interrupts long writers instead of waiting for them
  */
 export async function switchover(
   context: Context,
   loop: ControlLoop,
   to: string | undefined,
   check?: () => void,
+  { force = false } = {},
 ): Promise<JsonResponse> {
   const deadline = context.clock.now() + TIMEOUT_MS;
   const last = lastPrimary(loop.observe().members);
@@ -38,7 +45,7 @@ export async function switchover(
     checkSwitchover(context, loop, { to, before });
     if (to === before) return { text: `${before} is already the primary.` };
     checkSeries(loop, to);
-    after = await changePrimary(context, loop, { to, deadline });
+    after = await changePrimary(context, loop, { to, force, deadline });
     if (to === undefined ? after !== before : after === to)
       return { text: `${after} is now the primary (previously ${before}).` };
   }
@@ -46,7 +53,7 @@ export async function switchover(
     'SWITCHOVER_FAILED',
     after === before
       ? `${before} is still the primary: the replicas did not receive all its transactions ` +
-          'in time. See npx holdfast status.'
+          'in time, or a long writer began. See npx holdfast status.'
       : `${after} is now the primary instead of ${to}. Try again.`,
   );
 }
@@ -60,12 +67,13 @@ export async function switchover(
 async function changePrimary(
   { clock, watch }: Context,
   loop: ControlLoop,
-  { to, deadline }: { to: string | undefined; deadline: number },
+  { to, force, deadline }: { to: string | undefined; force: boolean; deadline: number },
 ): Promise<string> {
-  const withdraw = loop.requestSwitchover(to);
+  const withdraw = loop.requestSwitchover(to, force);
   try {
     while (clock.now() <= deadline) {
       await clock.sleep(POLL_MS);
+      checkWriters(loop);
       const primary = primaryOf(loop);
       const isHandled = !loop.isSwitchoverPending || (primary === to && !loop.isChangePending);
       if (primary === undefined || !isHandled) continue;
@@ -81,6 +89,29 @@ async function changePrimary(
     'SWITCHOVER_TIMEOUT',
     `The switchover timed out after ${TIMEOUT_MS / 1000} s and was canceled: ` +
       `${loop.decided?.reason ?? ''}. ${primaryOf(loop) ?? 'No member'} is the primary.`,
+  );
+}
+
+/**
+ * Refuses a switchover that has waited long enough for a long writer.
+ * @throws RequestError
+ */
+function checkWriters(loop: ControlLoop): void {
+  const observation = loop.observe();
+  const { members, writers } = observation;
+  const [writer] = writers?.long ?? [];
+  const primary = servingPrimary(members)?.name;
+  if (loop.isChanging || primary === undefined || writer === undefined) return;
+  const reason = whyAwaitWriters(observation, primary);
+  if (reason === undefined || (writers?.waitedMs ?? 0) < WRITERS_MS) return;
+  const otherwise = isDispensable(members, primary)
+    ? `, or interrupt it: ${command('switchover --force')}`
+    : `. --force needs two working replicas, because ${primary} cannot acknowledge commits during a rollback`;
+  throw new RequestError(
+    'LONG_WRITER',
+    `${LONG_WRITER_REFUSAL}, after ${WRITERS_MS / 1000} s of ${reason}. ` +
+      `Try again when that session has finished` +
+      `${writer.activity === 'committing' ? '' : otherwise}.`,
   );
 }
 

@@ -82,8 +82,10 @@ async function sendToOperator(where: Where, request: Order): Promise<number> {
 }
 
 /** `holdfast switchover`: has the operator promote a replica to primary. */
-export const switchover = (where: Where, member?: string): Promise<number> =>
-  sendToOperator(where, switchoverCommand(member));
+export const switchover = (
+  where: Where & { readonly force?: boolean },
+  member?: string,
+): Promise<number> => sendToOperator(where, switchoverCommand(member, where.force));
 
 /** `holdfast pause`: suspends automatic failover and repair. */
 export const pause = (where: Where): Promise<number> =>

@@ -15,6 +15,7 @@ export const API_ERRORS = {
   OPERATOR_STANDBY: [409, 'Another operator is the active one.'],
   NO_PRIMARY: [409, 'A switchover needs a working primary.'],
   SWITCHOVER_TIMEOUT: [409, 'The switchover did not finish in time, and was canceled.'],
+  LONG_WRITER: [409, 'A long statement or large transaction prevents a switchover.'],
   SWITCHOVER_FAILED: [409, 'The primary did not change, or another member was promoted.'],
   RESEED_PENDING: [409, 'The operation must wait for a re-seed.'],
   UNLOGGED_DATA: [409, 'A member may have data that is in no binary log.'],

@@ -15,3 +15,6 @@ export const releaseMs = (sessions: number): number => Math.min(3 * sessions, 50
  * on the new primary.
  */
 export const FINISH_MS = 2000;
+
+/** Begins the operator's refusal of a switchover that a long writer prevents. Writes did not pause. */
+export const LONG_WRITER_REFUSAL = 'The switchover was refused without a pause';

@@ -1,11 +1,13 @@
 import { epochAfterLoss } from '../decide/epoch.ts';
 import { isLastCopy } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { describeWriters, isLong, isUndoing, type Writer } from '../decide/writers.ts';
 import type { MemberControl } from '../mysql/control.ts';
-import { clientSessions, countThreads } from '../mysql/process-list.ts';
+import { countThreads, listSessions } from '../mysql/process-list.ts';
 import { errnoOf } from '../mysql/session.ts';
 import { SUSPEND_STRICT_MODE } from '../mysql/strict-mode.ts';
 import { behindWriteBarrier } from '../mysql/write-barrier.ts';
+import { readWriters, WRITERS_POLL_MS } from '../mysql/writers.ts';
 import { controlOf, type Context } from './context.ts';
 
 /** Timeout for client sessions to end once offline_mode is on, ms. */
@@ -22,6 +24,8 @@ const CLIENTS_POLL_MS = 20;
  * read-only.
  */
 const READ_ONLY_S = 3;
+/** How long one demotion waits for a rollback, ms. The write barrier must outlast this wait. */
+const ROLLBACK_MS = 3000;
 /** How much longer than lock_wait_timeout the operator waits for MySQL's response, ms. */
 const RESPONSE_MS = 1000;
 /** The normal lock_wait_timeout of the session that holds the operator's lock, in seconds. */
@@ -43,6 +47,7 @@ const ER_LOCK_WAIT_TIMEOUT = 1205;
  * lock to block their writes. If a step hangs, mysqld is restarted, which is safe once the clients
  * are disconnected.
  * @returns 'restarted' if mysqld had to be restarted, in which case it starts offline and read-only
+ * @throws Error if a killed statement is still rolling back after step 1. Retry later
  */
 export async function demote(context: Context, name: string): Promise<'closed' | 'restarted'> {
   const control = controlOf(context, name);
@@ -63,7 +68,7 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
   const { clock, journal } = context;
   const { name } = control;
   const began = clock.now();
-  await closeClients(context, control);
+  if ((await closeClients(context, control)).mayRollBack) await awaitRollback(context, control);
   try {
     await control.run(STOP_BEING_SOURCE);
     await becomeReadOnly(control, READ_ONLY_S);
@@ -83,6 +88,51 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
     await control.restart();
     return 'restarted';
   }
+}
+
+/**
+ * Waits for killed statements to roll back, which a restart would only delay. Semisynchronous
+ * replication stays on meanwhile: the member is still writable for privileged clients, whose commits
+ * must not succeed without a replica.
+ */
+async function awaitRollback({ clock }: Context, control: MemberControl): Promise<void> {
+  const until = clock.now() + ROLLBACK_MS;
+  for (;;) {
+    const undoing = (await readWriters(control)).filter(isUndoing);
+    if (undoing.length === 0) return;
+    if (clock.now() > until) {
+      throw new Error(
+        `${control.name} becomes read-only after the rollback of ${describeWriters(undoing)}`,
+      );
+    }
+    await clock.sleep(WRITERS_POLL_MS);
+  }
+}
+
+/**
+ * Like {@link closeQuickly}, but does not wait for a rollback. The member then stays offline and
+ * semisynchronous, like a primary that is shutting down, and `rejoin.ts` demotes it later. Use this
+ * function only if the other members can take over alone.
+ */
+export async function closeBeforeRollback(
+  context: Context,
+  name: string,
+): Promise<'closed' | 'restarted' | 'rolling back'> {
+  const control = controlOf(context, name);
+  const { mayRollBack } = await closeClients(context, control);
+  const find = async (matches: (writer: Writer) => boolean): Promise<readonly Writer[]> =>
+    mayRollBack ? (await readWriters(control)).filter(matches) : [];
+  let undoing = await find((writer) => isLong(writer) && writer.activity !== 'committing');
+  if (undoing.length === 0) {
+    if (await tryReadOnly(control)) return 'closed';
+    undoing = await find(isUndoing);
+    if (undoing.length === 0) return demote(context, name);
+  }
+  context.journal.warn(
+    'ROLLBACK_DEFERRED',
+    `${name} rejoins after the rollback of ${describeWriters(undoing)}. The promotion does not wait`,
+  );
+  return 'rolling back';
 }
 
 /**
@@ -136,7 +186,7 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
 export async function closeClients(
   { clock, watch }: Context,
   control: MemberControl,
-): Promise<void> {
+): Promise<{ mayRollBack: boolean }> {
   const timeoutMs = CLIENTS_GONE_MS + PER_SESSION_MS * (await countThreads(control));
   await control.run(
     `SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF,
@@ -146,10 +196,10 @@ export async function closeClients(
   const until = clock.now() + timeoutMs + watch.graceMs(control.name);
   let newest: number | undefined;
   for (;;) {
-    const sessions = await clientSessions(control);
+    const { clients: sessions, mayRollBack } = await listSessions(control);
     newest ??= Math.max(0, ...sessions.map(({ id }) => id));
     const left = sessions.filter(({ id }) => id <= (newest ?? 0));
-    if (left.length === 0) return;
+    if (left.length === 0) return { mayRollBack };
     if (clock.now() > until) {
       throw new Error(
         `${control.name}: ${left.length} client sessions are still connected ` +

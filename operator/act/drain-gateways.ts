@@ -1,6 +1,7 @@
 import { FINISH_MS, releaseMs } from '../../common/mysql/switchover.ts';
 import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.ts';
 import { countThreads } from '../mysql/process-list.ts';
+import { WRITERS_POLL_MS } from '../mysql/writers.ts';
 import { controlOf, type Context } from './context.ts';
 
 const POLL_MS = 10;
@@ -18,11 +19,14 @@ export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
  * Calls `close` once the gateways are queuing new transactions and their open transactions have
  * finished. `gateway/switchover.ts` is the gateway's side of this protocol. Clients that bypass the
  * gateways continue to write until `close`.
+ * @param isFutile polled during the wait. It ends the wait by returning true, or cancels the
+ * switchover by throwing
  */
 export async function afterGateways<T>(
   context: Context,
   name: string,
   close: () => Promise<T>,
+  isFutile: () => Promise<boolean> = () => Promise.resolve(false),
 ): Promise<T> {
   const { clock, journal } = context;
   const control = controlOf(context, name);
@@ -35,8 +39,13 @@ export async function afterGateways<T>(
   try {
     const endsAt = began + releaseMs(await countThreads(control)) + FINISH_MS;
     let isBusy = true;
+    let checkAt = began + WRITERS_POLL_MS;
     while (isBusy && clock.now() < endsAt) {
       await clock.sleep(POLL_MS);
+      if (clock.now() >= checkAt) {
+        if (await isFutile()) return await close();
+        checkAt = clock.now() + WRITERS_POLL_MS;
+      }
       isBusy = await isAnyBusy();
     }
     // A gateway stops reporting itself as busy when its open transactions finish, but also when it

@@ -1,9 +1,11 @@
 import { contains, type GtidSet } from '../../common/gtid/set.ts';
 import { isPlanned, type Failover } from '../decide/decision.ts';
 import { everything } from '../decide/observation.ts';
-import { mayFence } from '../decide/quorum.ts';
-import { controlOf, type Context } from './context.ts';
-import { closeQuickly, demote } from './demote.ts';
+import { isDispensable } from '../decide/switchover.ts';
+import { describeWriters, isLong } from '../decide/writers.ts';
+import { readWriters } from '../mysql/writers.ts';
+import { AbandonedError, controlOf, type Context } from './context.ts';
+import { closeBeforeRollback, closeQuickly, demote } from './demote.ts';
 import { afterGateways } from './drain-gateways.ts';
 
 /** Timeout for the replicas to catch up once the old primary has stopped accepting writes, ms. */
@@ -25,12 +27,15 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   // `closeQuickly` stops writes sooner than `demote`, but does not prepare the old primary to
   // become a replica. Use `demote` if the other members alone are not a quorum, because the old
   // primary is then fenced too, and may have to become a replica immediately.
-  const close = (): ReturnType<typeof demote> => {
+  const close = (): ReturnType<typeof closeBeforeRollback> => {
     began = clock.now();
-    return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
+    if (fence.length < context.quorum) return demote(context, from);
+    return (isNeeded(context, plan) ? closeQuickly : closeBeforeRollback)(context, from);
   };
-  if ((await (isPlanned(plan) ? afterGateways(context, from, close) : close())) === 'restarted')
-    return plan;
+  const closed = await (isPlanned(plan)
+    ? afterGateways(context, from, close, () => hasLongWriter(context, plan, from))
+    : close());
+  if (closed === 'restarted') return plan;
   const { executed } = await controlOf(context, from).status();
   const until = clock.now() + CATCH_UP_MS + context.watch.commitGraceMs(from);
   const caughtUp = await waitForReplicas(context, plan, { executed, until });
@@ -40,17 +45,28 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   journal.note('PRIMARY_DRAINED', `${from} has stopped accepting writes, and ${result}`, {
     durationMs: clock.now() - began,
   });
-  return caughtUp && plan.situation === 'leaving' ? withoutOldPrimary(context, plan) : plan;
+  // An old primary that is shutting down or rolling back would be slow to fence, and useless as a
+  // replica, so the remaining steps leave it out.
+  if (closed === 'rolling back') return { ...plan, drain: false };
+  const isLeaving = caughtUp && plan.situation === 'leaving';
+  return isLeaving ? { ...plan, drain: isNeeded(context, plan) } : plan;
 }
 
+/** Whether the old primary is needed for a quorum. */
+const isNeeded = ({ watch, quorum }: Context, { from = '', fence }: Failover): boolean =>
+  fence.length < quorum || !isDispensable(watch.known(), from);
+
 /**
- * Excludes the old primary from the remaining failover steps, unless it is needed for a quorum. The
- * old primary is shutting down, so it would be slow to fence and useless as a replica.
+ * Looks for a long writer again, since one may have begun after the decision.
+ * @throws AbandonedError if there is one that the change may not interrupt
  */
-function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover {
-  const verdict = mayFence(watch.known(), plan.from);
-  const isNeeded = verdict.kind !== 'may' || verdict.drain || plan.fence.length < quorum;
-  return { ...plan, drain: isNeeded };
+async function hasLongWriter(context: Context, plan: Failover, from: string): Promise<boolean> {
+  const long = (await readWriters(controlOf(context, from))).filter(isLong);
+  if (long.length === 0) return false;
+  if (plan.mayInterrupt === true) return true;
+  const text = `The switchover was canceled for a long writer on ${from}: ${describeWriters(long)}`;
+  context.journal.note('LONG_WRITER', text);
+  throw new AbandonedError(text);
 }
 
 /**

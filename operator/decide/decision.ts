@@ -100,6 +100,8 @@ export interface Failover extends Base {
    * could replicate that member's transactions. See `series.ts`.
    */
   readonly isRelayed?: boolean;
+  /** A planned change proceeds even if the old primary has a long writer. */
+  readonly mayInterrupt?: boolean;
 }
 
 /** The command with which an administrator forces a failover and accepts data loss. */

@@ -4,6 +4,7 @@ import type { Endpoint } from '../../common/mysql/members.ts';
 import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
 import type { Inspection } from './inspection.ts';
+import type { WriterCheck } from './writers.ts';
 
 /** The only row of `holdfast_operator.epoch`: the last promotion that this member has applied. */
 export interface EpochRow {
@@ -248,7 +249,15 @@ export interface ClusterObservation {
   /** Whether this cluster has ever had data, as the platform recorded it. */
   readonly initialized: boolean;
   /** Set while a requested switchover is pending. `to` is its target, if one was specified. */
-  readonly switchover: { readonly to: string | undefined } | undefined;
+  readonly switchover:
+    | {
+        readonly to: string | undefined;
+        /** The switchover may interrupt long writers. */
+        readonly force?: boolean;
+      }
+    | undefined;
+  /** Set while a planned change of the primary is pending. */
+  readonly writers?: WriterCheck;
 }
 
 /** A member that responded to the last poll, with its status. */

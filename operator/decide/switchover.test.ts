@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EMPTY_GTID_SET } from '../../common/gtid/set.ts';
 import { decide } from './decide.ts';
 import { cluster, gone, member, primary } from './fixtures.ts';
+import { isLong, type Writer } from './writers.ts';
 
 const TO_1 = { switchover: { to: 'mysql-1' } };
 
@@ -30,4 +32,68 @@ test('the operator repairs a replica that does not acknowledge commits, but not 
   const ahead = { executed: '0:1-9000' };
   const members = [primary(0, ahead), member(1, { ...ahead, acknowledges: false }), member(2)];
   assert.equal(decide(cluster(members)).reason, 'mysql-1: it does not acknowledge commits');
+});
+
+const INSERT: Writer = {
+  session: 42,
+  account: 'app@10.0.0.7',
+  statement: 'INSERT',
+  activity: 'running',
+  seconds: 25,
+  statementSeconds: 25,
+  rowsModified: 900_000,
+  blocksReadOnly: true,
+};
+const THREE = [primary(0), member(1), member(2)];
+const FORCED = { switchover: { to: 'mysql-1', force: true } };
+const seen = (long: readonly Writer[] | undefined, waitedMs = 0) => ({
+  writers: { long, committed: EMPTY_GTID_SET, waitedMs },
+});
+
+test('a switchover waits for a long writer, and names it', () => {
+  const { kind, reason } = decide(cluster(THREE, { ...TO_1, ...seen([INSERT], 60_000) }));
+  assert.equal(kind, 'wait');
+  assert.match(
+    reason,
+    /session 42 \(app@10.0.0.7, running INSERT, 25 s old, 900,000 rows modified\)$/,
+  );
+  assert.equal(decide(cluster(THREE, { ...TO_1, ...seen(undefined) })).kind, 'wait');
+  assert.equal(decide(cluster(THREE, { ...TO_1, ...seen([]) })).kind, 'failover');
+});
+
+test('a forced switchover interrupts a long writer, unless it commits or a replica is away', () => {
+  const kindOf = (members: typeof THREE, writer: Writer) =>
+    decide(cluster(members, { ...FORCED, ...seen([writer]) })).kind;
+  assert.equal(kindOf(THREE, INSERT), 'failover');
+  assert.equal(kindOf(THREE, { ...INSERT, activity: 'committing' }), 'wait');
+  assert.equal(kindOf([primary(0), member(1), gone(2, { row: null })], INSERT), 'wait');
+});
+
+test('a primary that is about to be stopped waits ten seconds for a long writer', () => {
+  const after = (ms: number) =>
+    decide(cluster(THREE, { leaving: ['mysql-0'], ...seen([INSERT], ms) })).kind;
+  assert.deepEqual([after(9999), after(10_000)], ['wait', 'failover']);
+});
+
+test('a switchover waits for a commit that its target has only begun to apply', () => {
+  const old = primary(0, { executed: '0:1-11' });
+  const writers = { long: [], committed: old.status?.executed ?? assert.fail(), waitedMs: 0 };
+  const whenTargetHas = (executed: string) =>
+    decide(cluster([old, member(1, { executed }), member(2, { executed })], { ...TO_1, writers }))
+      .kind;
+  assert.deepEqual([whenTargetHas('0:1-10'), whenTargetHas('0:1-11')], ['wait', 'failover']);
+});
+
+test('DDL and large idle transactions are long writers, but small waiting ones are not', () => {
+  const writers: Partial<Writer>[] = [
+    { rowsModified: 0 },
+    { activity: 'idle', blocksReadOnly: false },
+    { activity: 'waiting', rowsModified: 3 },
+    { activity: 'idle', blocksReadOnly: false, rowsModified: 3 },
+    { statementSeconds: 0, rowsModified: 3 },
+  ];
+  assert.deepEqual(
+    writers.map((one) => isLong({ ...INSERT, ...one })),
+    [true, true, false, false, false],
+  );
 });

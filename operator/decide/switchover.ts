@@ -1,13 +1,14 @@
-import { count, subtract } from '../../common/gtid/set.ts';
+import { contains, count, EMPTY_GTID_SET, subtract } from '../../common/gtid/set.ts';
 import { backlogOf } from './backlog.ts';
 import type { Decision } from './decision.ts';
 import { hasHungDisk } from './disk.ts';
 import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
-import { counts } from './quorum.ts';
+import { counts, mayFence } from './quorum.ts';
 import { whyRejoin } from './repair.ts';
 import { hears } from './roles.ts';
 import { whyNotSwitchTo } from './series.ts';
+import { describeWriters, LEAVING_WAIT_MS } from './writers.ts';
 
 /** A switchover begins only when the future primary lags by at most this many transactions. */
 const MAY_LACK = 500;
@@ -63,8 +64,10 @@ function handOver(
   primary: ReachableMember,
   { situation, to, reason }: SwitchoverRequest,
 ): Decision {
-  const { leaving, outdated } = observation;
+  const { leaving, outdated, writers } = observation;
   const { name: from, status } = primary;
+  const obstacle = whyAwaitWriters(observation, from);
+  if (obstacle !== undefined) return { kind: 'wait', situation, reason: `${reason}; ${obstacle}` };
   const isReady = (member: ReachableMember): boolean => {
     const { name, work } = member;
     const isWanted = to === undefined ? name !== from : name === to;
@@ -75,6 +78,7 @@ function handOver(
       work === undefined &&
       !hasHungDisk(member) &&
       missing <= MAY_LACK &&
+      contains(member.status.executed, writers?.committed ?? EMPTY_GTID_SET) &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
       whyRejoin(member, primary) === undefined
@@ -99,7 +103,40 @@ function handOver(
       `${prefer}`;
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
-  return planFailover(observation, situation, { from, isOpen: true, drain: true, prefer, reason });
+  const why = { from, isOpen: true, drain: true, prefer, reason };
+  const plan = planFailover(observation, situation, why);
+  const mayInterrupt = leaving.includes(from) || isForced(observation, from);
+  return plan.kind === 'failover' && mayInterrupt ? { ...plan, mayInterrupt } : plan;
+}
+
+/**
+ * Whether the other members can take over while the primary rolls back. Otherwise the primary is
+ * needed for the quorum and for acknowledgments, and writes would wait for the whole rollback.
+ */
+export function isDispensable(members: ClusterObservation['members'], primary: string): boolean {
+  const verdict = mayFence(members, primary);
+  return verdict.kind === 'may' && !verdict.drain;
+}
+
+const isForced = ({ switchover, members }: ClusterObservation, primary: string): boolean =>
+  switchover?.force === true && isDispensable(members, primary);
+
+/** Why a planned change must wait for the primary's writers; undefined if it need not. */
+export function whyAwaitWriters(
+  observation: ClusterObservation,
+  primary: string,
+): string | undefined {
+  const { writers, leaving } = observation;
+  if (writers === undefined) return undefined;
+  const { long, waitedMs } = writers;
+  if (leaving.includes(primary) && waitedMs >= LEAVING_WAIT_MS) return undefined;
+  if (long === undefined) return `checking ${primary} for long writers`;
+  // KILL cannot interrupt a commit, and the successor would have to apply it during the pause.
+  const awaited = isForced(observation, primary)
+    ? long.filter(({ activity }) => activity === 'committing')
+    : long;
+  if (awaited.length === 0) return undefined;
+  return `waiting for a long writer on ${primary}: ${describeWriters(awaited)}`;
 }
 
 /**

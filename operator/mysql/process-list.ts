@@ -1,4 +1,5 @@
 import { USERS } from '../../common/names.ts';
+import { COMMIT_STATES } from '../diagnose/sample.ts';
 import type { MemberControl } from './control.ts';
 
 /** The accounts of the operator, replication, the supervisor, and mysqld's own threads. */
@@ -25,7 +26,21 @@ export const countThreads = async (control: MemberControl): Promise<number> =>
  * mysqld on a full disk.
  */
 export const clientSessions = async (control: MemberControl): Promise<readonly { id: number }[]> =>
-  (await control.run('SHOW PROCESSLIST'))
-    .filter((row) => !INTERNAL_USERS.includes(String(row['User'])))
-    .filter((row) => !WITHOUT_CLIENT.includes(String(row['Command'])))
-    .map((row) => ({ id: Number(row['Id']) }));
+  (await listSessions(control)).clients;
+
+/** Lists the {@link clientSessions}, and tells whether a killed session may be rolling back. */
+export async function listSessions(
+  control: MemberControl,
+): Promise<{ clients: readonly { id: number }[]; mayRollBack: boolean }> {
+  const rows = (await control.run('SHOW PROCESSLIST')).filter(
+    (row) => !INTERNAL_USERS.includes(String(row['User'])),
+  );
+  return {
+    clients: rows
+      .filter((row) => !WITHOUT_CLIENT.includes(String(row['Command'])))
+      .map((row) => ({ id: Number(row['Id']) })),
+    mayRollBack: rows.some(
+      (row) => row['Command'] === 'Killed' && !COMMIT_STATES.includes(String(row['State'])),
+    ),
+  };
+}

@@ -76,6 +76,9 @@ export type FaultKind =
   /** The operator that holds the Lease loses it. */
   | 'lease-lost'
   | 'switchover'
+  | 'forced-switchover'
+  /** A statement on the primary runs for the fault's duration: see `mysql/long-writer.ts`. */
+  | 'long-writer'
   /** root writes with sql_log_bin = 0. */
   | 'unlogged-write'
   /** root adds another server's GTIDs to gtid_purged. */

@@ -4,6 +4,7 @@ import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mys
 import { emptyDisk } from '../mysql/disk.ts';
 import { fullDisks } from '../mysql/full-disk.ts';
 import { diskHungAt, hangTable } from '../mysql/hung-files.ts';
+import { beginLongWriter } from '../mysql/long-writer.ts';
 import { beginLoad } from '../mysql/overload.ts';
 import { SYNC_MS } from '../mysql/sync-proxy.ts';
 import {
@@ -135,6 +136,7 @@ export class Faults {
       member.diskHangs = true;
       this.#later(forMs, () => member.diskResumes());
     },
+    'long-writer': ({ member, forMs }) => beginLongWriter(member.mysqld, forMs),
     'reads-hang': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'read')),
     'flushes-hang': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'flush')),
     'truncate-hangs': ({ member, forMs }) => this.#later(forMs, hangTable(member, 'truncate')),
@@ -204,6 +206,7 @@ export class Faults {
       ),
     'lease-lost': () => (this.#world.lease.lostUntil = this.#world.timeline.now + LEASE_LOST_MS),
     switchover: () => this.#operators.forEach((one) => one.requestSwitchover()),
+    'forced-switchover': () => this.#operators.forEach((one) => one.requestSwitchover(true)),
     'unlogged-write': ({ member }) => writeUnlogged(member),
     'declare-gtids': ({ member }) => declareGtids(member),
     'reset-gtids': ({ member }) => resetGtids(member),

@@ -116,8 +116,8 @@ export class OperatorHost {
   /**
    * Simulates an administrator's switchover request, which only the active operator carries out.
    */
-  requestSwitchover(): void {
-    if (this.process?.pausedAt === undefined) this.loop?.requestSwitchover(undefined);
+  requestSwitchover(force = false): void {
+    if (this.process?.pausedAt === undefined) this.loop?.requestSwitchover(undefined, force);
   }
 
   /**

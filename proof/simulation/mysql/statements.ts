@@ -25,6 +25,7 @@ import {
   STATUS_STATEMENT_OLD,
   STATUS_STATEMENT_WITHOUT_ROW,
 } from '../../../operator/mysql/status.ts';
+import { TRANSACTIONS_STATEMENT, WRITERS_STATEMENT } from '../../../operator/mysql/writers.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import {
   applierErrors,
@@ -37,6 +38,7 @@ import { clone, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
 import { latestEpoch, read } from './gateway-reads.ts';
 import { afterTable, listWaits, pageCounters } from './hung-files.ts';
+import { killedWriters, listTransactions, listWriters } from './long-writer.ts';
 import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { rotateRelayLog } from './relay-log.ts';
@@ -113,11 +115,12 @@ const kill: Handler = (mysqld, session, { sql, values, done }) => {
 };
 
 /** Lists the client sessions, for the SHOW PROCESSLIST in `demote.ts`. */
-const clients: Handler = ({ sessions }, _, { done }) => {
-  const found = [...sessions.values()].filter(
+const clients: Handler = (mysqld, _, { done }) => {
+  const found = [...mysqld.sessions.values()].filter(
     ({ user, killed }) => user === USERS.service && !killed,
   );
-  done({ rows: found.map(({ id, user }) => ({ Id: id, User: user, Command: 'Query' })) });
+  const rows = found.map(({ id, user }) => ({ Id: id, User: user, Command: 'Query' }));
+  done({ rows: [...rows, ...killedWriters(mysqld)] });
 };
 
 /**
@@ -240,6 +243,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
     'SELECT (\n  EXISTS (SELECT 1 FROM performance_schema.processlist',
     afterDisk(respond(() => ({ blocked: 0 }))),
   ],
+  [TRANSACTIONS_STATEMENT, listTransactions],
+  [WRITERS_STATEMENT, listWriters],
   [LOAD_STATEMENT, sampleLoad],
   [WAITS_STATEMENT, listWaits],
   [PAGE_IO_STATEMENT, pageCounters],

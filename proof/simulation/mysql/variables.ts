@@ -1,4 +1,5 @@
 import type { Mysqld, Handler } from '../model.ts';
+import { hasLongWriter, killLongWriter } from './long-writer.ts';
 import { ER_LOCK_WAIT_TIMEOUT, ModelError, OK, type Done } from './protocol.ts';
 
 /** Variables that have no effect in the model, which assumes that they are set correctly. */
@@ -69,6 +70,7 @@ function assign(mysqld: Mysqld, name: string, value: string): void {
       return;
     case 'offline_mode':
       mysqld.offline = value === 'ON';
+      if (mysqld.offline) killLongWriter(mysqld);
       if (mysqld.offline) mysqld.closeOffline();
       else mysqld.world.checks.letIn(mysqld.member);
       return;
@@ -103,7 +105,8 @@ function becomeReadOnly(mysqld: Mysqld, waitMs: number, done: Done): void {
   let over = false;
   mysqld.superReadOnly = true;
   const isFree = (): boolean =>
-    over || (mysqld.hung.length === 0 && mysqld.waitingForDisk.size === 0);
+    over ||
+    (mysqld.hung.length === 0 && mysqld.waitingForDisk.size === 0 && !hasLongWriter(mysqld));
   mysqld.when(isFree, () => {
     if (over) return;
     over = true;

@@ -3,6 +3,7 @@ import { DURABILITY } from './durability.ts';
 import { GATEWAY_SCENARIOS } from './gateways.ts';
 import { GROUP_SYNC } from './group-sync.ts';
 import { HUNG_FILES } from './hung-files.ts';
+import { LONG_WRITER_SCENARIOS } from './long-writers.ts';
 import { OVERLOADS } from './overload.ts';
 import { RESEEDS } from './reseed.ts';
 import { REWINDS } from './rewind.ts';
@@ -982,6 +983,7 @@ export const BYPASSES: readonly Scenario[] = [
 export const SCENARIOS: readonly Scenario[] = [
   ...PRIMARY_DIES,
   ...GATEWAY_SCENARIOS,
+  ...LONG_WRITER_SCENARIOS,
   ...OVERLOADS,
   ...HUNG_FILES,
   ...REWINDS,

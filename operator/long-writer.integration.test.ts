@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DATABASE } from '../common/names.ts';
+import { anotherPrimary, primaryOf, takeDown, textsOf } from '../harness/cluster.ts';
+import {
+  cluster,
+  nothingLost,
+  operator,
+  primary,
+  replicas,
+  runningLoad,
+} from '../harness/testing/operator/shared-cluster.ts';
+import { STRICT, waitFor } from '../harness/wait.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { switchover } from './switchover.ts';
+import { clientOf, type Load } from './testing/load.ts';
+
+const LIMIT = { timeout: 170_000 };
+const COPY = `${DATABASE}.copy`;
+const DIGITS = `JSON_TABLE('[0,1,2,3,4,5,6,7,8,9]', '$[*]' COLUMNS (n INT PATH '$'))`;
+
+/** A statement that inserts 10 to the power of `digits` rows. */
+const insert = (digits: number): string =>
+  `INSERT INTO ${COPY} (a, b) SELECT RAND() * 1e9, 'secret' FROM ` +
+  Array.from({ length: digits }, (_, index) => `${DIGITS} d${index}`).join(', ');
+
+const request = (force = false) =>
+  switchover(operator.context, operator.loop, undefined, undefined, { force });
+
+/** Starts other writers, whose longest pause the test reports, and connects the long writer. */
+async function begin(t: TestContext) {
+  const load = await runningLoad();
+  const old = primary();
+  await old.run(`CREATE TABLE IF NOT EXISTS ${COPY}
+    (id BIGINT AUTO_INCREMENT PRIMARY KEY, a INT, b CHAR(20), KEY (a), KEY (b, a))`);
+  const client = await clientOf(old);
+  t.after(() => client.destroy());
+  const { length } = textsOf(operator);
+  return { load, old, client, events: () => textsOf(operator).slice(length) };
+}
+
+async function reportPause(t: TestContext, load: Load, change: () => Promise<unknown>) {
+  let [count, at, longest] = [0, performance.now(), 0];
+  const timer = setInterval(() => {
+    longest = Math.max(longest, performance.now() - at);
+    if (load.acknowledged.length > count)
+      [count, at] = [load.acknowledged.length, performance.now()];
+  }, 5);
+  try {
+    await change();
+    await load.more();
+  } finally {
+    clearInterval(timer);
+    t.diagnostic(`other writers paused for at most ${Math.round(longest)} ms`);
+  }
+}
+
+slowTest(
+  'a long statement refuses a switchover, and --force defers its rollback',
+  LIMIT,
+  async (t) => {
+    const { load, old, client, events } = await begin(t);
+    client.query(insert(9)).catch(() => undefined);
+    await sleep(10_000);
+    await reportPause(t, load, () =>
+      assert.rejects(request(), (error: Error) => {
+        t.diagnostic(error.message);
+        assert.match(
+          error.message,
+          /session \d+ \(\w+@.*, running INSERT, \d+ s old, [\d,]+ rows modified\)/,
+        );
+        return !error.message.includes('secret');
+      }),
+    );
+    assert.doesNotMatch(events(), /A new primary is needed/);
+    await reportPause(t, load, () => request(true));
+    assert.notEqual(primaryOf(operator), old.name);
+    await nothingLost(load);
+    t.diagnostic(events());
+    assert.match(events(), /rejoins after the rollback of session/);
+    assert.doesNotMatch(events(), /restarted|errant/);
+  },
+);
+
+slowTest(
+  'with a replica away, a long statement and its rollback refuse even --force',
+  LIMIT,
+  async (t) => {
+    const { load, old, client, events } = await begin(t);
+    await takeDown(cluster, replicas(old)[0]);
+    client.query(insert(9)).catch(() => undefined);
+    await sleep(3000);
+    await reportPause(t, load, () =>
+      assert.rejects(request(true), { code: 'LONG_WRITER', message: /needs two working replicas/ }),
+    );
+    await old.run(`KILL ${client.threadId}`);
+    await sleep(300);
+    await reportPause(t, load, async () => {
+      while (primaryOf(operator) === old.name)
+        await request().catch((error: Error) => assert.match(error.message, /rolling back/));
+    });
+    assert.match(events(), /long writer on .*rolling back/);
+    assert.doesNotMatch(events(), /restarted/);
+    cluster.down.clear();
+    await nothingLost(load);
+  },
+);
+
+slowTest('a primary that is about to be stopped waits, and then hands over', LIMIT, async (t) => {
+  const { load, old, client, events } = await begin(t);
+  client.query(insert(9)).catch(() => undefined);
+  await sleep(1000);
+  cluster.notices.set(old.name, { leaving: true, outdated: false });
+  await waitFor(
+    'the wait',
+    () => /running INSERT/.test(operator.loop.decided?.reason ?? ''),
+    STRICT,
+  );
+  await reportPause(t, load, () => anotherPrimary(operator, old.name));
+  cluster.notices.clear();
+  await nothingLost(load);
+  assert.match(events(), /rejoins after the rollback of session/);
+  assert.doesNotMatch(events(), /restarted|errant/);
+});
+
+slowTest(
+  'a switchover waits for an idle transaction, and until its commit is applied',
+  LIMIT,
+  async (t) => {
+    const { load, old, client, events } = await begin(t);
+    await client.query(`BEGIN; ${insert(5)}; ${insert(5)}`);
+    await assert.rejects(request(), { message: /idle in a transaction, \d+ s old, 200,000 rows/ });
+    await client.query('COMMIT');
+    await reportPause(t, load, request);
+    assert.notEqual(primaryOf(operator), old.name);
+    assert.doesNotMatch(events(), /did not catch up|Waiting for .* to apply/);
+    await nothingLost(load);
+  },
+);
+
+slowTest('a switchover waits for DDL', LIMIT, async (t) => {
+  const { load, client, events } = await begin(t);
+  await client.query(insert(5));
+  const altered = client.query(`ALTER TABLE ${COPY} ADD COLUMN c CHAR(64)
+    AS (SHA2(REPEAT(a, 1000), 256)) STORED, ALGORITHM = COPY`);
+  await sleep(2000);
+  await reportPause(t, load, () => request().catch(() => undefined));
+  await altered;
+  assert.match(events(), /long writer on .*running ALTER TABLE/);
+  await nothingLost(load);
+});
