@@ -22,7 +22,7 @@ const DIGITS = `JSON_TABLE('[0,1,2,3,4,5,6,7,8,9]', '$[*]' COLUMNS (n INT PATH '
 
 /** A statement that inserts 10 to the power of `digits` rows. */
 const insert = (digits: number): string =>
-  `INSERT INTO ${COPY} (a, b) SELECT RAND() * 1e9, 'secret' FROM ` +
+  `INSERT INTO ${COPY} (a, b) SELECT /*+ NO_BNL() */ RAND() * 1e9, 'secret' FROM ` +
   Array.from({ length: digits }, (_, index) => `${DIGITS} d${index}`).join(', ');
 
 const request = (force = false) =>
@@ -36,6 +36,7 @@ async function begin(t: TestContext) {
     (id BIGINT AUTO_INCREMENT PRIMARY KEY, a INT, b CHAR(20), KEY (a), KEY (b, a))`);
   const client = await clientOf(old);
   t.after(() => client.destroy());
+  t.after(() => load.stop());
   const { length } = textsOf(operator);
   return { load, old, client, events: () => textsOf(operator).slice(length) };
 }
@@ -88,6 +89,7 @@ slowTest(
   LIMIT,
   async (t) => {
     const { load, old, client, events } = await begin(t);
+    t.after(() => cluster.down.clear());
     await takeDown(cluster, replicas(old)[0]);
     client.query(insert(9)).catch(() => undefined);
     await sleep(3000);

@@ -35,7 +35,7 @@ export interface WriterCheck {
 }
 
 /** This many rows take some tenths of a second to roll back, or to apply on a replica. */
-const MANY_ROWS = 20_000;
+const MANY_ROWS = 10_000;
 /** MySQL counts the boundaries of seconds, so this means more than one second. */
 const LONG_SECONDS = 2;
 /**
