@@ -13,7 +13,7 @@ import {
 } from '../harness/testing/operator/shared-cluster.ts';
 import { STRICT, waitFor } from '../harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { switchover } from './switchover.ts';
+import { runSwitchover } from './switchover.ts';
 import { clientOf, type Load } from './testing/load.ts';
 
 const LIMIT = { timeout: 170_000 };
@@ -25,8 +25,7 @@ const insert = (digits: number): string =>
   `INSERT INTO ${COPY} (a, b) SELECT /*+ NO_BNL() */ RAND() * 1e9, 'secret' FROM ` +
   Array.from({ length: digits }, (_, index) => `${DIGITS} d${index}`).join(', ');
 
-const request = (force = false) =>
-  switchover(operator.context, operator.loop, undefined, undefined, { force });
+const request = (force = false) => runSwitchover(operator.context, operator.loop, { force });
 
 /** Starts other writers, whose longest pause the test reports, and connects the long writer. */
 async function begin(t: TestContext) {

@@ -5,7 +5,7 @@ import type { JsonResponse, Order } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';
 import type { ControlLoop } from './loop.ts';
-import { switchover } from './switchover.ts';
+import { runSwitchover, switchover } from './switchover.ts';
 
 /** The handlers of the administrator's commands, keyed by HTTP path. */
 export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<string, Order>> => ({
@@ -14,7 +14,7 @@ export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<s
   [OPERATOR_API.switchover]: (body) => {
     const to = readText(body, 'to');
     const force = readText(body, 'force') === 'yes';
-    return switchover(context, loop, to, () => checkNotHeld(loop, to), { force });
+    return runSwitchover(context, loop, { to, force, check: () => checkNotHeld(loop, to) });
   },
   [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),

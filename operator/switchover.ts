@@ -26,14 +26,26 @@ const primaryOf = (loop: ControlLoop): string | undefined =>
  * Requests a switchover to the member `to`, or to any member if `to` is undefined. Waits until the
  * new primary accepts writes.
  * @param check called before each attempt, and may throw to refuse the switchover
- * @param options `force` interrupts long writers instead of waiting for them
  */
-export async function switchover(
+export const switchover = (
   context: Context,
   loop: ControlLoop,
   to: string | undefined,
   check?: () => void,
-  { force = false } = {},
+): Promise<JsonResponse> => runSwitchover(context, loop, { to, check, force: false });
+
+interface SwitchoverOptions {
+  readonly to?: string | undefined;
+  readonly check?: (() => void) | undefined;
+  /** Interrupts long writers instead of waiting for them. */
+  readonly force: boolean;
+}
+
+/** Like {@link switchover}, with all options. */
+export async function runSwitchover(
+  context: Context,
+  loop: ControlLoop,
+  { to, check, force }: SwitchoverOptions,
 ): Promise<JsonResponse> {
   const deadline = context.clock.now() + TIMEOUT_MS;
   const last = lastPrimary(loop.observe().members);

@@ -42,10 +42,9 @@ export async function afterGateways<T>(
     let checkAt = began + WRITERS_POLL_MS;
     while (isBusy && clock.now() < endsAt) {
       await clock.sleep(POLL_MS);
-      if (clock.now() >= checkAt) {
-        if (await isFutile()) return await close();
-        checkAt = clock.now() + WRITERS_POLL_MS;
-      }
+      const isDue = clock.now() >= checkAt;
+      if (isDue && (await isFutile())) return await close();
+      if (isDue) checkAt = clock.now() + WRITERS_POLL_MS;
       isBusy = await isAnyBusy();
     }
     // A gateway stops reporting itself as busy when its open transactions finish, but also when it
