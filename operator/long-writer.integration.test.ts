@@ -111,7 +111,8 @@ slowTest(
 slowTest('a primary that is about to be stopped waits, and then hands over', LIMIT, async (t) => {
   const { load, old, client, events } = await begin(t);
   client.query(insert(9)).catch(() => undefined);
-  await sleep(1000);
+  await sleep(3000);
+  t.after(() => cluster.notices.clear());
   cluster.notices.set(old.name, { leaving: true, outdated: false });
   await waitFor(
     'the wait',
@@ -130,8 +131,8 @@ slowTest(
   LIMIT,
   async (t) => {
     const { load, old, client, events } = await begin(t);
-    await client.query(`BEGIN; ${insert(5)}; ${insert(5)}`);
-    await assert.rejects(request(), { message: /idle in a transaction, \d+ s old, 200,000 rows/ });
+    await client.query(`BEGIN; ${`${insert(4)};`.repeat(4)}`);
+    await assert.rejects(request(), { message: /idle in a transaction, \d+ s old, 40,000 rows/ });
     await client.query('COMMIT');
     await reportPause(t, load, request);
     assert.notEqual(primaryOf(operator), old.name);
@@ -141,10 +142,11 @@ slowTest(
 );
 
 slowTest('a switchover waits for DDL', LIMIT, async (t) => {
-  const { load, client, events } = await begin(t);
-  await client.query(insert(5));
-  const altered = client.query(`ALTER TABLE ${COPY} ADD COLUMN c CHAR(64)
-    AS (SHA2(REPEAT(a, 1000), 256)) STORED, ALGORITHM = COPY`);
+  const { load, old, client, events } = await begin(t);
+  await client.query(insert(4));
+  using root = await old.connectAsRoot();
+  const altered = root.query(`ALTER TABLE ${COPY} ADD COLUMN c CHAR(64)
+    AS (SHA2(REPEAT(a, 5000), 256)) STORED, ALGORITHM = COPY`);
   await sleep(2000);
   await reportPause(t, load, () => request().catch(() => undefined));
   await altered;
