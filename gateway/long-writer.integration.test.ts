@@ -37,6 +37,7 @@ slowTest(
   'a long writer that begins while the gateways drain cancels the switchover',
   { timeout: 170_000 },
   async (t) => {
+    await bed.startGateway(0);
     const { name } = await bed.primary();
     const stopWriters = await startWriters(() => bed.connect(), 'unnoticed');
     const client = await run(
