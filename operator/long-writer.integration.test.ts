@@ -146,10 +146,12 @@ slowTest('a switchover waits for DDL', LIMIT, async (t) => {
   await client.query(insert(4));
   using root = await old.connectAsRoot();
   const altered = root.query(`ALTER TABLE ${COPY} ADD COLUMN c CHAR(64)
-    AS (SHA2(REPEAT(a, 5000), 256)) STORED, ALGORITHM = COPY`);
+    AS (SHA2(REPEAT(a, 200000), 256)) STORED, ALGORITHM = COPY`);
   await sleep(2000);
-  await reportPause(t, load, () => request().catch(() => undefined));
-  await altered;
+  await reportPause(t, load, () => assert.rejects(request(), { code: 'LONG_WRITER' }));
+  const interrupted = assert.rejects(altered, { code: 'ER_QUERY_INTERRUPTED' });
+  await old.run(`KILL QUERY ${root.threadId}`);
+  await interrupted;
   assert.match(events(), /long writer on .*running ALTER TABLE/);
   await nothingLost(load);
 });

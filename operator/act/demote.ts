@@ -68,7 +68,8 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
   const { clock, journal } = context;
   const { name } = control;
   const began = clock.now();
-  if ((await closeClients(context, control)).mayRollBack) await awaitRollback(context, control);
+  const { mayRollBack } = await closeClients(context, control);
+  if (mayRollBack) await awaitRollback(context, control);
   try {
     await control.run(STOP_BEING_SOURCE);
     await becomeReadOnly(control, READ_ONLY_S);

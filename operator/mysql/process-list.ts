@@ -20,15 +20,12 @@ export const countThreads = async (control: MemberControl): Promise<number> =>
   Number((await control.run(THREADS_STATEMENT))[0]?.['threads']);
 
 /**
- * Lists the sessions that have a client. Requires `performance_schema_show_processlist = OFF`,
+ * Lists the sessions that have a client, and tells whether a killed one may be rolling back.
+ * Requires `performance_schema_show_processlist = OFF`,
  * since the Performance Schema does not show which sessions are killed.
  * INFORMATION_SCHEMA.PROCESSLIST is not used, because it needs a temporary table, which can crash
  * mysqld on a full disk.
  */
-export const clientSessions = async (control: MemberControl): Promise<readonly { id: number }[]> =>
-  (await listSessions(control)).clients;
-
-/** Lists the {@link clientSessions}, and tells whether a killed session may be rolling back. */
 export async function listSessions(
   control: MemberControl,
 ): Promise<{ clients: readonly { id: number }[]; mayRollBack: boolean }> {
@@ -44,3 +41,7 @@ export async function listSessions(
     ),
   };
 }
+
+/** @public Lists only the sessions that have a client. */
+export const clientSessions = async (control: MemberControl): Promise<readonly { id: number }[]> =>
+  (await listSessions(control)).clients;

@@ -278,8 +278,8 @@ const DEMOTIONS: readonly Mutant[] = [
     edits: [
       act(
         'demote',
-        '  await closeClients(context, control);\n  try {\n    await control.run(STOP_BEING_SOURCE);\n',
-        '  await control.run(STOP_BEING_SOURCE);\n  await closeClients(context, control);\n  try {\n',
+        '  const { name } = control;\n',
+        '  const { name } = control;\n  await control.run(STOP_BEING_SOURCE);\n',
       ),
     ],
   },
