@@ -190,9 +190,10 @@ last_number() {
 keep_binlogs() {
   history=$kept/${1:-unknown}
   mkdir -p "$history" || return 1
-  for name in $(binlogs_in "$data"); do
-    [ -e "$history/$name" ] || ln "$data/$name" "$history/$name" || return 1
-  done
+  # There can be thousands, and a process for each would delay the start by many seconds.
+  unlinked=$(for name in $(binlogs_in "$data"); do [ -e "$history/$name" ] || echo "$name"; done)
+  # shellcheck disable=SC2086 # splits the list into names
+  [ -z "$unlinked" ] || (cd "$data" && ln $unlinked "$history/") || return 1
   drop_old_binlogs
 }
 
@@ -204,12 +205,13 @@ drop_purged_binlogs() {
   case ${oldest##*.} in '' | *[!0-9]*) return 0 ;; esac
   current=$(server_uuid)
   if [ -z "$current" ] || history_restarted "$current"; then return 0; fi
-  for log in $(binlogs_in "$kept/$current"); do
-    [ "${log#binlog.}" -lt "${oldest##*.}" ] || continue
-    # An empty file keeps the number for history_restarted.
-    rm -f "$kept/$current/$log" "$kept/$current"/purged.*
-    touch "$kept/$current/purged.${log#binlog.}"
-  done
+  purged=$(for log in $(binlogs_in "$kept/$current"); do
+    [ "${log#binlog.}" -ge "${oldest##*.}" ] || echo "$log"
+  done)
+  [ -n "$purged" ] || return 0
+  # An empty file keeps the last number for history_restarted.
+  # shellcheck disable=SC2086 # splits the list into names
+  (cd "$kept/$current" && rm -f $purged purged.* && touch "purged.${purged##*.}")
 }
 
 # Deletes other links a week after mysqld has deleted the binlog. That was the last change of the
@@ -218,15 +220,17 @@ drop_old_binlogs() {
   drop_purged_binlogs
   now=$(date +%s)
   files=0 bytes=0
-  for file in "$kept"/*/binlog.*; do
-    [ -e "$file" ] || continue
-    # shellcheck disable=SC2046 # splits the output into fields
-    set -- $(links_changed_size "$file")
-    [ "$1" -eq 1 ] || continue
-    if [ $((now - $2)) -gt $week_s ]; then rm -f "$file"; continue; fi
-    files=$((files + 1)) bytes=$((bytes + $3))
-  done
   for history in "$kept"/*; do
+    expired=
+    # Only files with a single link, as "CHANGED:SIZE:NAME".
+    for file in $({ cd "$history" && links_changed_size binlog.*; } 2>/dev/null |
+      grep '^1 ' | cut -d ' ' -f 2- | tr ' ' :); do
+      if [ $((now - ${file%%:*})) -gt $week_s ]; then expired="$expired ${file##*:}"; continue; fi
+      file=${file#*:}
+      files=$((files + 1)) bytes=$((bytes + ${file%%:*}))
+    done
+    # shellcheck disable=SC2086 # splits the list into names
+    [ -z "$expired" ] || (cd "$history" && rm -f $expired)
     [ "$history" = "$kept/$(server_uuid)" ] || rm -f "$history"/purged.*
     rmdir "$history" 2>/dev/null
   done
@@ -234,7 +238,7 @@ drop_old_binlogs() {
 }
 
 # The second one is for macOS.
-links_changed_size() { stat -c '%h %Z %s' "$1" 2>/dev/null || stat -f '%l %c %z' "$1"; }
+links_changed_size() { stat -c '%h %Z %s %n' "$@" 2>/dev/null || stat -f '%l %c %z %N' "$@"; }
 
 # --- in a pod: lower_case_table_names (see name-case.ts) ---
 

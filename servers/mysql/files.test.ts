@@ -111,6 +111,23 @@ for (const shell of SHELLS) {
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);
     });
 
+    test('links, purges and expires any number of binlogs with the same few processes', () => {
+      const numbers = Array.from({ length: 50 }, (_, n) => String(n + 2).padStart(6, '0'));
+      for (const number of numbers) binlog(number, number);
+      const counting = ['ln', 'rm', 'stat', 'touch']
+        .map((name) => `${name}() { echo ${name} >>"$volume/calls"; command ${name} "$@"; }`)
+        .join('; ');
+      run(`${counting}; keep_binlogs ${UUID}`);
+      assert.equal(kept().length, 51);
+      index('000022');
+      run(`${counting}; drop_purged_binlogs`);
+      assert.deepEqual(kept(), ['', ...numbers.slice(20)]);
+      for (const number of numbers) drop(number);
+      run(`${counting}; date() { echo 9999999999; }; drop_old_binlogs`);
+      assert.deepEqual(kept(), ['']);
+      assert.equal(readFileSync(join(volume, 'calls'), 'utf8'), 'ln\nstat\nrm\ntouch\nstat\nrm\n');
+    });
+
     test('the hard links that preserve binlogs are removed after a purge, and a later binlog reset still results in a new server_uuid', () => {
       binlog('000002', 'two');
       keep();
