@@ -180,6 +180,34 @@ test('an archived binlog is deleted once all its transactions are in every daily
   assert.equal(covered(archive), `${UUID}:1-39`);
 });
 
+test('keeps binlogs in order when their stream or file numbers get a seventh digit', () => {
+  const archive = archiveWithBinlog();
+  const names = [
+    '999999-mysql-1-binlog.999999',
+    '999999-mysql-1-binlog.1000000',
+    '1000000-mysql-2-binlog.000001',
+  ];
+  for (const name of names) copyFileSync(BINLOG, join(directory, 'binlogs', name));
+  archive.look();
+  const listed = archive.catalog.sections[0]?.files.map(({ name }) => name);
+  assert.deepEqual(listed, ['000001-mysql-1-binlog.000001', ...names]);
+});
+
+test('the recorded settings of a binlog expire with that binlog', () => {
+  const archive = archiveWithBinlog();
+  for (const precision of ['4', '5', '6']) {
+    archive.noteSettings({ div_precision_increment: precision });
+    receive(archive, 'mysql-2');
+  }
+  archive.look();
+  const streamsWith = (executed: string): unknown => {
+    archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed }]);
+    return archive.catalog.settingsChanges?.map(({ stream }) => stream);
+  };
+  assert.deepEqual(streamsWith(`${UUID}:1-38`), [2, 3, 4]);
+  assert.deepEqual(streamsWith(`${UUID}:1-39`), [4]);
+});
+
 /** Adds 6.7 MB with transactions 40 to 10039 to the first binlog. */
 function receiveBacklog(): string {
   const third = readFileSync(BINLOG).subarray(1161);

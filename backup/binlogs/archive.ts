@@ -23,9 +23,11 @@ import {
 import {
   type GtidSet,
   contains,
+  containsText,
   formatGtidSet,
   highest,
   parseGtidSet,
+  parseUnion,
   subtract,
   union,
 } from '../../common/gtid/set.ts';
@@ -38,6 +40,7 @@ import {
   gtidsOf,
   lastCommitOf,
   sectionOf,
+  withoutUnusedSettings,
 } from '../repository/catalog.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
 
@@ -50,6 +53,12 @@ export const UPLOADED = [CATALOG, BINLOGS] as const;
 
 /** Returns a binlog's relative path, both in the archive directory and in an uploaded snapshot. */
 export const binlogPath = (name: string): string => `${BINLOGS}/${name}`;
+
+/** Orders binlog names by stream, and then by file. Both numbers can outgrow their six digits. */
+const byArrival = (a: string, b: string): number =>
+  Number.parseInt(a, 10) - Number.parseInt(b, 10) ||
+  a.length - b.length ||
+  Number(a > b) - Number(a < b);
 
 /** Data written within this period before a power failure may not have reached the disk. */
 const UNSURE_MS = 60_000;
@@ -99,7 +108,7 @@ export class Archive {
       ...this.#names.map((name) => Number.parseInt(name, 10)),
     );
     const noted = catalog.sections.at(-1)?.files ?? [];
-    this.#inherited = union(...noted.map(({ gtids }) => parseGtidSet(gtids)));
+    this.#inherited = parseUnion(noted.map(({ gtids }) => gtids));
     const certain = this.#certain(noted);
     const short = noted.slice(certain.length).find(({ name, bytes }) => this.#sizeOf(name) < bytes);
     if (short !== undefined) this.#expireAfter(short.name);
@@ -127,7 +136,7 @@ export class Archive {
   }
 
   get #names(): readonly string[] {
-    return readdirSync(join(this.directory, BINLOGS)).toSorted();
+    return readdirSync(join(this.directory, BINLOGS)).toSorted(byArrival);
   }
 
   #sizeOf(name: string): number {
@@ -192,7 +201,7 @@ export class Archive {
   /** Returns the absolute paths of the binlogs that contain transactions not in `executed`. */
   pathsBeyond(executed: GtidSet): readonly string[] {
     return (this.#catalog.sections.at(-1)?.files ?? [])
-      .filter(({ gtids }) => !contains(executed, parseGtidSet(gtids)))
+      .filter(({ gtids }) => !containsText(executed, gtids))
       .map(({ name }) => this.#pathOf(name));
   }
 
@@ -379,7 +388,7 @@ export class Archive {
   }
 
   #expireAfter(name: string): void {
-    for (const later of this.#names.filter((one) => one > name)) this.#expire(later);
+    for (const later of this.#names.filter((one) => byArrival(one, name) > 0)) this.#expire(later);
   }
 
   /**
@@ -430,7 +439,7 @@ export class Archive {
     const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
       // Never expire the newest binlog, because the stream may still append to it.
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
-      const needed = old.findIndex(({ gtids }) => !contains(oldest, parseGtidSet(gtids)));
+      const needed = old.findIndex(({ gtids }) => !containsText(oldest, gtids));
       const gone = needed < 0 ? old : old.slice(0, needed);
       for (const { name } of gone) this.#expire(name);
       const files = section.files.slice(gone.length);
@@ -438,7 +447,7 @@ export class Archive {
       const isKept = files.length > 0 || isLast(section) || used.has(section);
       return isKept ? [{ ...section, before, files }] : [];
     });
-    this.#catalog = { ...this.#catalog, copies, sections };
+    this.#catalog = withoutUnusedSettings({ ...this.#catalog, copies, sections });
   }
 
   /** Writes the catalog beside the binlogs. */

@@ -1,9 +1,11 @@
 import {
   type GtidSet,
   contains,
+  containsText,
   intersection,
+  overlapsText,
   parseGtidSet,
-  union,
+  parseUnion,
 } from '../../common/gtid/set.ts';
 import { UsageError } from '../../common/terminal/command.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
@@ -91,6 +93,15 @@ export const settingsOf = (
 ): ReplaySettings | undefined =>
   settingsChanges?.findLast(({ stream }) => stream <= Number.parseInt(name, 10))?.settings;
 
+/** Drops the changes of settings that were superseded before the oldest binlog. */
+export function withoutUnusedSettings(catalog: Catalog): Catalog {
+  const { sections, settingsChanges: changes } = catalog;
+  const [oldest] = sections.flatMap(({ files }) => files);
+  if (changes === undefined || oldest === undefined) return catalog;
+  const first = changes.findLastIndex(({ stream }) => stream <= Number.parseInt(oldest.name, 10));
+  return { ...catalog, settingsChanges: changes.slice(Math.max(0, first)) };
+}
+
 /** A period in which every point in time can be restored, including both ends. */
 export interface Range {
   readonly from: number;
@@ -129,7 +140,7 @@ export const rangeText = ({ from, to }: Range): string =>
   from === to ? timeText(from) : `${timeText(from)} to ${timeText(to)}`;
 
 export const gtidsOf = (section: Section): GtidSet =>
-  union(parseGtidSet(section.before), ...section.files.map(({ gtids }) => parseGtidSet(gtids)));
+  parseUnion([section.before, ...section.files.map(({ gtids }) => gtids)]);
 
 /** Returns the last commit time in the files, or 0 if they contain no transaction. */
 export const lastCommitOf = (files: readonly BinlogFile[]): number =>
@@ -205,7 +216,7 @@ export const gapText = ({ from, to }: Gap): string =>
 function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefined {
   const executed = parseGtidSet(copy.executed);
   const files = (sectionOf(catalog, copy)?.files ?? []).filter(
-    ({ gtids }) => !contains(executed, parseGtidSet(gtids)),
+    ({ gtids }) => !containsText(executed, gtids),
   );
   const upTo = (last: number): Plan => ({
     copy,
@@ -221,7 +232,7 @@ function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefine
     return upTo(last < 0 ? files.length : last);
   }
   const gtid = parseGtidSet(target.before);
-  const last = files.findIndex(({ gtids }) => contains(parseGtidSet(gtids), gtid));
+  const last = files.findIndex(({ gtids }) => overlapsText(gtid, gtids));
   return last < 0 || contains(executed, gtid) ? undefined : upTo(last);
 }
 

@@ -202,5 +202,10 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
   return { ...archive.catalog, sections: [], copies: [] };
 }
 
+/** Leaves out the GTID sets of files and backups, which can add up to many megabytes. */
 const revisionOf = ({ sections, copies, undone }: Catalog): string =>
-  JSON.stringify([sections.map(({ files }) => files), copies, undone]);
+  JSON.stringify([
+    sections.map(({ files }) => files.map(({ name, bytes, to }) => [name, bytes, to])),
+    copies.map(({ snapshot }) => snapshot),
+    undone,
+  ]);

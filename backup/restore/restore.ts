@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gtidOf } from '../../common/binlog/gtid-event.ts';
 import { summaryOf, type Transaction, holds } from '../../common/binlog/reader.ts';
 import { Problem } from '../../common/errors/problem.ts';
-import { contains, parseGtidSet, union } from '../../common/gtid/set.ts';
+import { contains, parseGtidSet, parseUnion } from '../../common/gtid/set.ts';
 import { promiserOf } from '../../common/mysql/promiser.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../../common/names.ts';
 import { freeBytes } from '../../common/system/directories.ts';
@@ -271,7 +271,7 @@ async function fetchBinlogs(
   // them (`isOwn`). No replica has shown that those transactions apply cleanly, so they could make
   // the restore fail. Stop before the first of them, ignoring any that the backup catalog lists as
   // restorable.
-  const listed = union(...plan.files.map(({ gtids }) => parseGtidSet(gtids)));
+  const listed = parseUnion(plan.files.map(({ gtids }) => gtids));
   const isLate = isBehind(target);
   return cutBinlogs(paths, (one) => isLate(one) || (one.isOwn && !holds(listed, one)));
 }

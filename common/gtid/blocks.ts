@@ -100,8 +100,11 @@ function blockAt(text: string, from: number): Block {
   return remember(latest, block.firstKey, block);
 }
 
-/** @param text the part of a set that belongs to one server */
-function splitServer(text: string): readonly Block[] {
+/**
+ * Memoized, because only the primary's part of a set changes between two polls.
+ * @param text the part of a set that belongs to one server
+ */
+const splitServer = memoize(1_500_000, (text): readonly Block[] => {
   const blocks: Block[] = [];
   let from = UUID_LENGTH;
   do {
@@ -110,13 +113,14 @@ function splitServer(text: string): readonly Block[] {
     from += block.text.length - UUID_LENGTH;
   } while (from < text.length);
   return blocks;
-}
+});
 
-const split = (text: string): readonly Block[] =>
-  text
-    .split(',')
-    .map((part) => part.trim())
-    .flatMap((part) => (part === '' ? [] : splitServer(part)));
+function split(text: string): readonly Block[] {
+  const blocks: Block[] = [];
+  for (const part of text.split(',').map((one) => one.trim()))
+    if (part !== '') for (const block of splitServer(part)) blocks.push(block);
+  return blocks;
+}
 
 /** A large GTID set. Its blocks are sorted, and no key is in two of them. Immutable. */
 export class BlockSet implements GtidSet {
@@ -163,11 +167,22 @@ export class BlockSet implements GtidSet {
 
   /** Every transaction that is not in the other set. */
   subtract(other: BlockSet): BlockSet {
-    return new BlockSet(this.#blocks.flatMap((block) => other.#missingOf(block)));
+    return new BlockSet(this.#notIn(other).flatMap((block) => other.#missingOf(block)));
   }
 
   isWithin(other: BlockSet): boolean {
-    return this.#blocks.every((block) => other.#missingOf(block).length === 0);
+    return this.#notIn(other).every((block) => other.#missingOf(block).length === 0);
+  }
+
+  /** Omits the blocks that both sets begin or end with, which in two similar sets are nearly all. */
+  #notIn(other: BlockSet): readonly Block[] {
+    const [own, others] = [this.#blocks, other.#blocks];
+    const shift = others.length - own.length;
+    let start = 0;
+    let end = own.length;
+    while (start < end && own[start] === others[start]) start += 1;
+    while (start < end && own[end - 1] === others[end - 1 + shift]) end -= 1;
+    return own.slice(start, end);
   }
 
   /** The transactions of a block that this set lacks. */

@@ -16,39 +16,70 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 const TAG = /^[a-z_][a-z0-9_]{0,31}$/;
 const NUMBERS = /^(\d+)(?:-(\d+))?$/;
 
+const COLON = ':'.codePointAt(0) ?? 0;
+
+/**
+ * Tests the intervals in the text of a GTID set, until one fails.
+ * @param test gets an empty `tag` for untagged transactions
+ * @throws Error that names the invalid part of the text
+ */
+export function everyInterval(
+  text: string,
+  test: (uuid: string, tag: string, interval: Interval) => boolean,
+): boolean {
+  for (const part of text.toLowerCase().replaceAll(/\s/g, '').split(',')) {
+    if (part === '') continue;
+    const pieces = part.split(':');
+    const uuid = pieces.shift() ?? '';
+    if (!UUID.test(uuid) || pieces.length === 0)
+      throw new Error(`Reading a GTID set: expected UUID:NUMBERS, not ${JSON.stringify(part)}`);
+    let tag = '';
+    for (const piece of pieces) {
+      // Digits precede the colon in ASCII, and the first character of a tag follows it.
+      if (piece.charCodeAt(0) > COLON && TAG.test(piece)) tag = piece;
+      else if (!test(uuid, tag, readInterval(piece))) return false;
+    }
+  }
+  return true;
+}
+
+export const keyOf = (uuid: string, tag: string): string => (tag === '' ? uuid : `${uuid}:${tag}`);
+
+/**
+ * Parses the union of GTID sets. Intervals that continue each other are joined at once, so the
+ * sets of consecutive binary logs need no more memory than one.
+ * @throws Error that names the invalid part of a text
+ */
+export function readSets(texts: readonly string[]): GtidSet {
+  const servers = new Map<string, Map<string, Interval[]>>();
+  const add = (uuid: string, tag: string, next: Interval): true => {
+    let tags = servers.get(uuid);
+    if (tags === undefined) servers.set(uuid, (tags = new Map<string, Interval[]>()));
+    const intervals = tags.get(tag);
+    const before = intervals?.at(-1);
+    if (intervals === undefined) tags.set(tag, [next]);
+    else if (before?.last !== next.first - 1) intervals.push(next);
+    else intervals[intervals.length - 1] = { first: before.first, last: next.last };
+    return true;
+  };
+  for (const text of texts) everyInterval(text, add);
+  const set = new Map<string, Interval[]>();
+  for (const [uuid, tags] of servers)
+    for (const [tag, intervals] of tags) set.set(keyOf(uuid, tag), intervals);
+  return normalised(set);
+}
+
 /**
  * Parses the text of a GTID set.
  * @throws Error that names the invalid part of the text
  */
-export function readSet(text: string): GtidSet {
-  const set = new Map<string, Interval[]>();
-  const parts = text
-    .toLowerCase()
-    .replaceAll(/\s/g, '')
-    .split(',')
-    .filter((part) => part !== '');
-  for (const part of parts) {
-    const [uuid = '', ...rest] = part.split(':');
-    if (!UUID.test(uuid) || rest.length === 0)
-      throw new Error(`Reading a GTID set: expected UUID:NUMBERS, not ${JSON.stringify(part)}`);
-    let key = uuid;
-    for (const piece of rest) {
-      if (TAG.test(piece)) {
-        key = `${uuid}:${piece}`;
-        continue;
-      }
-      const intervals = set.get(key);
-      if (intervals === undefined) set.set(key, [readInterval(piece)]);
-      else intervals.push(readInterval(piece));
-    }
-  }
-  return normalised(set);
-}
+export const readSet = (text: string): GtidSet => readSets([text]);
 
 function readInterval(piece: string): Interval {
-  const [, from, to = from] = NUMBERS.exec(piece) ?? [];
+  const match = NUMBERS.exec(piece);
+  const from = match?.[1];
   const first = Number(from);
-  const last = Number(to);
+  const last = Number(match?.[2] ?? from);
   if (first >= 1 && last >= first && Number.isSafeInteger(last)) return { first, last };
   const wanted =
     from === undefined

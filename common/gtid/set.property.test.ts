@@ -3,11 +3,14 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import {
   contains,
+  containsText,
   count,
   formatGtidSet,
   intersection,
   ofServer,
+  overlapsText,
   parseGtidSet,
+  parseUnion,
   sameGtidSet,
   subtract,
   union,
@@ -79,6 +82,11 @@ function checkOperations(a: Set<string>, b: Set<string>): void {
   check(ofServer(left, KEYS[2]), new Set([...a].filter((one) => one.startsWith('b'))));
   assert.equal(contains(left, right), a.isSupersetOf(b));
   assert.equal(contains(union(left, right), right), true);
+  const [leftText, rightText] = [[...a].join(','), formatGtidSet(right)];
+  check(parseUnion([leftText, rightText]), a.union(b));
+  assert.equal(containsText(left, rightText), a.isSupersetOf(b));
+  assert.equal(containsText(union(left, right), leftText), true);
+  assert.equal(overlapsText(left, rightText), !a.isDisjointFrom(b));
 }
 
 test('every set operation matches a reference model of individual GTIDs', () => {

@@ -1,6 +1,17 @@
 import { memoize } from '../async/memoize.ts';
 import { BlockSet } from './blocks.ts';
-import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSet } from './map.ts';
+import {
+  type GtidSet,
+  type Interval,
+  difference,
+  everyInterval,
+  keyOf,
+  merge,
+  readSet,
+  readSets,
+  sumOf,
+  writeSet,
+} from './map.ts';
 
 export type { GtidSet, Interval };
 
@@ -19,6 +30,13 @@ const parseSmall = memoize(32_000, readSet);
  */
 export const parseGtidSet = (text: string): GtidSet =>
   text.length > SMALL.characters ? BlockSet.parse(text) : parseSmall(text);
+
+/**
+ * Parses the union of sets. For many sets this is much faster than {@link union}.
+ * @throws Error that names the invalid part of a text
+ */
+export const parseUnion = (texts: readonly string[]): GtidSet =>
+  parseGtidSet(writeSet(readSets(texts)));
 
 /**
  * MySQL's text form: `UUID:1-5:7:tag:1-3,UUID:…`, without line breaks, sorted. The empty set is
@@ -94,6 +112,19 @@ export function contains(outer: GtidSet, inner: GtidSet): boolean {
     );
   });
 }
+
+/** Like {@link contains}, for a set that is not worth parsing: it stops at the first missing GTID. */
+export const containsText = (outer: GtidSet, inner: string): boolean =>
+  everyInterval(inner, (uuid, tag, { first, last }) => {
+    const holders = outer.get(keyOf(uuid, tag)) ?? [];
+    return holders.some((holder) => holder.first <= first && last <= holder.last);
+  });
+
+/** Whether the text of a set has a transaction of another set. See {@link containsText}. */
+export const overlapsText = (set: GtidSet, text: string): boolean =>
+  !everyInterval(text, (uuid, tag, { first, last }) =>
+    (set.get(keyOf(uuid, tag)) ?? []).every((one) => one.last < first || last < one.first),
+  );
 
 /** Whether both hold the same transactions. */
 export const sameGtidSet = (a: GtidSet, b: GtidSet): boolean => contains(a, b) && contains(b, a);
