@@ -252,11 +252,16 @@ export async function openGaps(
   return gaps.filter((_, index) => index >= GAPS_AT_ONCE || isOpen(index));
 }
 
-/** Deletes changes that every process has seen long ago. */
-export async function purgeFeed(primary: Primary, last: number): Promise<void> {
+/**
+ * Deletes changes that every process has seen long ago.
+ * @returns whether more of them may remain
+ */
+export async function purgeFeed(primary: Primary, last: number): Promise<boolean> {
   const sql = `DELETE FROM ${TABLES.change} WHERE number <= ?
     ORDER BY number LIMIT ${PURGED_AT_ONCE}`;
-  await primary.writes.run(sql, [Math.max(0, last - KEPT)], { deadlineMs: PURGE_MS });
+  const values = [Math.max(0, last - KEPT)];
+  const { affectedRows } = await primary.writes.run(sql, values, { deadlineMs: PURGE_MS });
+  return affectedRows === PURGED_AT_ONCE;
 }
 
 /** Queries the replication receiver. `SERVICE_STATE` is OFF on a replica that was detached. */

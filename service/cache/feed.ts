@@ -23,6 +23,7 @@ import {
   readTables,
 } from './feed-table.ts';
 import { Numbers } from './numbers.ts';
+import { PurgeSchedule } from './purge.ts';
 
 /** Poll interval of the change feed. */
 const POLL_MS = 200;
@@ -59,8 +60,6 @@ const MOST_CHANGES = 10_000;
  * later.
  */
 const OPEN_AT_START = 1000;
-/** The number of new changes between two purges of the feed table. */
-const PURGE_EVERY = 5000;
 
 /** The consistency requirements of a read. */
 export interface MustShow {
@@ -106,7 +105,7 @@ export class Feed {
   #hasChanged = false;
   /** Ends the wait for the next poll while there are no reads. */
   #wake: (() => void) | undefined;
-  #purgedAt = 0;
+  readonly #purges = new PurgeSchedule();
   #tables: ReadonlyMap<string, TableState> = new Map();
   #tablesReadAt = -Infinity;
 
@@ -334,9 +333,6 @@ export class Feed {
       }
     }
     const last = this.#sources[0]?.numbers.last ?? 0;
-    if (last - this.#purgedAt > PURGE_EVERY) {
-      this.#purgedAt = last;
-      await purgeFeed(primary, last);
-    }
+    await this.#purges.run(last, clock.now(), () => purgeFeed(primary, last));
   }
 }
