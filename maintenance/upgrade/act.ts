@@ -1,12 +1,16 @@
 import { Problem } from '../../common/errors/problem.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import { findIncompatible } from '../../common/sql/incompatible.ts';
-import { primaryIn } from '../health.ts';
 import type { Installation } from '../installation.ts';
 import type { Context } from '../operation.ts';
 import { switchOver } from '../switchover.ts';
 import { QUERIES_MS, refuse } from './check.ts';
-import type { RollbackAction, RollbackCheckpoint, RollbackRequest } from './next-rollback.ts';
+import {
+  positionOf,
+  type RollbackAction,
+  type RollbackCheckpoint,
+  type RollbackRequest,
+} from './next-rollback.ts';
 import type { Checkpoint, UpgradeAction, UpgradeRequest } from './next.ts';
 
 /**
@@ -81,8 +85,8 @@ export async function actOnRollback(
     case 'revert':
       return await own.releases.revert(action.member);
     case 'read position': {
-      const executed = primaryIn((await own.observe()).operator)?.executed ?? undefined;
-      return await save({ required: { [action.member]: executed } });
+      const position = positionOf((await own.observe()).operator);
+      return await save({ required: { [action.member]: position } });
     }
     case 'set aside':
       await own.releases.setDataAside(action.member);

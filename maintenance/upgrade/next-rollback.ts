@@ -1,4 +1,4 @@
-import { contains, parseGtidSet } from '../../common/gtid/set.ts';
+import { contains, formatGtidSet, ofServer, parseGtidSet } from '../../common/gtid/set.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { primaryIn, whyNotHealthy } from '../health.ts';
@@ -16,8 +16,8 @@ export interface RollbackRequest {
 export interface RollbackCheckpoint {
   /**
    * For each member being rolled back, the GTIDs that the other two members must have before that
-   * member's data is discarded. The GTIDs are the primary's gtid_executed, read once the member is
-   * down because the old MySQL release refuses the upgraded data.
+   * member's data is discarded. The GTIDs are the primary's {@link positionOf}, read once the member
+   * is down because the old MySQL release refuses the upgraded data.
    */
   readonly required: Readonly<Record<string, string | undefined>>;
 }
@@ -31,6 +31,18 @@ export type RollbackAction = { readonly reason: string } & (
   | { readonly kind: 'revert' | 'read position' | 'set aside'; readonly member: string }
   | { readonly kind: 'abandon' }
 );
+
+/**
+ * Returns the GTIDs that the primary has written under its current UUID. A member that has them has
+ * all earlier ones too, since replicas commit in the primary's order. The whole set, with the tags
+ * of every former UUID, may not fit in the ConfigMap that stores the checkpoint.
+ */
+export function positionOf(operator: OperatorView | null): string | undefined {
+  const { executed, serverUuid } = primaryIn(operator) ?? {};
+  if (typeof executed !== 'string') return undefined;
+  const own = ofServer(parseGtidSet(executed), serverUuid ?? '');
+  return own.size === 0 ? executed : formatGtidSet(own);
+}
 
 /** Matches the startup error of a member whose data belongs to a different MySQL series. */
 const REFUSES = /holds data of MySQL/;

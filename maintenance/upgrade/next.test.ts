@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { refusedIn } from '../../common/sql/incompatible.ts';
 import { observation, UUID } from '../testing.ts';
 import { whyUnsupported } from './check.ts';
-import { nextRollback } from './next-rollback.ts';
+import { nextRollback, positionOf } from './next-rollback.ts';
 import { next } from './next.ts';
 
 const UPGRADE = { from: '8.4.2', to: { version: '9.7.4', name: 'new' }, assigned: [] };
@@ -60,6 +60,20 @@ for (const [members, assigned, step] of [
     };
     assert.equal(brief(nextRollback({ ...DESIRED, kind: 'rollback' }, observed)), step);
   });
+
+test("a rollback's checkpoint omits the GTIDs of former server UUIDs", () => {
+  const { operator } = observation('8.4 primary, 8.4 replica, 9.7 unreachable');
+  assert.ok(operator !== null);
+  const former = '00000000-0000-0000-0000-000000000000:1-5:g0_0:1-9';
+  const executed = `${former},${UUID}:1-10:g0_0:1-3`;
+  const positionWith = (serverUuid: string | null): string | undefined =>
+    positionOf({
+      ...operator,
+      members: operator.members.map((member) => ({ ...member, executed, serverUuid })),
+    });
+  assert.equal(positionWith(UUID), `${UUID}:1-10:g0_0:1-3`);
+  assert.equal(positionWith(null), executed);
+});
 
 test('supports only the upgrade from 8.4 to 9.7', () => {
   assert.equal(whyUnsupported('8.4.2', '9.7.4'), undefined);
