@@ -24,7 +24,8 @@ export class Publisher {
   readonly #reconciler: Reconciler;
   /** Pods whose labels are being written, by uid. */
   readonly #writing = new Set<string>();
-  readonly #firstSeen = new Map<string, number>();
+  /** When each member's current pod was first seen, by member name. */
+  readonly #firstSeen = new Map<string, { readonly uid: string; readonly since: number }>();
   #cancel: (() => void) | undefined;
   #markReadAt = -Infinity;
 
@@ -135,8 +136,9 @@ export class Publisher {
     );
     return pods.all('mysql').map((pod) => {
       const { name, uid } = pod.metadata;
-      const since = this.#firstSeen.get(uid) ?? clock.now();
-      this.#firstSeen.set(uid, since);
+      const seen = this.#firstSeen.get(name);
+      const since = seen?.uid === uid ? seen.since : clock.now();
+      this.#firstSeen.set(name, { uid, since });
       const overdueMs = Math.max(0, (silence.get(name) ?? 0) - watch.graceMs(name));
       return {
         ...viewOf(pod),

@@ -32,6 +32,8 @@ const TRANSIENT = new Set<number>([
   RETRYABLE.readOnlyOption,
   RETRYABLE.queryInterrupted,
 ]);
+/** The number of distinct errors after which one may be logged again. */
+const ERRORS_KEPT = 1000;
 
 /** Runs scheduled events on the primary and nowhere else, until the signal is aborted. */
 export function keepEventsRunning(
@@ -65,7 +67,7 @@ class EventKeeper {
    * The scheduled events whose status was not found in the binary logs, keyed by name and time of
    * last change. The search is not repeated for them.
    */
-  readonly #unknown = new Set<string>();
+  #unknown = new Set<string>();
   readonly #reported = new Set<string>();
   /**
    * Whether the table that records the status of scheduled events may have rows. Reading the table
@@ -112,6 +114,7 @@ class EventKeeper {
     if (!isOpen && setting === 'ON') await stopScheduler(session);
     if (!isOpen || !this.#mayWrite) return;
     const events = await readEvents(session);
+    this.#unknown = this.#unknown.intersection(new Set(events.map(versionOf)));
     const records = events.length > 0 || this.#hasRecords ? await readRecords(session) : [];
     this.#hasRecords = events.length + records.length > 0;
     const { restore, lookUp, record, forget } = planFor(events, records);
@@ -179,6 +182,7 @@ class EventKeeper {
     const errno = errnoOf(error) ?? 0;
     const isRefusal = errno > 0 && !TRANSIENT.has(errno);
     if (!isRefusal || !this.#mayWrite || this.#reported.has(error.message)) return;
+    if (this.#reported.size >= ERRORS_KEPT) this.#reported.clear();
     this.#reported.add(error.message);
     this.#context.journal.warn(
       'SCHEDULED_EVENTS_FAILED',

@@ -1,5 +1,5 @@
 import { once, setMaxListeners } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { hasStatus } from '../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
@@ -9,13 +9,19 @@ interface Named {
   readonly metadata: { readonly name: string };
 }
 
+/** A replaced pod has a new name, so a dashboard would keep a port for each pod it has ever seen. */
+const PORTS_KEPT = 500;
+
+const portOf = (server: Server): number => (server.address() as AddressInfo).port;
+
 /**
  * Port forwarding from loopback to pods. Each connection gets its own tunnel, so no tunnel goes
  * stale.
  */
 export class Forwards {
   readonly #kube: Kube;
-  readonly #ports = new Map<string, Promise<number>>();
+  /** Ordered from the least to the most recently requested. */
+  readonly #ports = new Map<string, Promise<Server>>();
   readonly #closed = new AbortController();
 
   constructor(kube: Kube) {
@@ -40,9 +46,15 @@ export class Forwards {
           if (!hasStatus(error, 400)) throw error;
         });
     }
-    const local = this.#ports.get(key) ?? this.relay(() => pod, port);
+    const local = this.#ports.get(key) ?? this.#listen(() => pod, port);
+    this.#ports.delete(key);
     this.#ports.set(key, local);
-    return await local;
+    for (const [oldest, server] of this.#ports) {
+      if (this.#ports.size <= PORTS_KEPT) break;
+      this.#ports.delete(oldest);
+      server.then((one) => one.close()).catch(() => undefined);
+    }
+    return portOf(await local);
   }
 
   /**
@@ -50,6 +62,10 @@ export class Forwards {
    * time.
    */
   async relay(current: () => Named | undefined, port: number): Promise<number> {
+    return portOf(await this.#listen(current, port));
+  }
+
+  async #listen(current: () => Named | undefined, port: number): Promise<Server> {
     const { signal } = this.#closed;
     const server = createServer({ noDelay: true }, (socket) => {
       addAbortSignal(signal, socket).on('error', () => undefined);
@@ -58,7 +74,7 @@ export class Forwards {
       else forward(this.#kube, pod, port, socket).catch(() => socket.destroy());
     });
     await once(server.listen({ host: '127.0.0.1', port: 0, signal }), 'listening', { signal });
-    return (server.address() as AddressInfo).port;
+    return server;
   }
 
   /** Permanently closes all ports and their connections. */
