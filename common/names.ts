@@ -147,3 +147,6 @@ export const HTTP = {
 
 /** The address on which all processes of the local stack listen. */
 export const LOOPBACK = '127.0.0.1';
+
+/** The user variable in which the backup process shows the operator what it has archived. */
+export const ARCHIVED_VARIABLE = 'holdfast_archived';

@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Problem } from '../common/errors/problem.ts';
 import { run as runProgram } from '../common/system/run.ts';
+import { reserveFiles } from '../servers/mysql/reserve.ts';
 
 const COMMAND_MS = 20_000;
 /** The size of a disk image, which is a sparse file. A member needs about 300 MB. */
@@ -24,9 +25,12 @@ const SHUT_DOWN =
 /** Retries the unmount until no process has a file open on the disk. */
 const UNMOUNT = 'until umount "$1" 2>/dev/null; do sleep 0.1; done';
 
+const ENLARGE = 'loop=$(findmnt -n -o SOURCE "$1") && losetup -c "$loop" && resize2fs "$loop"';
+
 interface Disk {
   readonly name: string;
   readonly directory: string;
+  readonly size: string;
   isFrozen: boolean;
 }
 
@@ -55,15 +59,16 @@ export class Disks {
   /**
    * Creates and mounts the disks. The caller must close them.
    * @param dataDir the data directory of a stack that has never run
+   * @param size as for `truncate`, such as `400M`
    * @throws Problem if a prerequisite is missing or a disk cannot be created
    */
-  static async open(dataDir: string, names: readonly string[]): Promise<Disks> {
+  static async open(dataDir: string, names: readonly string[], size = SIZE): Promise<Disks> {
     const missing = Disks.missingPrerequisite();
     if (missing !== undefined) {
       throw new Problem(`This drill mounts a disk for each member, which requires ${missing}.`);
     }
     const disks = new Disks(
-      names.map((name) => ({ name, directory: join(dataDir, name), isFrozen: false })),
+      names.map((name) => ({ name, directory: join(dataDir, name), size, isFrozen: false })),
     );
     try {
       for (const name of names) await disks.replace(name);
@@ -78,10 +83,10 @@ export class Disks {
 
   /** Mounts a new, empty disk in place of one that is powered off or does not exist yet. */
   async replace(name: string): Promise<void> {
-    const { directory } = this.#named(name);
+    const { directory, size } = this.#named(name);
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     rmSync(`${directory}.disk`, { force: true });
-    await run('truncate', '--size', SIZE, `${directory}.disk`);
+    await run('truncate', '--size', size, `${directory}.disk`);
     await run('mkfs.ext4', '-q', '-F', '-m', '0', `${directory}.disk`);
     await this.powerOn(name);
   }
@@ -101,25 +106,48 @@ export class Disks {
     disk.isFrozen = false;
   }
 
-  /** Fills a disk completely. @returns the number of bytes that were free */
+  /**
+   * Fills a disk completely, so that it stays full: the space of the member's reserve is taken too.
+   * @returns the number of bytes that were free
+   */
   async fill(name: string): Promise<number> {
+    const bytes = await this.fillBesideReserve(name);
     const { directory } = this.#mounted(name);
+    for (const file of reserveFiles(directory)) rmSync(file, { force: true });
+    await this.fillBesideReserve(name);
+    return bytes;
+  }
+
+  /** Takes all free space of a disk. @returns the number of bytes that were free */
+  async fillBesideReserve(name: string): Promise<number> {
+    const { directory } = this.#mounted(name);
+    const first = fillersIn(directory).length;
     const { bavail, bsize } = await statfs(directory);
     // The member is still writing, so a large file may not fit. Retry with ever smaller files.
     for (let bytes = bavail * bsize, at = 0; bytes >= bsize && at < MOST_FILLERS; at += 1) {
-      await run('fallocate', '--length', String(Math.floor(bytes)), fillerIn(directory, at)).catch(
-        () => undefined,
-      );
+      await run(
+        'fallocate',
+        '--length',
+        String(Math.floor(bytes)),
+        fillerIn(directory, first + at),
+      ).catch(() => undefined);
       const left = await statfs(directory);
       bytes = Math.min(left.bavail * left.bsize, at % 2 === 0 ? bytes : bytes / 2);
     }
     return bavail * bsize;
   }
 
+  /** Enlarges a mounted disk, as a volume expansion does. @param size as for `truncate` */
+  async enlarge(name: string, size: string): Promise<void> {
+    const { directory } = this.#mounted(name);
+    await run('truncate', '--size', size, `${directory}.disk`);
+    await run('sh', '-c', ENLARGE, 'sh', directory);
+  }
+
   /** Frees the space that {@link fill} took. Safe to call more than once. */
   empty(name: string): void {
     const { directory } = this.#named(name);
-    for (let at = 0; at < MOST_FILLERS; at += 1) rmSync(fillerIn(directory, at), { force: true });
+    for (const file of fillersIn(directory)) rmSync(join(directory, file), { force: true });
   }
 
   /**
@@ -166,6 +194,9 @@ export class Disks {
 }
 
 const fillerIn = (directory: string, at: number): string => join(directory, `filler-${at}`);
+
+const fillersIn = (directory: string): readonly string[] =>
+  existsSync(directory) ? readdirSync(directory).filter((file) => file.startsWith('filler-')) : [];
 
 const run = (...argv: readonly string[]): Promise<unknown> =>
   runProgram(argv, { signal: AbortSignal.timeout(COMMAND_MS) });

@@ -32,6 +32,12 @@ const COMMON = {
     meaning: 'number of the shard that this operator manages',
     fallback: 0,
   },
+  backups: {
+    variable: 'BACKUPS',
+    parse: oneOf(['on', 'off'] as const),
+    meaning: 'whether a backup process archives the binary logs: on or off',
+    fallback: 'off',
+  },
   logLevel: {
     variable: 'LOG_LEVEL',
     parse: oneOf(LOG_LEVELS),

@@ -68,6 +68,16 @@ export const EVENT_CODES = {
   MEMBER_RESPONDS: info('That member responds again.'),
   WRITES_BLOCKED: warning('A lock, a limit or the disk blocks writes on the primary.'),
   APPLIER_BLOCKED: warning('A lock or the disk blocks the applier thread of a replica.'),
+  VOLUME_LOW: warning(
+    "Purging cannot free enough of a member's volume. The text says what uses it.",
+  ),
+  VOLUME_RECOVERED: info('That volume has enough space again.'),
+  BINLOGS_PURGED_FOR_SPACE: info('A member purges binary logs before they expire, to free space.'),
+  REPLICA_BINLOGS_PURGED: warning('To free space, binary logs that a replica lacks were purged.'),
+  BINLOG_READERS_DISCONNECTED: warning('A client held binary logs that had to be purged.'),
+  UNARCHIVED_BINLOGS_PURGED: warning(
+    'To free space, binary logs that the backup archive lacks were purged.',
+  ),
   DIAGNOSTICS_UNAVAILABLE: info('The operator lacks a privilege to detect blocked writes.'),
   GATEWAY_LEASE_REVOKED: info(
     'A gateway stopped sending heartbeats. Any sessions that it still had were closed.',

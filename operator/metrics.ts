@@ -13,6 +13,7 @@ import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { expiryGauges } from './expiry/metrics.ts';
 import type { Tally } from './ports.ts';
+import { volumeGauges } from './volumes/metrics.ts';
 
 const PREFIX = 'holdfast_operator_';
 
@@ -91,6 +92,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     repairGauges,
     tableGauges,
     expiryGauges,
+    volumeGauges,
   ].map((gauges) => gauges(registers));
   return {
     registry,

@@ -45,6 +45,10 @@ export interface Platform {
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
   readonly freeBytes?: (directory: string) => Promise<number>;
+  /** The size of that directory's volume, under the same condition. */
+  readonly volumeBytes?: (directory: string) => Promise<number>;
+  /** Whether a backup process archives the binary logs. Default: false. */
+  readonly hasBackups?: boolean;
   /** How many threads of a mysqld are running or waiting for a CPU. */
   readonly runnableThreads?: (member: SilentMember) => Promise<number>;
   /** The sync proxy of each member, by the member's name. Without one, a replica connects directly. */

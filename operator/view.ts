@@ -27,6 +27,8 @@ export interface MemberView {
   readonly blockers?: MemberDiagnosis['blockers'];
   /** Null unless the member replicates. Operators up to 0.4.0 omit it. */
   readonly relayLogSync?: MemberDiagnosis['relayLogSync'];
+  /** The member's disk space. Operators up to 0.5.0 omit it. */
+  readonly volume?: MemberDiagnosis['volume'];
   /** The member has errant transactions, and has not been repaired yet. */
   readonly markedErrant?: boolean;
   /** Milliseconds since the member last responded to the operator. */

@@ -18,6 +18,7 @@ import type { Pool } from '../../mysql-client/connections/connections.ts';
 import type { BackupEventCode } from '../events.ts';
 import { type Access, type OpenMember, openMembers, poolOf } from '../members/members.ts';
 import type { Archive } from './archive.ts';
+import { PositionPublisher } from './publish.ts';
 import { type ArchivePosition, replicaOf, sourcesFor, whyNoSource } from './sources.ts';
 import { Stream } from './stream.ts';
 
@@ -58,6 +59,7 @@ export interface FollowerOptions {
 export class Follower {
   readonly #options: FollowerOptions;
   readonly #pools: readonly Pool[];
+  readonly #publisher = new PositionPublisher();
   #open: readonly OpenMember[] = [];
   #stream: Stream | undefined;
   /** When the archive was last caught up, and when the stream last made progress (monotonic ms). */
@@ -185,6 +187,9 @@ export class Follower {
     this.#polled = primary === undefined ? undefined : { executed: primary.executed, at: polledAt };
     if (primary !== undefined) this.#compare(primary, before);
     await this.#keepStream();
+    const open = new Set(this.#open.map(({ member }) => member.name));
+    const pools = this.#pools.filter(({ member }) => open.has(member.name));
+    await this.#publisher.publish(pools, archive.covered);
   }
 
   /**

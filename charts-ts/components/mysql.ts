@@ -161,6 +161,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'mysql-prestop.sh': script('mysql-prestop.sh'),
   'mysql-readiness.sh': script('mysql-readiness.sh'),
   'mysql-ready.sh': script('mysql-ready.sh'),
+  'mysql-reserve.sh': shared('reserve.sh'),
   'mysql-rewind.sh': shared('rewind.sh'),
   'mysql.sh': script('mysql.sh'),
 });

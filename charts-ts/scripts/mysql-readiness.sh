@@ -34,9 +34,10 @@ reload_certificate() {
   query 'ALTER INSTANCE RELOAD TLS' && mv "$certificate_read.new" "$certificate_read"
 }
 
-# The operator reads the volume's free space from this variable: see operator/mysql/disk-space.ts.
+# The operator reads the volume's free space and size from these variables: see operator/mysql/disk-space.ts.
 free_space_statement() {
-  stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S;' /var/lib/mysql 2>/dev/null ||
+  stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S,
+    GLOBAL myisam_sort_buffer_size = %b * %S;' /var/lib/mysql 2>/dev/null ||
     echo 'SET GLOBAL myisam_max_sort_file_size = DEFAULT;'
 }
 

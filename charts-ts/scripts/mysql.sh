@@ -16,6 +16,7 @@ say() { printf 'holdfast: %s\n' "$*" >&2; }
 . "$settings/mysql-files.sh"
 . "$settings/mysql-damage.sh"
 . "$settings/mysql-readiness.sh"
+. "$settings/mysql-reserve.sh"
 . "$settings/mysql-rewind.sh"
 
 # The background loops start no process while nothing happens.
@@ -104,6 +105,7 @@ series_fits() {
 }
 
 prepare() {
+  release_reserve_for_start
   series_fits && put_broken_data_aside && choose_name_case "${MYSQL_OPTIONS:-}" || return 1
   # Temporary files that a killed mysqld has left.
   rm -rf "$volume/tmp"
@@ -188,14 +190,18 @@ forward_slow_log() {
   done
 }
 
-# --- the links of binlogs ---
+# --- the links of binlogs, and the reserve ---
 
-# Old ones also go while mysqld runs for months.
+# Old links also go while mysqld runs for months. The operator expects a purge to free its space
+# within seconds.
 drop_binlog_links() {
   handled= rounds=0
-  while nap 15; do
+  while nap 2; do
     rounds=$((rounds + 1))
-    [ $((rounds % 240)) -ne 0 ] || drop_old_binlogs
+    [ $((rounds % 1800)) -ne 0 ] || drop_old_binlogs
+    if is_reserve_requested || { [ $((rounds % 15)) -eq 1 ] && ! has_whole_reserve; }; then
+      tend_reserve
+    fi
     read -r first <"$data/binlog.index" || continue
     [ "$first" != "$handled" ] || continue
     drop_purged_binlogs
@@ -246,7 +252,7 @@ mkfifo "$run/output" "$run/silent" "$run/results" || exit 1
 # Before hold_pipe, whose pipe they must not inherit.
 forward_slow_log &
 if [ -n "${READINESS_FILE:-}" ]; then publish_readiness & fi
-until hold_pipe; do say "the volume cannot be written: free space on it"; pause 5; done
+until release_reserve_for_start; hold_pipe; do say "the volume cannot be written: free space on it"; pause 5; done
 wait_for_others
 drop_binlog_links &
 

@@ -1,6 +1,7 @@
 import { whyCloneFails } from '../mysql/clone.ts';
-import { readFreeBytes, readTablespaces } from '../mysql/disk-space.ts';
+import { readFreeBytes, readTablespaces, readVolume } from '../mysql/disk-space.ts';
 import { controlOf, type Context } from './context.ts';
+import { shedBinlogs } from './shed-binlogs.ts';
 
 const MIB = 2 ** 20;
 /** Extra disk space for the cloned redo log and the first relay and binary logs. */
@@ -25,7 +26,7 @@ async function whyNoRoom(
   donor: string,
 ): Promise<string | undefined> {
   const recipient = controlOf(context, member);
-  const free = await recipient.inOwnSession((session) => readFreeBytes(session, context.platform));
+  const free = await makeRoom(context, member);
   const { total } = await controlOf(context, donor).inOwnSession(readTablespaces);
   if (free >= total + SPARE_BYTES) return undefined;
   const { user } = await recipient.inOwnSession(readTablespaces);
@@ -35,4 +36,13 @@ async function whyNoRoom(
     `its disk lacks ${Math.ceil(missing / MIB)} MiB for a clone of ${donor}. ` +
     'Free space on its volume, or enlarge it'
   );
+}
+
+/** Purges the binary logs that a short volume cannot keep. @returns the free space afterward */
+async function makeRoom(context: Context, member: string): Promise<number> {
+  const { platform } = context;
+  const recipient = controlOf(context, member);
+  const { free, space } = await recipient.inOwnSession((session) => readVolume(session, platform));
+  if (space === undefined || !(await shedBinlogs(context, member, space))) return free;
+  return recipient.inOwnSession((session) => readFreeBytes(session, platform));
 }

@@ -1,4 +1,5 @@
 import { DATABASE } from '../../common/names.ts';
+import { ENLARGE } from '../volumes/report.ts';
 import {
   CLUSTER_USERS,
   COMMIT_STATES,
@@ -215,6 +216,16 @@ function stuckCommits(sample: MemberSample): readonly Suspect[] {
         'replicas, the network and the free disk space.',
     },
   ];
+}
+
+/**
+ * Names the full disks as the cause of stuck commits. A replica with a full disk acknowledges nothing.
+ * @param full the members whose disk is full
+ */
+export function blameFullDisks<T extends Blocker>(blocker: T, full: readonly string[]): T {
+  if (blocker.kind !== 'commit' || full.length === 0) return blocker;
+  const reason = `commits wait while the disk of ${full.join(' and of ')} is full`;
+  return { ...blocker, session: null, reason, remedy: ENLARGE };
 }
 
 function connectionLimit(sample: MemberSample): readonly Suspect[] {

@@ -1,3 +1,4 @@
+import type { VolumeReport } from '../volumes/report.ts';
 import type { Applying } from './applying.ts';
 import type { Blocker } from './blockers.ts';
 import type { RelayLogSync } from './relay-log-sync.ts';
@@ -12,6 +13,8 @@ export interface MemberDiagnosis {
   /** The conditions that block the primary's writes or a replica's applier, with their duration. */
   readonly blockers: readonly (Blocker & { readonly seconds: number })[];
   readonly relayLogSync: RelayLogSync | null;
+  /** Null until the member's volume has been measured. */
+  readonly volume?: VolumeReport | null;
 }
 
 /** The diagnosis of each member, keyed by member name. */

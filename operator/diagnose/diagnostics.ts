@@ -2,11 +2,13 @@ import { contains } from '../../common/gtid/set.ts';
 import type { Context } from '../act/context.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
-import { freeBytesOf } from '../mysql/disk-space.ts';
+import { freeBytesOf, spaceOf } from '../mysql/disk-space.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import { VolumeKeeper } from '../volumes/keeper.ts';
+import { unknownPosition } from '../volumes/purger.ts';
 import { applyingIn } from './applying.ts';
-import { suspectsIn, type Blocker } from './blockers.ts';
+import { blameFullDisks, suspectsIn, type Blocker } from './blockers.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
 import { PrimaryHistory } from './lag.ts';
 import { LastingSuspects } from './lasting.ts';
@@ -39,13 +41,15 @@ interface Sampled {
 /**
  * Finds blocked writes, replication lag, slow appliers and slow syncs. The findings are only
  * reported, and no decision of the control loop depends on them. Sampling continues during a
- * failover and while the operator is paused.
+ * failover and while the operator is paused. Each sample also gives the member's volume keeper
+ * the free space.
  */
 export class Diagnostics {
   readonly #context: Context;
   readonly #history = new PrimaryHistory();
   readonly #sampled = new Map<string, Sampled>();
   readonly #syncs: ReadonlyMap<string, SyncHistory>;
+  readonly #volumes: ReadonlyMap<string, VolumeKeeper>;
   readonly #denied = new Set<string>();
   /** The members whose long silence has been recorded. */
   readonly #silent = new Set<string>();
@@ -53,14 +57,19 @@ export class Diagnostics {
   constructor(context: Context) {
     this.#context = context;
     this.#syncs = new Map(context.platform.members.map(({ name }) => [name, new SyncHistory()]));
+    const archive = unknownPosition();
+    this.#volumes = new Map(
+      context.platform.members.map((one) => [one.name, new VolumeKeeper(context, one, archive)]),
+    );
   }
 
   /** Samples all members until the signal is aborted. */
   start(access: Access, signal: AbortSignal): void {
     for (const member of this.#context.platform.members) {
+      signal.addEventListener('abort', () => this.#volumes.get(member.name)?.stop());
       void pollMember(access, member, {
         signal,
-        poll: (session) => this.#poll(member.name, session),
+        poll: (session) => this.#poll(member.name, session, access),
         failed: (error) => this.#failed(member.name, error),
         isResting: () =>
           this.#context.watch.isResting(member.name) &&
@@ -69,11 +78,13 @@ export class Diagnostics {
     }
   }
 
-  async #poll(member: string, session: AdminSession): Promise<number> {
+  async #poll(member: string, session: AdminSession, access: Access): Promise<number> {
     const { clock, journal, locks, platform } = this.#context;
     const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
     const sample = await takeSample(session, suspects.hasAny);
-    const freeBytes = await freeBytesOf(sample.volume, platform);
+    const space = await spaceOf(sample.volume, platform);
+    const freeBytes = space?.free ?? (await freeBytesOf(sample.volume, platform));
+    this.#volumes.get(member)?.update(space, access);
     if (this.#silent.delete(member)) journal.note('MEMBER_RESPONDS', `${member} responds again`);
     const known = new Set(suspects.blockers.map(({ key }) => key));
     const at = clock.now();
@@ -148,12 +159,16 @@ export class Diagnostics {
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);
     const now = this.#context.clock.now();
+    const full = [...this.#sampled]
+      .filter(([, { suspects }]) => suspects.blockers.some(({ kind }) => kind === 'disk'))
+      .map(([name]) => name);
     return new Map(
       members.map((member): [string, MemberDiagnosis] => {
         const { sample, suspects } = this.#sampled.get(member.name) ?? {};
         const isPrimary = member.name === primary?.name;
         const blockers = (suspects?.blockers ?? [])
           .filter(({ blocksApplier }) => isPrimary || blocksApplier)
+          .map((blocker) => blameFullDisks(blocker, full))
           .map(({ kind, session, waiting, seconds, reason, remedy }) => ({
             kind,
             session,
@@ -169,6 +184,7 @@ export class Diagnostics {
             applying: sample === undefined ? null : applyingIn(sample),
             blockers,
             relayLogSync: this.#syncs.get(member.name)?.describe(member, now) ?? null,
+            volume: this.#volumes.get(member.name)?.report ?? null,
           },
         ];
       }),

@@ -2,6 +2,7 @@ import { count, subtract } from '../../common/gtid/set.ts';
 import type { Decision, Situation } from '../decide/decision.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary } from '../decide/roles.ts';
+import { ENLARGE, formatBytes } from '../volumes/report.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
 import { command, counted } from './text.ts';
 
@@ -51,10 +52,12 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
   const replicas = members
     .filter((member) => member !== primary && member.contact.kind === 'answers')
     .flatMap((member) => replicaNotes(member, diagnosis.get(member.name), isHealthy));
+  const volumes = [...diagnosis].flatMap(volumeNotes);
+  const degrading = [...replicas, ...volumes];
   const notes: readonly Note[] = [
     ...blocked,
-    ...(isHealthy && blocked.length + replicas.length > 0 ? [] : [decision]),
-    ...replicas,
+    ...(isHealthy && blocked.length + degrading.length > 0 ? [] : [decision]),
+    ...degrading,
     ...(paused ? pausedNotes(decision, primary) : []),
   ];
   const remedy = [...new Set(notes.flatMap((note) => note.remedy ?? []))].join(' ');
@@ -64,7 +67,7 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
   const situation =
     isServing && blocked.length > 0
       ? 'blocked'
-      : isHealthy && replicas.length > 0
+      : isHealthy && degrading.length > 0
         ? 'degraded'
         : decision.situation;
   const causes = blocked.length > 0 ? blocked : replicas;
@@ -76,6 +79,16 @@ export function summarize(decision: Decision, { members, diagnosis, paused }: Fi
     ...(remedy === '' ? {} : { remedy }),
   };
 }
+
+const volumeNotes = ([name, { volume }]: readonly [string, MemberDiagnosis]): readonly Note[] =>
+  volume?.state === 'critical'
+    ? [
+        {
+          reason: `the volume of ${name} has only ${formatBytes(volume.freeBytes)} free`,
+          remedy: ENLARGE,
+        },
+      ]
+    : [];
 
 const isBehind = ({ lagSeconds }: MemberDiagnosis): boolean => lagSeconds >= DEGRADED_LAG_SECONDS;
 

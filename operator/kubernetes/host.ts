@@ -147,6 +147,7 @@ class KubernetesHost implements Host {
     });
     this.platform = {
       members,
+      hasBackups: config.backups === 'on',
       syncProxies: guardSyncProxies(
         syncProxiesAt(members, syncProxies),
         pods,

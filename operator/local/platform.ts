@@ -18,7 +18,7 @@ type Settings = Pick<
   Partial<
     Pick<
       LocalConfig,
-      'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard' | 'httpsCertificate'
+      'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard' | 'httpsCertificate' | 'backups'
     >
   >;
 
@@ -67,6 +67,7 @@ function platformOf({
   initializedMark: mark,
   outdated = '',
   syncProxies = [],
+  backups,
 }: Settings): Platform {
   let known = false;
   let paused = false;
@@ -89,6 +90,8 @@ function platformOf({
     yields: () => false,
     notice: (member) => ({ leaving: false, outdated: outdated.split(',').includes(member) }),
     freeBytes: (directory) => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
+    volumeBytes: (directory) => statfs(directory).then(({ blocks, bsize }) => blocks * bsize),
+    hasBackups: backups === 'on',
     runnableThreads: async ({ directory }) =>
       runnableThreads(Number(await readFile(join(directory, 'mysqld.pid'), 'utf8'))),
   };

@@ -6,6 +6,7 @@ import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
 import { checkExpiries } from './check-expiry.ts';
+import { volumeWarnings } from '../status/volume-warnings.ts';
 import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
@@ -122,6 +123,9 @@ export const checkStatus = (status: StatusView): readonly Finding[] => [
   ...checkOperator(status.operator),
   ...status.processes.flatMap(checkProblem),
   ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
+  ...volumeWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
+    warning('volumes', reason, remedy),
+  ),
   ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
     warning('tables', reason, remedy),
   ),

@@ -1,4 +1,5 @@
 import type { StackStatus, ShardView } from './view.ts';
+import { volumeWarningsOf } from './volume-warnings.ts';
 
 /** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
 export function shardHealth(
@@ -11,7 +12,7 @@ export function shardHealth(
 > {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
-  const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
+  const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid'); | 'volumeWarnings'
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
@@ -29,5 +30,6 @@ export function shardHealth(
     problems: problems.filter((problem) => typeof problem === 'string'),
     ...(keylessTables.length > 0 && { keylessTables }),
     ...(expiries.length > 0 && { expiries }),
+    ...(volumeWarnings.length > 0 && { volumeWarnings }),
   };
 }

@@ -19,6 +19,7 @@ import { shardLines } from './shard-lines.ts';
 import { processLines } from './table.ts';
 import type { StackStatus, StatusView } from './view.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
+import { volumeWarnings } from './volume-warnings.ts';
 
 /** Options for the sections that follow the process table. */
 export interface Shown {
@@ -50,9 +51,11 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...problemsOf(processes),
       ...(status.backup?.reachesMysql === false ? [BACKUP_CUT_OFF] : []),
     ].map((line) => styleText('red', line)),
-    [...(status.warnings ?? []), ...keylessWarnings(operator, status.shards)].map(
-      ({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`),
-    ),
+    [
+      ...(status.warnings ?? []),
+      ...volumeWarnings(operator, status.shards),
+      ...keylessWarnings(operator, status.shards),
+    ].map(({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`)),
     processLines(processes, operator),
     members,
     shardLines(status.shards),

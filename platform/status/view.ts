@@ -47,6 +47,8 @@ export interface ShardView {
   readonly keylessTables?: readonly KeylessTable[];
   /** The shard's certificates and passwords that expire soon, or have. Undefined if there are none. */
   readonly expiries?: readonly ExpiryView[];
+  /** The shard's members that are low on disk space. Undefined if there are none. */
+  readonly volumeWarnings?: readonly { readonly reason: string; readonly remedy: string }[];
 }
 
 /** The supervisor's response to `GET /status`. */

@@ -24,6 +24,8 @@ const OPERATOR_PRIVILEGES = [
   'SHUTDOWN',
   'RELOAD',
   'PROCESS',
+  // To purge binary logs when a volume is short of space.
+  'BINLOG_ADMIN',
   // To remove objects that would make a re-seed fail: see operator/mysql/before-clone.ts.
   'XA_RECOVER_ADMIN',
   'DROP',

@@ -7,6 +7,7 @@
 #   binlogs-kept/rewound-ID/  what a rewind has cut from them: see rewind.sh
 #   data-damaged-TIME/  data that was set aside: see damage.sh
 #   upgrade           "FROM TO": the series from and to which `holdfast upgrade-mysql` upgrades
+#   reserve-*         space for a full volume: see reserve.sh
 #   partial/          data that is being made, or is to be deleted
 data=$volume/data
 kept=$volume/binlogs-kept

@@ -122,7 +122,6 @@ log_error_suppression_list = MY-010069,MY-013595,MY-011810,MY-010190
 # Lets an account without SUPER create procedures.
 log_bin_trust_function_creators = ON
 binlog_expire_logs_seconds = 259200
-max_binlog_size = 128M
 # A replica without its sync proxy syncs after each event, which by default has only 8 KiB of rows.
 binlog_row_event_max_size = 128K
 replica_net_timeout = 10

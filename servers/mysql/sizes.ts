@@ -79,6 +79,8 @@ export function sizeOptions({
   // Cap the redo log, because it always takes its full capacity on disk, and a larger one slows
   // crash recovery.
   const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
+  // Only a closed file can be purged, and a replica also has up to two relay logs of this size.
+  const binlogMiB = step(volumeMiB / 64, 4, 128);
   // Scale the number of rollback segments with the buffer pool. Transactions use the segments
   // round-robin. With the default of 128, much of a small pool stays dirty, and InnoDB repeatedly
   // flushes the same undo pages.
@@ -90,6 +92,7 @@ export function sizeOptions({
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M
 innodb_buffer_pool_instances = ${instancesFor(bufferPoolMiB)}
 innodb_redo_log_capacity = ${redoMiB}M${logWriters}
+max_binlog_size = ${binlogMiB}M
 innodb_rollback_segments = ${rollbackSegments}
 innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
 temptable_max_ram = ${step(spareMiB / 8, 16, 1024)}M

@@ -7,6 +7,7 @@ import { runOnFiles } from './files.ts';
 import { initFile } from './init-file.ts';
 import { initializeMember, type Initialization } from './initialize.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
+import { releaseReserveForStart, volumeMiBOf } from './reserve.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
 
@@ -45,13 +46,17 @@ export interface PreparedMember {
 export async function prepareMember(member: MemberStart): Promise<PreparedMember> {
   const { mysqld, directory, passwords, settings, supervisorPid, peers, signal } = member;
   const lowerCaseNames = wantsLowerCaseNames(settings.config);
+  const released = await releaseReserveForStart(directory);
   const initialized = await initializeMember({ ...member, lowerCaseNames });
   const statements = initFile({
     accounts: accountStatements(passwords),
     defaultZone: defaultZoneStatements(settings.config),
   });
   try {
-    const text = renderSettings(settings, process.getuid?.());
+    const text = renderSettings(
+      { volumeMiB: volumeMiBOf(directory.root), ...settings },
+      process.getuid?.(),
+    );
     writeFileSync(directory.settings, text, { mode: 0o600 });
     writeFileSync(directory.accounts, statements, { mode: 0o600 });
     // Remove the socket and lock file that a killed mysqld leaves behind. The lock file blocks a
@@ -68,7 +73,7 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
   return {
     argv: argvOf(mysqld, [...files, ...more]),
     env: { ...mysqld.env, MYSQLD_PARENT_PID: String(supervisorPid) },
-    events: [...initialized, ...rewound, ...events],
+    events: [...released, ...initialized, ...rewound, ...events],
     endsByItself: more.length > 0,
   };
 }

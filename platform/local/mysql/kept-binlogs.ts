@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
 
-const POLL_MS = 5000;
+/** The operator expects a purge to free its space within seconds. */
+const POLL_MS = 2000;
 /**
  * The longest interval between cleanups. Preserved binary logs also expire by age, even if mysqld
  * purges nothing.

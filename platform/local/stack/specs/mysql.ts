@@ -4,6 +4,7 @@ import type { Program } from '../../../../common/system/run.ts';
 import { defaultZoneStatements } from '../../../../servers/mysql/default-time-zone.ts';
 import { memberDirectory } from '../../../../servers/mysql/files.ts';
 import type { UserOptions } from '../../../../servers/mysql/options.ts';
+import { keepReserve } from '../../../../servers/mysql/reserve.ts';
 import { killOnRequest } from '../../../../servers/mysql/rewind.ts';
 import { renderSettings } from '../../../../servers/mysql/settings.ts';
 import { prepareMember, RESTART_CODE } from '../../../../servers/mysql/start.ts';
@@ -93,7 +94,11 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
     housekeeping: (signal, pid) =>
-      Promise.all([dropOldBinlogs(directory, signal), killOnRequest(directory, pid, signal)]),
+      Promise.all([
+        dropOldBinlogs(directory, signal),
+        keepReserve(directory, signal),
+        killOnRequest(directory, pid, signal),
+      ]),
   };
 }
 

@@ -131,6 +131,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     INITIALISED_MARK: pathsIn(dataDir).initializedMark,
     HISTORY_FILE: pathsIn(dataDir).history.operator,
     SHARD: String(config.shard?.number ?? 0),
+    ...(config.backupRepository !== undefined && { BACKUPS: 'on' }),
     GATEWAY_METRICS: endpointsText(
       gatewayMetricsEndpoints(config.shard?.installation ?? config.settings),
     ),
