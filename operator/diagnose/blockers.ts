@@ -1,3 +1,4 @@
+import { FULL_BYTES } from '../../common/mysql/reserve-request.ts';
 import { DATABASE } from '../../common/names.ts';
 import { ENLARGE } from '../volumes/report.ts';
 import {
@@ -259,16 +260,11 @@ function connectionLimit(sample: MemberSample): readonly Suspect[] {
   ];
 }
 
-/**
- * A disk with less free space counts as full: InnoDB extends a large table in steps of this size.
- */
-const FULL_BELOW_BYTES = 4 * 2 ** 20;
-
 function fullDisk(sample: MemberSample): readonly Suspect[] {
   const { member, diskError, freeBytes, waitingForSpace } = sample;
   const [reason] = [
     ...(diskError === null ? [] : [`its disk is full (${diskError} in its error log)`]),
-    ...(freeBytes < FULL_BELOW_BYTES ? ['its disk is full'] : []),
+    ...(freeBytes < FULL_BYTES ? ['its disk is full'] : []),
     ...(waitingForSpace > 0 ? ['its disk was full, and MySQL retries once a minute'] : []),
   ];
   if (reason === undefined) return [];

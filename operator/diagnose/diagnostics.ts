@@ -70,7 +70,10 @@ export class Diagnostics {
       void pollMember(access, member, {
         signal,
         poll: (session) => this.#poll(member.name, session, access),
-        failed: (error) => this.#failed(member.name, error),
+        failed: (error) => {
+          this.#failed(member.name, error);
+          this.#volumes.get(member.name)?.probe(access);
+        },
         isResting: () =>
           this.#context.watch.isResting(member.name) &&
           this.#sampled.get(member.name)?.suspects.hasAny !== true,
@@ -159,9 +162,7 @@ export class Diagnostics {
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);
     const now = this.#context.clock.now();
-    const full = [...this.#sampled]
-      .filter(([, { suspects }]) => suspects.blockers.some(({ kind }) => kind === 'disk'))
-      .map(([name]) => name);
+    const full = [...this.#volumes].filter(([, { isFull }]) => isFull).map(([name]) => name);
     return new Map(
       members.map((member): [string, MemberDiagnosis] => {
         const { sample, suspects } = this.#sampled.get(member.name) ?? {};

@@ -3,7 +3,7 @@ import { FULL_BYTES } from '../../common/mysql/reserve-request.ts';
 import type { Context } from '../act/context.ts';
 import { marginOf, type Space } from '../decide/purge.ts';
 import { bytesOf, listBinaryLogs } from '../mysql/binary-logs.ts';
-import { readDataSizes } from '../mysql/disk-space.ts';
+import { readDataSizes, readVolume } from '../mysql/disk-space.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import { requestReserve } from '../mysql/request-reserve.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
@@ -20,6 +20,8 @@ import {
 const LIST_MS = 60_000;
 /** The interval between requests for the reserve of a full member, ms. */
 const REQUEST_MS = 10_000;
+/** The interval between measurements of a member whose polls fail, ms. */
+const PROBE_MS = 5000;
 /**
  * The data is measured again after this long, or when the space for it has changed by this share
  * of the volume. That opens every tablespace.
@@ -42,6 +44,7 @@ export class VolumeKeeper {
   #listedAt = -Infinity;
   #measured = { at: -Infinity, room: 0 };
   #requestedAt = -Infinity;
+  #probedAt = -Infinity;
   #wasLow = false;
 
   constructor(context: Context, member: MemberAddress, archive: ArchivePosition) {
@@ -69,7 +72,7 @@ export class VolumeKeeper {
    */
   update(space: Space | undefined, access: Access): void {
     this.#space = space;
-    if (space !== undefined && space.free < FULL_BYTES) this.#requestReserve(access);
+    if (this.isFull) this.#requestReserve(access);
     if (this.#isWorking || this.#isStopped) return;
     if (space === undefined || space.free >= space.size / 4) {
       this.#survey = { ...this.#survey, obstacle: undefined };
@@ -88,6 +91,26 @@ export class VolumeKeeper {
       });
   }
 
+  /**
+   * Measures the volume of a member whose polls fail. A relay log that waits for space blocks every
+   * query about replication, but not this one.
+   */
+  probe(access: Access): void {
+    const { clock, platform } = this.#context;
+    if (clock.now() - this.#probedAt < PROBE_MS) return;
+    this.#probedAt = clock.now();
+    void adminSession(access, this.#member)
+      .then((session) => readVolume(session, platform).finally(() => session.end()))
+      .then(
+        ({ space }) => this.update(space, access),
+        () => this.update(undefined, access),
+      );
+  }
+
+  get isFull(): boolean {
+    return this.#space !== undefined && this.#space.free < FULL_BYTES;
+  }
+
   /** Closes the connection permanently. */
   stop(): void {
     this.#isStopped = true;
@@ -96,8 +119,8 @@ export class VolumeKeeper {
 
   /** Waiting writes soon use up the reserve, so it is released only when a purge can follow. */
   #requestReserve(access: Access): void {
-    const { clock, locks, platform } = this.#context;
-    if (!locks.leads || platform.paused() || clock.now() - this.#requestedAt < REQUEST_MS) return;
+    const { clock, platform } = this.#context;
+    if (platform.paused() || clock.now() - this.#requestedAt < REQUEST_MS) return;
     this.#requestedAt = clock.now();
     void adminSession(access, this.#member)
       .then((session) => requestReserve(session, clock).finally(() => session.end()))

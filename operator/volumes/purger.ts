@@ -66,10 +66,11 @@ export class Purger {
     const logBytes = bytesOf(logs);
     const space = this.#settled(measured, logBytes);
     const missing = marginOf(space.size, logBytes) - space.free;
-    if (missing <= 0 || measured.free < PURGE_NEEDS_BYTES) return undefined;
+    if (missing <= 0) return undefined;
     const urgently = (reason: string): string | undefined =>
       isUrgent(space, logBytes) ? reason : undefined;
     if (platform.paused()) return urgently('the operator is paused');
+    if (measured.free < PURGE_NEEDS_BYTES) return undefined;
     const oldest = await readOldest(session, logs, missing);
     const archived = await this.#archived(session);
     const plan = planPurge({

@@ -36,7 +36,7 @@ slowTest(
     const primary = await stack.primary();
     const replicas = MEMBERS.filter((name) => name !== primary);
     await fillWhilePaused(bed, replicas);
-    const waiting = bed.update();
+    const waiting = bed.write(0.05);
     await stack.until('the cause', ({ operator }) =>
       (operator?.decision?.reason ?? '').includes(
         `the disk of ${replicas.join(' and of ')} is full`,
