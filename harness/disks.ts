@@ -137,6 +137,14 @@ export class Disks {
     return bavail * bsize;
   }
 
+  /** Takes all but `bytes` of a disk's free space. */
+  async leave(name: string, bytes: number): Promise<void> {
+    const { directory } = this.#mounted(name);
+    const { bavail, bsize } = await statfs(directory);
+    const filler = fillerIn(directory, fillersIn(directory).length);
+    await run('fallocate', '--length', String(bavail * bsize - bytes), filler);
+  }
+
   /** Enlarges a mounted disk, as a volume expansion does. @param size as for `truncate` */
   async enlarge(name: string, size: string): Promise<void> {
     const { directory } = this.#mounted(name);

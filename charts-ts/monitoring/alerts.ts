@@ -167,6 +167,13 @@ function expiryAlert({ namespace, minutes }: Scope): Alert {
     summary: 'The {{ $labels.name }} {{ $labels.kind }} expires soon, or has expired.',
   };
 }
+const volumeAlert = ({ namespace, minutes }: Scope): Alert => ({
+  name: 'HoldfastVolumeLow',
+  severity: 'warning',
+  expr: `max by (member) (holdfast_operator_volume_low${selector(namespace)}) == 1`,
+  forSeconds: minutes(5),
+  summary: 'The volume of {{ $labels.member }} is filling up. holdfast status shows what uses it.',
+});
 
 function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
   const jobs = components.map(jobOf);
@@ -283,6 +290,7 @@ export function alertsFor(scope: Scope): readonly Alert[] {
           syncProxyAlert(scope),
           expiryAlert(scope),
         ]
+      ? [...operatorAlerts(scope), ...memberAlerts(scope), syncProxyAlert(scope), volumeAlert(scope)]
       : []),
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),

@@ -2,7 +2,7 @@ import { EMPTY_GTID_SET, type GtidSet } from '../../common/gtid/set.ts';
 import type { Context } from '../act/context.ts';
 import { responding } from '../decide/observation.ts';
 import { isUrgent, marginOf, planPurge, type PurgePlan, type Space } from '../decide/purge.ts';
-import { command, printable } from '../diagnose/text.ts';
+import { printable } from '../diagnose/text.ts';
 import type { CodeOfLevel } from '../event-codes.ts';
 import {
   bytesOf,
@@ -29,7 +29,7 @@ const EVENT_EVERY_MS = { info: 24 * 3_600_000, warning: 3_600_000 };
 
 const OBSTACLES = new Map([
   [1227, 'the operator gets the privilege for that when this release restarts the member'],
-  [4085, `a session holds LOCK INSTANCE FOR BACKUP, which ${command('locks')} shows`],
+  [4085, 'a session holds LOCK INSTANCE FOR BACKUP'],
 ]);
 
 type Purge = PurgePlan & { readonly kind: 'purge' };

@@ -8,6 +8,7 @@ import { dashboardQueries } from '../../charts-ts/monitoring/testing/dashboard.t
 import { until } from '../../common/async/wait.ts';
 import { resolveSettings } from '../../config/settings.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { Disks } from '../../harness/disks.ts';
 import { startPrometheus, type Prometheus } from '../../harness/testing/prometheus.ts';
 import { localScrapeConfig } from '../../platform/local/scrape.ts';
 import { OwnStack } from '../../proof/drills/stack/own.ts';
@@ -111,7 +112,9 @@ slowTest(
     const repository = join(disk, 'backups');
     // A file in place of the parent directory makes the repository unwritable, even for root.
     writeFileSync(disk, '');
-    const own = cleanup.use(await OwnStack.create({ needs: 'links', repository }));
+    const missing = Disks.missingPrerequisite();
+    const hasDisks = missing === undefined;
+    const own = cleanup.use(await OwnStack.create({ needs: 'links', repository, hasDisks }));
     const { signal } = t;
     const stack = await own.start(signal);
     const load = slowed(DRILL_LOAD, 4);
@@ -143,7 +146,8 @@ slowTest(
     });
 
     for (const cause of CAUSES) {
-      await t.test(`fires only the expected alerts: ${cause.name}`, async (sub) => {
+      const skip = cause.needsDisks === true && !hasDisks && `needs ${missing}`;
+      await t.test(`fires only the expected alerts: ${cause.name}`, { skip }, async (sub) => {
         const failures = cause.fires.includes('HoldfastWritesUnavailable') ? 'any' : 'none';
         const result = await expectAlerts(prometheus, cause, (fired) =>
           underLoad(sub, { stack, load, failures }, (stage) =>

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { signalProcess } from '../../common/system/processes.ts';
 import { run } from '../../common/system/run.ts';
 import { requireRunning } from '../../platform/local/commands/running.ts';
 import { slowTest } from '../tiers.ts';
@@ -52,11 +51,11 @@ slowTest(
     const { supervisor, processes } = requireRunning(bed.stack.dataDir);
     const backup = processes.find(({ name }) => name === 'backup') ?? assert.fail();
     const frozen = [supervisor.pid, -backup.pid];
-    for (const pid of frozen) signalProcess(pid, 'SIGSTOP');
+    for (const pid of frozen) process.kill(pid, 'SIGSTOP');
     try {
       await bed.write(3);
     } finally {
-      for (const pid of frozen) signalProcess(pid, 'SIGCONT');
+      for (const pid of frozen) process.kill(pid, 'SIGCONT');
     }
     assert.match(await bed.events(), /UNARCHIVED_BINLOGS_PURGED/);
     rmSync(store);

@@ -110,6 +110,11 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '19m': [], '23m': ['SyncProxyBypassed member="mysql-1"'], '33m': [] },
   },
   {
+    name: 'a volume that is low on space alerts once, and resolves',
+    series: both('volume_low', '0x9 1x19 0x30', MEMBER),
+    firing: { '14m': [], '15m': ['VolumeLow member="mysql-1"'], '31m': [] },
+  },
+  {
     name: 'a large table without a key alerts once, until it has one',
     series: both('keyless_table_rows', '50000x29 stale', ',table="visit",statement="ALTER"'),
     firing: { '14m': [], '15m': ['TableWithoutKey table="visit" statement="ALTER"'], '31m': [] },

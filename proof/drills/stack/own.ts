@@ -44,6 +44,8 @@ export interface OwnStackOptions {
   readonly production?: boolean;
   /** Preloads the library that makes file operations hang, slow down or fail. */
   readonly hasDiskFaults?: boolean;
+  /** Mounts a disk for each member, also for another kind of stack than `disks`. */
+  readonly hasDisks?: boolean;
   /** Environment variables that override the stack's settings. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -94,6 +96,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
       maxShards = shards,
       production = false,
       hasDiskFaults = false,
+      hasDisks = needs === 'disks',
       settings,
     }: OwnStackOptions,
     say: (line: string) => void = () => undefined,
@@ -105,12 +108,12 @@ export class OwnStack extends CliStack implements FaultInjectors {
     const members = numbered('mysql').map(({ name }) => name);
     // Initialize the data directory before adding files, because the stack initializes only an
     // empty directory.
-    if (needs === 'disks' || needs === 'clocks' || production || hasDiskFaults)
+    if (hasDisks || needs === 'clocks' || production || hasDiskFaults)
       openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
     const diskFaults = hasDiskFaults ? await DiskFaults.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
-    const disks = needs === 'disks' ? await Disks.open(dataDir, members) : null;
+    const disks = hasDisks ? await Disks.open(dataDir, members) : null;
     const links = linkPort === undefined ? null : await Links.open(linkPort, basePort);
     const libraries = [diskFaults, clocks, latency].flatMap((one) => one?.library ?? []);
     const env = {
