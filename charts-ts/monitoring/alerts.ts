@@ -291,6 +291,8 @@ export function alertsFor(scope: Scope): readonly Alert[] {
           expiryAlert(scope),
         ]
       ? [...operatorAlerts(scope), ...memberAlerts(scope), syncProxyAlert(scope), volumeAlert(scope)]
+          volumeAlert(scope),
+        ]
       : []),
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),

@@ -156,11 +156,18 @@ review() {
   [ -z "$problem" ] || say "$POD_NAME $problem"
 }
 
+# mysqld logs that its disk is full. The readiness check may be blocked then, and publish nothing.
+publish_full_volume() {
+  measure_volume && [ "$free_kib" -lt "$full_kib" ] || return 0
+  free_space_statement | timeout 10 sh -c '. /etc/holdfast/mysql-client.sh; run_client'
+}
+
 # The interval differs between members, so that two damaged replicas do not stop at the same moment.
 kill_when_damaged() {
   exec <"$run_log"
   while nap $((5 + ${POD_NAME##*-})); do
     has_grown || [ -s "$run/problem" ] || continue
+    publish_full_volume </dev/null
     review review_running </dev/null
     [ -z "$repair" ] || { say "stopping mysqld to repair its data directory"; kill -KILL "$mysqld_pid"; }
     # kubelet evicts a pod whose /tmp is too large. The messages of the start stay.

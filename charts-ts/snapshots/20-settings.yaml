@@ -25,6 +25,7 @@ data:
     innodb_buffer_pool_instances = 1
     innodb_redo_log_capacity = 64M
     innodb_log_writer_threads = OFF
+    max_binlog_size = 32M
     innodb_rollback_segments = 16
     innodb_log_buffer_size = 8M
     temptable_max_ram = 16M
@@ -96,7 +97,6 @@ data:
     # Lets an account without SUPER create procedures.
     log_bin_trust_function_creators = ON
     binlog_expire_logs_seconds = 259200
-    max_binlog_size = 128M
     # A replica without its sync proxy syncs after each event, which by default has only 8 KiB of rows.
     binlog_row_event_max_size = 128K
     replica_net_timeout = 10
@@ -157,6 +157,7 @@ data:
   mysql-prestop.sh: (charts-ts/scripts)
   mysql-readiness.sh: (charts-ts/scripts)
   mysql-ready.sh: (charts-ts/scripts)
+  mysql-reserve.sh: (charts-ts/scripts)
   mysql-rewind.sh: (charts-ts/scripts)
   mysql.sh: (charts-ts/scripts)
 kind: ConfigMap

@@ -121,6 +121,8 @@ spec:
               value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
             - name: SYNC_PROXIES
               value: sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310
+            - name: BACKUPS
+              value: off
             - name: MYSQL_OPERATOR_PASSWORD
               valueFrom:
                 secretKeyRef:

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { gtids, member, primary } from './fixtures.ts';
 import { planPurge, type PurgeInput } from './purge.ts';
 
@@ -29,7 +29,10 @@ function purged(freeMiB: number, input: Partial<PurgeInput> = {}): number | stri
 }
 
 test('purges until a quarter of the volume is free', () => {
-  assert.deepEqual([250, 249, 110].map((free) => purged(free)), ['keep', 1, 3]);
+  assert.deepEqual(
+    [250, 249, 110].map((free) => purged(free)),
+    ['keep', 1, 3],
+  );
 });
 
 test('keeps binary logs that are not what fills a large disk', () => {
@@ -38,8 +41,14 @@ test('keeps binary logs that are not what fills a large disk', () => {
 
 test('an absent replica gives way before the archive', () => {
   const members = [primary(0), member(1), member(2, { ...DOWN, executed: '' })];
-  assert.deepEqual([188, 187].map((free) => purged(free, { members })), ['keep', 1]);
-  assert.deepEqual([125, 124].map((free) => purged(free, { archived: gtids('') })), ['keep', 1]);
+  assert.deepEqual(
+    [188, 187].map((free) => purged(free, { members })),
+    ['keep', 1],
+  );
+  assert.deepEqual(
+    [125, 124].map((free) => purged(free, { archived: gtids('') })),
+    ['keep', 1],
+  );
 });
 
 test('keeps the only copy, errant transactions, and the logs of a member whose GTIDs were reset', () => {
@@ -55,32 +64,37 @@ test('any plan spares last copies, names what it overrules, and stops only for a
   const replica = fc.record({ applied: position, isUp: fc.boolean() });
   const free = fc.integer({ min: 0, max: 300 });
   const archive = fc.option(position, { nil: undefined });
-  const property = fc.property(fc.tuple(replica, replica), free, archive, (replicas, freeMiB, archived) => {
-    const plan = planPurge({
-      members: [
-        primary(0),
-        ...replicas.map(({ applied, isUp }, index) =>
-          member(index + 1, { executed: upTo(applied), ...(!isUp && DOWN) }),
-        ),
-      ],
-      member: 'mysql-0',
-      space: { size: 1000 * MIB, free: freeMiB * MIB },
-      logBytes: 600 * MIB,
-      oldest: OLDEST,
-      archived: archived === undefined ? undefined : gtids(upTo(archived)),
-    });
-    const files = plan.kind === 'purge' ? plan.logs.length : 0;
-    const copied = Math.max(0, ...replicas.map(({ applied, isUp }) => (isUp ? applied : 0)));
-    const neededMiB = (file: number): number => {
-      if (file > (archived ?? 10)) return 125;
-      return replicas.some(({ applied }) => applied < file) ? 187.5 : 250;
-    };
-    assert.ok(files <= copied);
-    assert.ok(files === copied || freeMiB + 50 * files >= neededMiB(files + 1));
-    if (plan.kind !== 'purge') return;
-    assert.ok(freeMiB + 50 * (files - 1) < neededMiB(files));
-    assert.equal(plan.outrunsArchive, files > (archived ?? 10));
-    assert.equal(plan.abandoned.length, replicas.filter(({ applied }) => applied < files).length);
-  });
+  const property = fc.property(
+    fc.tuple(replica, replica),
+    free,
+    archive,
+    (replicas, freeMiB, archived) => {
+      const plan = planPurge({
+        members: [
+          primary(0),
+          ...replicas.map(({ applied, isUp }, index) =>
+            member(index + 1, { executed: upTo(applied), ...(!isUp && DOWN) }),
+          ),
+        ],
+        member: 'mysql-0',
+        space: { size: 1000 * MIB, free: freeMiB * MIB },
+        logBytes: 600 * MIB,
+        oldest: OLDEST,
+        archived: archived === undefined ? undefined : gtids(upTo(archived)),
+      });
+      const files = plan.kind === 'purge' ? plan.logs.length : 0;
+      const copied = Math.max(0, ...replicas.map(({ applied, isUp }) => (isUp ? applied : 0)));
+      const neededMiB = (file: number): number => {
+        if (file > (archived ?? 10)) return 125;
+        return replicas.some(({ applied }) => applied < file) ? 187.5 : 250;
+      };
+      assert.ok(files <= copied);
+      assert.ok(files === copied || freeMiB + 50 * files >= neededMiB(files + 1));
+      if (plan.kind !== 'purge') return;
+      assert.ok(freeMiB + 50 * (files - 1) < neededMiB(files));
+      assert.equal(plan.outrunsArchive, files > (archived ?? 10));
+      assert.equal(plan.abandoned.length, replicas.filter(({ applied }) => applied < files).length);
+    },
+  );
   fc.assert(property, { numRuns: 1000 });
 });

@@ -111,14 +111,14 @@ slowTest('data that fills the volumes is reported, and both remedies work', OPTI
 
   await growUntilLow();
   const reader = await stack.logIn(await stack.loginOf('shop'));
-  let isFull = false;
+  const full = new AbortController();
   const growing = (async () => {
-    while (!isFull) await grow().catch(() => (isFull = true));
+    while (!full.signal.aborted) await grow().catch(() => full.abort());
   })();
   await stack.until('a full volume', ({ operator }) =>
     /disk is full/.test(operator?.decision?.reason ?? ''),
   );
-  isFull = true;
+  full.abort();
   for (let second = 0; second < 20; second += 1)
     await reader.query('SELECT COUNT(*), SLEEP(1) FROM page WHERE id = 0');
   t.diagnostic((await stack.run('doctor')).stdout);

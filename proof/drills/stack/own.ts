@@ -108,8 +108,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
     const members = numbered('mysql').map(({ name }) => name);
     // Initialize the data directory before adding files, because the stack initializes only an
     // empty directory.
-    if (hasDisks || needs === 'clocks' || production || hasDiskFaults)
-      openDataDirectory(dataDir);
+    if (hasDisks || needs === 'clocks' || production || hasDiskFaults) openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
     const diskFaults = hasDiskFaults ? await DiskFaults.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
