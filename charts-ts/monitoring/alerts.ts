@@ -167,6 +167,7 @@ function expiryAlert({ namespace, minutes }: Scope): Alert {
     summary: 'The {{ $labels.name }} {{ $labels.kind }} expires soon, or has expired.',
   };
 }
+
 const volumeAlert = ({ namespace, minutes }: Scope): Alert => ({
   name: 'HoldfastVolumeLow',
   severity: 'warning',
@@ -289,8 +290,6 @@ export function alertsFor(scope: Scope): readonly Alert[] {
           ...memberAlerts(scope),
           syncProxyAlert(scope),
           expiryAlert(scope),
-        ]
-      ? [...operatorAlerts(scope), ...memberAlerts(scope), syncProxyAlert(scope), volumeAlert(scope)]
           volumeAlert(scope),
         ]
       : []),

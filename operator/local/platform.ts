@@ -18,7 +18,13 @@ type Settings = Pick<
   Partial<
     Pick<
       LocalConfig,
-      'outdated' | 'syncProxies' | 'historyFile' | 'gateways' | 'shard' | 'httpsCertificate' | 'backups'
+      | 'outdated'
+      | 'syncProxies'
+      | 'historyFile'
+      | 'gateways'
+      | 'shard'
+      | 'httpsCertificate'
+      | 'backups'
     >
   >;
 

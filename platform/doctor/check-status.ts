@@ -5,8 +5,8 @@ import { BACKUP_CUT_OFF, processProblem } from '../status/health.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
-import { checkExpiries } from './check-expiry.ts';
 import { volumeWarnings } from '../status/volume-warnings.ts';
+import { checkExpiries } from './check-expiry.ts';
 import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 

@@ -8,11 +8,19 @@ export function shardHealth(
   },
 ): Pick<
   ShardView,
-  'situation' | 'paused' | 'primary' | 'members' | 'problems' | 'keylessTables' | 'expiries'
+  | 'situation'
+  | 'paused'
+  | 'primary'
+  | 'members'
+  | 'problems'
+  | 'keylessTables'
+  | 'expiries'
+  | 'volumeWarnings'
 > {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
-  const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid'); | 'volumeWarnings'
+  const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
+  const volumeWarnings = volumeWarningsOf(operator);
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
