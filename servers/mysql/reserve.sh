@@ -44,6 +44,9 @@ is_reserve_requested() { [ -e "$reserve_request" ] || [ -e "$reserve_request.inc
 
 has_whole_reserve() { [ -e "$volume/reserve-running" ] && [ -e "$volume/reserve-start" ]; }
 
+# During a start, InnoDB deletes its spare redo logs and temporary files, and then needs their space.
+has_started() { [ -e "$data/mysqld.pid" ] && [ ! "$recovery_mark" -nt "$data/mysqld.pid" ]; }
+
 # While mysqld runs.
 tend_reserve() {
   measure_volume || return 0
@@ -51,6 +54,7 @@ tend_reserve() {
     rm -f "$reserve_request" "$reserve_request.incomplete"
     [ "$free_kib" -ge $full_kib ] || release_part running
   fi
+  has_started || return 0
   restore_part start
   restore_part running
 }

@@ -13,6 +13,8 @@ test('one half of the reserve is released on request, the other for a start, and
     await runOnFiles(directory, `. "\${2%/*}/reserve.sh"; ${df}; ${command}`);
     return readdirSync(directory.root).toSorted().join(' ');
   };
+  assert.equal(await reserveAfter('tend_reserve', 20_000), 'data', 'mysqld is still starting');
+  writeFileSync(join(directory.data, 'mysqld.pid'), '1');
   const whole = 'data reserve-running reserve-start';
   assert.equal(await reserveAfter('tend_reserve', 20_000), whole);
   assert.equal(await reserveAfter('release_reserve_for_start', 20_000), whole);

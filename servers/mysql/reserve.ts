@@ -10,8 +10,8 @@ import { runOnFiles, type MemberDirectory } from './files.ts';
 const POLL_MS = 1000;
 /** A disk with more free space gets no reserve, so that a laptop does not pay for one. */
 const AMPLE_BYTES = 4 * 2 ** 30;
-/** Restoring the reserve is tried again when the free space has changed by this share. */
-const CHANGE = 1 / 8;
+/** The interval between attempts to restore the reserve, ms. */
+const RESTORE_MS = 5000;
 
 /** The files of a member's reserve. */
 export const reserveFiles = (root: string): readonly string[] =>
@@ -41,15 +41,14 @@ export async function releaseReserveForStart(
 /** Releases the reserve when the operator requests it, and restores it later, until the signal aborts. */
 export async function keepReserve(directory: MemberDirectory, signal: AbortSignal): Promise<void> {
   const request = join(directory.data, RESERVE_REQUEST_FILE);
-  let handled = Infinity;
+  let tendedAt = -Infinity;
   const tend = async (): Promise<void> => {
-    const free = freeBytes(directory.root);
-    if (free >= AMPLE_BYTES) return;
+    if (freeBytes(directory.root) >= AMPLE_BYTES) return;
     const isRequested = existsSync(request) || existsSync(`${request}.incomplete`);
     const isWhole = reserveFiles(directory.root).every((file) => existsSync(file));
-    if (!isRequested && (isWhole || Math.abs(free - handled) <= free * CHANGE)) return;
+    if (!isRequested && (isWhole || performance.now() - tendedAt < RESTORE_MS)) return;
+    tendedAt = performance.now();
     await runOnReserve(directory, 'tend_reserve');
-    handled = free;
   };
   // After a failure, the next poll tries again.
   while (await sleep(POLL_MS, true, { signal }).catch(() => false))
