@@ -155,3 +155,14 @@ slowTest('a switchover waits for DDL', LIMIT, async (t) => {
   assert.match(events(), /long writer on .*running ALTER TABLE/);
   await nothingLost(load);
 });
+
+slowTest('SIGTERM during a long statement does not delay the failover', LIMIT, async (t) => {
+  const { load, old, client } = await begin(t);
+  client.query(insert(9)).catch(() => undefined);
+  await sleep(10_000);
+  await reportPause(t, load, async () => {
+    void old.kill('SIGTERM');
+    await anotherPrimary(operator, old.name);
+  });
+  await nothingLost(load);
+});

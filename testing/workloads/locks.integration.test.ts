@@ -50,7 +50,7 @@ test('a global read lock on the primary causes no failover and blocks no switcho
 
 // https://github.com/cybozu-go/moco/issues/787
 // https://github.com/signal18/replication-manager/issues/1815
-test('a switchover succeeds although the old primary must roll back a large open transaction', async (bed) => {
+test('a forced switchover succeeds although the old primary must roll back a large open transaction', async (bed) => {
   const { primary } = bed;
   const [target] = bed.replicas;
   await bed.run(primary, 'CREATE TABLE shop.bulk (id INT PRIMARY KEY, code CHAR(36), KEY (code))');
@@ -62,7 +62,8 @@ test('a switchover succeeds although the old primary must roll back a large open
     WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 60000)
     SELECT id, UUID() FROM n`,
   );
-  await bed.switchOver(target);
+  await assert.rejects(bed.switchOver(target), { code: 'LONG_WRITER' });
+  await bed.switchOver(target, 'yes');
   await bed.run(target, "INSERT INTO shop.bulk VALUES (1, 'after')");
   await bed.acceptsWrites();
   await bed.settle();
