@@ -127,7 +127,8 @@ const podOf = (settings: Settings): V1PodSpec => ({
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: drainSeconds(settings) + 45,
   containers: [containerOf(settings)],
-  volumes: [settingsVolume('edge'), scratch('run', '512Mi'), scratch('nothing', '1Mi')],
+  // The watchdog empties the cache above 320 MiB. The rest is for a burst between two of its checks.
+  volumes: [settingsVolume('edge'), scratch('run', '1Gi'), scratch('nothing', '1Mi')],
 });
 
 /** The nginx Deployment, and the Service for clients outside the cluster. */

@@ -50,7 +50,7 @@ function cacheLines({ cacheSeconds }: NginxSettings): string {
       proxy_ignore_headers Cache-Control Expires${ignored};
       # A client that has just written must see its write. An answer that may be old is not cached.
       proxy_cache_bypass $has_written $wants_newest;
-      proxy_no_cache ${upstreamFreshness} $cache_off;
+      proxy_no_cache ${upstreamFreshness} $cache_off $is_large;
       # Koa answers 304 for a page that has expired and is still the same.
       proxy_cache_revalidate on;
       # Old pages only when no Koa answers. Not "updating": after a quiet hour the first client would
@@ -58,10 +58,11 @@ function cacheLines({ cacheSeconds }: NginxSettings): string {
       proxy_cache_use_stale error timeout invalid_header;`;
 }
 
+/** The cache has no `levels`, so that the watchdog sees every change in one directory's mtime. */
 const cachePath = ({ directory, cacheSeconds }: NginxSettings): string =>
   cacheSeconds === 0
     ? ''
-    : `  proxy_cache_path ${quoted(`${directory}/cache`)} levels=1:2 \
+    : `  proxy_cache_path ${quoted(`${directory}/cache`)} \
 keys_zone=pages:10m max_size=256m inactive=1h use_temp_path=off;\n`;
 
 const proxying = ({ cacheSeconds, cluster }: NginxSettings): string => `
@@ -177,7 +178,8 @@ ${settings.tls === undefined ? '' : tlsLines(settings.tls, addressOf(settings))}
 ${rateLimitLines(settings.access)}
     client_max_body_size ${LIMITS.body};
     large_client_header_buffers 4 ${LIMITS.line};
-    client_body_buffer_size 128k;${watchdogVariables(settings)}${REFUSE_OLD_WRITES}
+    # A body must not need the disk. In chunks of one byte, it arrives at six times its size.
+    client_body_buffer_size ${6 * LIMITS.body + LIMITS.line};${watchdogVariables(settings)}${REFUSE_OLD_WRITES}
 ${proxying(settings)}
 ${responding}${corsHeaders(settings.access, '    ')}
 ${retryIn(RETRIES[0])}
@@ -237,6 +239,10 @@ ${DOLLAR}${settings.tls === undefined ? '' : TLS_MAP}${accessMaps(settings.acces
   # Each further shard has a cookie with its number.
   map $http_cookie $has_written {
     "~(^|[;, ])${HTTP.seenCookie}(_[0-9]+)?=[^;]" 1;
+  }
+  # A few responses of a megabyte or more could fill the cache's volume before the watchdog sees it.
+  map $upstream_http_content_length $is_large {
+    "~^[0-9]{7}" 1;
   }
   map $http_cache_control $wants_newest {
     ~*no-cache 1;

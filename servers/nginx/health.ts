@@ -73,6 +73,11 @@ export async function testNginx(healthPort: Target): Promise<SelfTest> {
   if (response.body === PAUSED) return { canServe: false, ms, problem: REFUSES_WRITES };
   if (status >= 500 && millisecondsIn(headers['x-connect-times']).length === 0)
     return { canServe: false, ms, problem: CUT_OFF };
-  if (headers['x-cache-off'] === undefined) return { canServe: true, ms };
-  return { canServe: true, ms, problem: 'serves without its cache, which it cannot write to disk' };
+  const cacheOff = headers['x-cache-off'];
+  if (cacheOff === undefined) return { canServe: true, ms };
+  // Releases up to 0.5.0 send `yes` instead of the directory.
+  const path = Buffer.from(String(cacheOff), 'latin1').toString();
+  const volume = path === 'yes' ? 'its volume' : `the volume of ${path}`;
+  const problem = `serves without its cache, because ${volume} is nearly full or not writable. Free disk space`;
+  return { canServe: true, ms, problem };
 }

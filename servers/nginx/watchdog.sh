@@ -1,7 +1,7 @@
 # Runs nginx with a watchdog beside it. Usage: sh watchdog.sh DIRECTORY NGINX [ARGUMENT…]
 #
 # The watchdog tells nginx two things through DIRECTORY, as servers/nginx/watchdog.ts describes:
-# whether nginx has just been paused, and whether it can write its cache.
+# whether nginx has just been paused, and whether its cache has room.
 set -u
 directory=$1
 shift
@@ -66,22 +66,86 @@ renew_lease() {
   fi
 }
 
-# nginx aborts a response that it cannot store, so it caches only while the directory exists.
-check_disk() {
-  if printf '%65536s' '' >>"$directory/write-test"; then
-    for name in cache proxy client_body; do
-      [ -d "$directory/$name" ] || mkdir "$directory/$name"
-    done
-  else
-    rm -rf "$directory/cache"
-  fi
+# nginx aborts a response that it cannot store, and enforces max_size only every ten seconds. So it
+# may store only while the link cache-on exists. The cache can be a volume of its own.
+cache=$directory/cache
+# nginx's cache loader deletes foreign files, unless they are named like its temporary files.
+probe=$cache/write-test.0000000000
+# Sizes are in KiB. This much must stay free, or half of a small volume.
+margin=262144
+# A cache above this size is emptied. It exceeds max_size, and is well below the emptyDir's limit.
+largest=327680
+free=0 grown=0 has_room=no
+
+# Sets `free` and `has_room`, and adds the space that was used since the last call to `grown`.
+measure() {
+  before=$free
+  has_room=no
+  # The numbers are found by the percentage, because the names around them may contain spaces.
+  set -f
+  # shellcheck disable=SC2046
+  set -- $(df -Pk "$cache/")
+  set +f
+  while [ $# -ge 4 ]; do
+    case $4 in [0-9]*%) break ;; *) shift ;; esac
+  done
+  [ $# -ge 4 ] || return 0
+  free=$3
+  [ "$free" -ge "$before" ] || grown=$((grown + before - free))
+  if [ "$free" -ge "$margin" ] || [ "$free" -ge $(($1 / 2)) ]; then has_room=yes; fi
+}
+
+# df does not show the limit of an emptyDir. du is slow, so it runs once for each 32 MiB of growth.
+is_too_large() {
+  [ "$grown" -ge 32768 ] || return 1
+  grown=0
+  used=$(du -sk "$cache/")
+  [ "${used%%[!0-9]*}" -gt "$largest" ]
+}
+
+# Deletes only nginx's own files, whose names begin with an MD5 hash.
+empty_cache() {
+  rm -f "$directory/cache-on"
+  find "$cache/" -type f -name '[0-9a-f]???????????????????????????????*' -delete
+  measure
+}
+
+is_writable() {
+  printf '%65536s' '' >>"$probe"
+  written=$?
   # Emptied in a separate step: ext4 flushes a file that is truncated and written before it is closed.
-  true >"$directory/write-test"
+  true >"$probe"
+  return "$written"
+}
+
+# Sets `interval`, which is short while a burst of responses could fill the volume in two seconds.
+check_cache() {
+  for name in cache proxy client_body; do
+    [ -d "$directory/$name" ] || mkdir "$directory/$name"
+  done
+  # An idle cache is measured only twice a minute, which saves starting df.
+  # shellcheck disable=SC3013
+  if ! { [ "$has_room" = yes ] && [ "$probe" -nt "$cache/" ] && is_same_batch; }; then measure; fi
+  if [ -L "$directory/cache-on" ] || ! is_same_batch; then
+    if [ "$has_room" = no ] || is_too_large; then empty_cache; fi
+  fi
+  interval=2
+  if [ "$has_room" = yes ] && is_writable; then
+    [ -L "$directory/cache-on" ] || ln -s cache "$directory/cache-on"
+    [ "$free" -ge $((2 * margin)) ] || interval=0.1
+  elif [ -L "$directory/cache-on" ]; then
+    empty_cache
+  fi
+}
+
+# Whether this check and the previous one fall into the same half minute.
+is_same_batch() {
+  [ "$now" -ge "$previous" ] && [ $((now / 30)) -eq $((previous / 30)) ]
 }
 
 # Files of past seconds matter only if the clock is set back, so they are removed in batches.
 remove_old_files() {
-  [ "$now" -lt "$previous" ] || [ $((now / 30)) -ne $((previous / 30)) ] || return 0
+  ! is_same_batch || return 0
   set --
   for file in "$directory"/lease/*; do
     second=${file##*/}
@@ -92,20 +156,22 @@ remove_old_files() {
 }
 
 watch_over() {
-  previous=0
-  while sleep 2; kill -0 "$nginx"; do
+  while sleep "$interval"; kill -0 "$nginx"; do
     [ -d "$directory" ] || continue
     now=$(date +%s) || continue
     renew_lease
-    check_disk
+    check_cache
     remove_old_files
     previous=$now
   done
 }
 
+now=0 previous=0 interval=2
 {
-  rm -rf "$directory/lease"
+  # Releases up to 0.5.0 kept the cache in subdirectories.
+  rm -rf "$directory/lease" "$cache"/[0-9a-f]
   now=$(date +%s) && renew_lease
+  check_cache
 } 2>/dev/null
 watch_over >/dev/null 2>&1 &
 exec "$@"

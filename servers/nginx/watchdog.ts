@@ -12,7 +12,10 @@ import { literal } from './syntax.ts';
 /** The script that starts nginx together with its watchdog. */
 export const WATCHDOG_SCRIPT: string = join(import.meta.dirname, 'watchdog.sh');
 
-/** Directives for a `server` block that set `$was_paused` and `$cache_off`. */
+/**
+ * Directives for a `server` block that set `$was_paused` and `$cache_off`. The latter is the cache's
+ * directory while nothing may be stored in it, and otherwise empty.
+ */
 export const watchdogVariables = ({ directory }: NginxSettings): string => `
     set $was_paused "";
     if (-d ${literal(`${directory}/lease`)}) {
@@ -22,8 +25,8 @@ export const watchdogVariables = ({ directory }: NginxSettings): string => `
       set $was_paused "";
     }
     set $cache_off "";
-    if (!-d ${literal(`${directory}/cache`)}) {
-      set $cache_off yes;
+    if (!-d ${literal(`${directory}/cache-on`)}) {
+      set $cache_off ${literal(`${directory}/cache`)};
     }`;
 
 /** The `map` blocks that the directives of this module need. */
