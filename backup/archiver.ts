@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { diskProblem, Problem } from '../common/errors/problem.ts';
 import type { MemberAddress } from '../common/mysql/members.ts';
+import { freeBytes } from '../common/system/directories.ts';
 import type { Program } from '../common/system/run.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { Archive } from './binlogs/archive.ts';
@@ -22,10 +23,15 @@ import {
 import type { Repository } from './repository/repository.ts';
 import { DamagedError } from './repository/restic-errors.ts';
 import { Uploader } from './repository/uploader.ts';
-import type { BackupView } from './status.ts';
+import { isWorthCopying, workLimits } from './space/limits.ts';
+import { SpaceMonitor } from './space/monitor.ts';
+import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
+import type { BackupView, VolumeView } from './status.ts';
 
 /** The interval between polls of the members. */
 const POLL_MS = 1000;
+/** The interval between measurements of the free space. */
+const SPACE_MS = 3000;
 /** The timeout for the final upload at shutdown. */
 const LAST_UPLOAD_MS = 8000;
 const DAY_MS = 24 * 3600 * 1000;
@@ -87,6 +93,8 @@ export class Archiver {
   readonly #archive: Archive;
   readonly #follower: Follower;
   readonly #uploader: Uploader;
+  readonly #space: SpaceMonitor;
+  readonly #reclaimer: Reclaimer;
   readonly #over = new AbortController();
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
@@ -96,6 +104,9 @@ export class Archiver {
   #running: Promise<unknown> = Promise.resolve();
   #cleared: Promise<unknown> = Promise.resolve();
   #copying: Promise<string> | undefined;
+  #copyFailure: unknown;
+  /** A verified full backup that no uploaded catalog lists yet. */
+  #unlisted: Copy | undefined;
   #isToCheck = false;
   /** When an integrity check first found the repository corrupt (Unix time in ms), or 0. */
   #damagedAt = 0;
@@ -109,7 +120,11 @@ export class Archiver {
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);
     this.#archive = archive;
-    this.#uploader = new Uploader({ ...options, archive });
+    const uploader = new Uploader({ ...options, archive, mustOffload: () => this.#mustOffload });
+    const { location } = options.repository;
+    this.#uploader = uploader;
+    this.#space = new SpaceMonitor({ directory, location, archive, say });
+    this.#reclaimer = new Reclaimer({ location, archive, uploader, say });
     this.#follower = new Follower({ archive, members, access, mysqlbinlog, say });
   }
 
@@ -123,6 +138,13 @@ export class Archiver {
       this.#repeat(this.#options.uploadMs, () => this.#upload()),
       this.#repeat(POLL_MS, () => this.#maintain()),
     ]);
+    // A shutdown does not wait for this loop, which a network file system can block.
+    void this.#repeat(SPACE_MS, () =>
+      this.#space.poll({
+        isCopying: this.#copying !== undefined,
+        uploadsFail: this.#problems.has('upload'),
+      }),
+    );
   }
 
   /** Stops the loops and uploads the remaining binlogs. */
@@ -152,6 +174,7 @@ export class Archiver {
       uploadedAt: new Date(currentAt).toISOString(),
       work: this.#work ?? this.#upkeep,
       reachesMysql: this.#follower.reachesMysql,
+      volumes: this.#space.volumes,
       problem: [...problems].join(' ') || null,
       events: this.#events,
     };
@@ -193,6 +216,17 @@ export class Archiver {
     return join(this.#options.directory, 'copy');
   }
 
+  /** Local binlogs are kept while the repository may be corrupt, because they can repair it. */
+  get #mustOffload(): boolean {
+    if (this.#problems.has('check')) return false;
+    const { offloadBelow } = workLimits(this.#archive.catalog);
+    return isOutOfSpace(this.#copyFailure) || freeBytes(this.#options.directory) < offloadBelow;
+  }
+
+  get #repositoryVolume(): VolumeView | undefined {
+    return this.#space.volumes.find(({ name }) => name === 'repository');
+  }
+
   /** Sets or clears a component's problem, and records an event when it fails or recovers. */
   #settle(part: Part, problem: string | undefined): void {
     const before = this.#problems.get(part);
@@ -222,12 +256,21 @@ export class Archiver {
 
   async #maintain(): Promise<void> {
     await this.#archive.deleteExpired().catch(() => undefined);
+    const state = {
+      volume: this.#repositoryVolume,
+      failures: [this.#uploader.failure, this.#copyFailure],
+      isIntact: !this.#problems.has('check'),
+    };
+    if (!this.#follower.isInDoubt) await this.#reclaimer.reconcile(state, this.#over.signal);
     await this.#copyWhenDue();
     await this.#checkWhenDue();
     if (this.#uploader.isPruneDue) await this.#uploader.prune(this.#over.signal);
   }
 
   async #copyWhenDue(): Promise<void> {
+    // A backup that failed only at its last upload needs no repetition, which might not fit.
+    const listed = this.#uploader.catalog.copies.find((copy) => copy === this.#unlisted);
+    if (listed !== undefined && this.#copying === undefined) return void this.#complete(listed);
     const { copies, sections } = this.#archive.catalog;
     const last = copies.at(-1);
     const section = sections.at(-1);
@@ -237,7 +280,10 @@ export class Archiver {
     // Use the absolute age, because an incorrect clock may have dated the last backup in the
     // future.
     const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
-    if (isFresh && !this.#problems.has('copy')) return;
+    // Only a new full backup lets the binlogs since the last one be deleted from a full repository.
+    const volume = this.#repositoryVolume;
+    const freesSpace = !!volume?.warning && isWorthCopying(this.#archive.catalog, volume);
+    if (isFresh && !freesSpace && !this.#problems.has('copy')) return;
     await this.copy().catch(() => undefined);
   }
 
@@ -294,6 +340,7 @@ export class Archiver {
     await this.#uploader.upload(signal, () => {
       const { catalog } = archive;
       archive.setCopies(copiesToKeep({ ...catalog, copies: [...catalog.copies, copy] }));
+      this.#unlisted = copy;
     });
     return copy;
   }
@@ -319,19 +366,25 @@ export class Archiver {
     }
   }
 
+  /** Records a full backup that the repository's catalog lists. @returns a summary for the user */
+  #complete(copy: Copy): string {
+    this.#isToCheck = true;
+    this.#upkeep = 'pruning the repository';
+    this.#copyAgainMs = COPY_AGAIN_MS;
+    [this.#copyFailure, this.#unlisted] = [undefined, undefined];
+    this.#settle('copy', undefined);
+    const which = `${timeText(copy.takenAt)} (${(copy.bytes / 1e6).toFixed(0)} MB)`;
+    const text = `the full backup of ${which} was verified by a test restore`;
+    this.#say('BACKUP_VERIFIED', text);
+    return text;
+  }
+
   async #copy(): Promise<string> {
     try {
       this.#work = 'waiting for the backup repository';
-      const copy = await this.#uploader.withoutPrune(() => this.#makeCopy());
-      this.#isToCheck = true;
-      this.#upkeep = 'pruning the repository';
-      this.#copyAgainMs = COPY_AGAIN_MS;
-      this.#settle('copy', undefined);
-      const which = `${timeText(copy.takenAt)} (${(copy.bytes / 1e6).toFixed(0)} MB)`;
-      const text = `the full backup of ${which} was verified by a test restore`;
-      this.#say('BACKUP_VERIFIED', text);
-      return text;
+      return this.#complete(await this.#uploader.withoutPrune(() => this.#makeCopy()));
     } catch (error) {
+      this.#copyFailure = error;
       this.#nextCopyAt = Date.now() + this.#copyAgainMs;
       this.#copyAgainMs = Math.min(this.#copyAgainMs * 2, COPY_AGAIN_MOST_MS);
       if (!this.#over.signal.aborted) this.#settle('copy', (error as Error).message);

@@ -11,6 +11,9 @@ export const BACKUP_EVENTS = {
   BACKUP_UPLOAD_RECOVERED: 'Uploads to the backup repository have resumed.',
   BACKUP_CHECK_FAILED: 'The integrity check of the backup repository failed.',
   BACKUP_CHECK_RECOVERED: 'The backup repository passed its integrity check after a failure.',
+  BACKUP_SPACE_LOW: 'A volume that backups use is nearly full. The text says what uses it.',
+  BACKUP_SPACE_RECOVERED: 'That volume has enough free space again.',
+  BACKUP_DISCARDED: 'The oldest full backup was deleted early, because the repository is full.',
 } as const;
 
 export type BackupEventCode = keyof typeof BACKUP_EVENTS;

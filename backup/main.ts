@@ -7,6 +7,7 @@
  * - follow.ts, stream.ts, archive.ts: binlog streaming and the local archive
  * - copy.ts, verify.ts: full backups by CLONE, and their test restore
  * - uploader.ts, repository.ts, catalog.ts: uploads, the repository and its restorable ranges
+ * - space/: the free space of the working directory and of a local repository
  * - restore.ts, commands/: restores and the `holdfast backup` commands, run by other processes
  */
 
@@ -25,6 +26,7 @@ import { Archiver } from './archiver.ts';
 import { type BackupConfig, backupConfig } from './config.ts';
 import { backupMetrics } from './metrics.ts';
 import { Repository } from './repository/repository.ts';
+import { reconcileWorkReserve } from './space/reserve.ts';
 
 async function main(config: BackupConfig): Promise<void> {
   // Yield the CPU to the processes that serve clients. Child processes inherit this priority.
@@ -55,6 +57,7 @@ async function main(config: BackupConfig): Promise<void> {
   const server = statusServer({ pages, orders, token: operatorToken(replication) });
   server.listen(config.port, config.host);
   await once(server, 'listening');
+  await reconcileWorkReserve(directory);
   writeFileSync(caFile, ca);
   archiver.start();
   await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);

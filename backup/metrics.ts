@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import type { BackupView } from './status.ts';
+import type { BackupView, VolumeView } from './status.ts';
 
 const ageSeconds = (iso: string | null): number | undefined =>
   iso === null ? undefined : (Date.now() - Date.parse(iso)) / 1000;
@@ -10,7 +10,10 @@ const ageSeconds = (iso: string | null): number | undefined =>
  * @param status returns the current backup status; called on every scrape
  */
 export function backupMetrics(
-  status: () => Pick<BackupView, 'provenAt' | 'restorableUntil' | 'uploadedAt' | 'problem'>,
+  status: () => Pick<
+    BackupView,
+    'provenAt' | 'restorableUntil' | 'uploadedAt' | 'problem' | 'volumes'
+  >,
 ): Registry {
   const registry = new Registry();
   const gauge = (name: string, help: string, read: () => number | undefined): void => {
@@ -44,6 +47,34 @@ export function backupMetrics(
   );
   gauge('holdfast_backup_failing', '1 while backups are failing, otherwise 0', () =>
     status().problem === null ? 0 : 1,
+  );
+  const volumeGauge = (name: string, help: string, read: (volume: VolumeView) => number): void => {
+    const metric = new Gauge({
+      name,
+      help,
+      labelNames: ['volume'],
+      registers: [],
+      collect(): void {
+        this.reset();
+        for (const volume of status().volumes ?? []) this.labels(volume.name).set(read(volume));
+      },
+    });
+    registry.registerMetric(metric);
+  };
+  volumeGauge(
+    'holdfast_backup_volume_size_bytes',
+    'Size of the volume of the working directory (work) or of a local repository (repository)',
+    ({ sizeBytes }) => sizeBytes,
+  );
+  volumeGauge(
+    'holdfast_backup_volume_free_bytes',
+    'Free space on a volume that backups use',
+    ({ freeBytes }) => freeBytes,
+  );
+  volumeGauge(
+    'holdfast_backup_volume_low',
+    '1 while a volume that backups use is nearly full, otherwise 0',
+    ({ warning }) => (warning === null ? 0 : 1),
   );
   return registry;
 }

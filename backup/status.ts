@@ -1,5 +1,22 @@
 import type { BackupEventCode } from './events.ts';
 
+/** What uses the space of a volume that is nearly full, and what to do. */
+export interface SpaceWarning {
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+/** A volume that backups use. */
+export interface VolumeView {
+  /** `work` has the working directory, and `repository` a repository that is a local directory. */
+  readonly name: 'work' | 'repository';
+  readonly path: string;
+  readonly sizeBytes: number;
+  readonly freeBytes: number;
+  /** Null while enough space is free. */
+  readonly warning: SpaceWarning | null;
+}
+
 /** The status of the backup process. Times are in ISO 8601, or null if there is no backup yet. */
 export interface BackupView {
   readonly repository: string;
@@ -24,6 +41,8 @@ export interface BackupView {
   readonly work: string | null;
   /** False while no MySQL member responds to the backup process. Absent in releases up to 0.4.0. */
   readonly reachesMysql?: boolean;
+  /** Absent in releases up to 0.5.0. */
+  readonly volumes?: readonly VolumeView[];
   /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;
   readonly events: readonly {

@@ -183,7 +183,7 @@ const backup = section({
   }),
   storage: expandableStorage(
     '8Gi',
-    'a week of binary logs, and one copy of the data during a full backup',
+    'binary logs until they are uploaded, and one copy of the data during a full backup',
   ),
   serviceAccount: objectName(
     'ServiceAccount',

@@ -5,6 +5,7 @@ import {
   readFileSync,
   readdirSync,
   renameSync,
+  rmSync,
   statSync,
   truncateSync,
   writeFileSync,
@@ -36,12 +37,12 @@ import {
   type Catalog,
   type Copy,
   type Section,
-  dailyOf,
+  filesOf,
   gtidsOf,
   lastCommitOf,
-  sectionOf,
-  withoutUnusedSettings,
+  mapFiles,
 } from '../repository/catalog.ts';
+import { withCopies } from '../repository/expiry.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
 
 const CATALOG = 'archive.json';
@@ -106,6 +107,7 @@ export class Archive {
     this.#streams = Math.max(
       catalog.settingsChanges?.at(-1)?.stream ?? 0,
       ...this.#names.map((name) => Number.parseInt(name, 10)),
+      Number.parseInt(filesOf(catalog).at(-1)?.name ?? '0', 10),
     );
     const noted = catalog.sections.at(-1)?.files ?? [];
     this.#inherited = parseUnion(noted.map(({ gtids }) => gtids));
@@ -131,7 +133,8 @@ export class Archive {
     const paths = files.map(({ name }) => this.#pathOf(name));
     const times = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
     const end = Math.max(...times) - UNSURE_MS;
-    const first = times.findIndex((time) => time > end);
+    const offloaded = files.findLastIndex(({ snapshot }) => snapshot !== undefined);
+    const first = times.findIndex((time, index) => index > offloaded && time > end);
     return first < 0 ? files : files.slice(0, first);
   }
 
@@ -200,8 +203,11 @@ export class Archive {
 
   /** Returns the absolute paths of the binlogs that contain transactions not in `executed`. */
   pathsBeyond(executed: GtidSet): readonly string[] {
+    // No backup ever contains discarded transactions, and their binlog may be offloaded.
+    const needless = union(executed, parseGtidSet(this.#catalog.undone));
+    const has = ({ snapshot }: BinlogFile): GtidSet => (snapshot ? needless : executed);
     return (this.#catalog.sections.at(-1)?.files ?? [])
-      .filter(({ gtids }) => !containsText(executed, gtids))
+      .filter((file) => !containsText(has(file), file.gtids))
       .map(({ name }) => this.#pathOf(name));
   }
 
@@ -227,7 +233,7 @@ export class Archive {
     const lost: string[] = [];
     const split = (section: Section): readonly Section[] => {
       const { files } = section;
-      const at = files.findIndex(({ name }) => !there.has(name));
+      const at = files.findIndex(({ name, snapshot }) => !snapshot && !there.has(name));
       if (at < 0) return [section];
       lost.push(files[at]?.name ?? '');
       const before = formatGtidSet(gtidsOf({ ...section, files: files.slice(0, at + 1) }));
@@ -425,29 +431,44 @@ export class Archive {
 
   /** Replaces the list of full backups, and expires the binlogs that no daily backup needs. */
   setCopies(copies: readonly Copy[]): void {
-    const [first] = dailyOf(copies);
-    // A binlog expires once the oldest daily backup contains all of the binlog's transactions.
-    // Transactions that a failover discarded will never be in a new backup, so count them as
-    // contained.
-    const undone = parseGtidSet(this.#catalog.undone);
-    const oldest: GtidSet =
-      first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
-    const isLast = (section: Section): boolean => section === this.#catalog.sections.at(-1);
-    // Keep each daily backup's section (a gapless run of binlogs), even if the section has no
-    // files. The section records the latest time to which the backup can be restored.
-    const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalog, copy)));
-    const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
-      // Never expire the newest binlog, because the stream may still append to it.
-      const old = isLast(section) ? section.files.slice(0, -1) : section.files;
-      const needed = old.findIndex(({ gtids }) => !containsText(oldest, gtids));
-      const gone = needed < 0 ? old : old.slice(0, needed);
-      for (const { name } of gone) this.#expire(name);
-      const files = section.files.slice(gone.length);
-      const before = formatGtidSet(subtract(gtidsOf({ ...section, files: gone }), undone));
-      const isKept = files.length > 0 || isLast(section) || used.has(section);
-      return isKept ? [{ ...section, before, files }] : [];
+    const before = filesOf(this.#catalog);
+    this.#catalog = withCopies(this.#catalog, copies);
+    const kept = new Set(filesOf(this.#catalog));
+    for (const file of before) if (!kept.has(file)) this.#expire(file.name);
+  }
+
+  /** Whether {@link offload} would free space after an upload. */
+  get canOffload(): boolean {
+    return filesOf(this.#catalog)
+      .slice(0, -1)
+      .some(({ snapshot }) => snapshot === undefined);
+  }
+
+  /**
+   * Deletes the local copies of the complete binlogs in an upload. They stay in the catalog, and
+   * restorable. Call this only while no upload is running.
+   * @param uploaded the catalog at the start of that upload
+   */
+  offload(uploaded: Catalog, snapshot: string): void {
+    // The stream may still append to the newest binlog.
+    const complete = filesOf(uploaded).slice(0, -1);
+    const sizes = new Map(complete.map(({ name, bytes }) => [name, bytes]));
+    this.#catalog = mapFiles(this.#catalog, (file) => {
+      const isSame = sizes.get(file.name) === file.bytes && this.#sizeOf(file.name) === file.bytes;
+      return isSame ? { snapshot, ...file } : file;
     });
-    this.#catalog = withoutUnusedSettings({ ...this.#catalog, copies, sections });
+    // Save first, so that the files do not count as lost after a crash.
+    this.save();
+    for (const file of filesOf(this.#catalog))
+      if (file.snapshot !== undefined) rmSync(this.#pathOf(file.name), { force: true });
+  }
+
+  /** Treats the offloaded binlogs as lost, except for those in these snapshots. */
+  keepOffloaded(snapshots: readonly string[]): void {
+    const isKept = (id: string): boolean => snapshots.some((one) => one.startsWith(id));
+    this.#catalog = mapFiles(this.#catalog, ({ snapshot, ...file }) =>
+      snapshot !== undefined && isKept(snapshot) ? { ...file, snapshot } : file,
+    );
   }
 
   /** Writes the catalog beside the binlogs. */

@@ -8,7 +8,7 @@ import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../binlogs/archive.ts';
 import { changedRows } from '../binlogs/changed-rows.ts';
 import { type BinlogFile, type Catalog, timeText } from '../repository/catalog.ts';
-import type { Repository } from '../repository/repository.ts';
+import type { Repository, Source } from '../repository/repository.ts';
 
 /**
  * `backup changes` lists a transaction that deletes or updates at least this many bytes of one
@@ -47,7 +47,7 @@ export async function suspicionOf(
 interface Options {
   /** Working directory of the backup process. */
   readonly directory: string;
-  /** Opens the backup repository. Called only when the working directory has no binlog archive. */
+  /** Opens the backup repository. Called only for binlogs that the working directory lacks. */
   readonly openRepository: () => Promise<Repository>;
   /**
    * Instructions for restoring to just before a transaction. The default shows the restore command
@@ -89,9 +89,7 @@ export async function changes(options: Options): Promise<number> {
   }
   const own = join(options.directory, 'archive');
   // If the local stack has an archive, read it instead of downloading from the repository.
-  const found = Archive.isIn(own)
-    ? await suspicionsIn(own, batchesOf(filesFor(Archive.read(own), options)).flat(), options)
-    : await fetched(options);
+  const found = Archive.isIn(own) ? await archived(own, options) : await fetched(options);
   for (const line of found) print(line);
   print(
     found.length === 0
@@ -102,24 +100,47 @@ export async function changes(options: Options): Promise<number> {
   return EXIT.ok;
 }
 
+/** Reads the local archive, and downloads only the binlogs that were offloaded from it. */
+async function archived(directory: string, options: Options): Promise<readonly string[]> {
+  let lines: readonly string[] = [];
+  const all = filesFor(Archive.read(directory), options);
+  for (const [snapshot, files] of Map.groupBy(all, (file) => file.snapshot)) {
+    lines = lines.concat(
+      snapshot === undefined
+        ? await suspicionsIn(directory, batchesOf(files).flat(), options)
+        : await downloaded(await options.openRepository(), snapshot, files, options),
+    );
+  }
+  return lines;
+}
+
 async function fetched(options: Options): Promise<readonly string[]> {
   const repository = await options.openRepository();
-  const directory = mkdtempSync(join(tmpdir(), 'holdfast-changes-'));
   let lines: readonly string[] = [];
-  try {
-    for (const { catalog } of await repository.archived()) {
-      const place = join(directory, catalog.cluster);
-      for (const names of batchesOf(filesFor(catalog, options))) {
-        const upload = { binlogsOf: catalog.cluster };
-        await repository.restore(upload, { directory: place, names }, new AbortController().signal);
-        lines = lines.concat(await suspicionsIn(place, names, options));
-        rmSync(place, { recursive: true });
-      }
-    }
-    return lines;
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  for (const { catalog } of await repository.archived()) {
+    const source = { binlogsOf: catalog.cluster };
+    lines = lines.concat(await downloaded(repository, source, filesFor(catalog, options), options));
   }
+  return lines;
+}
+
+async function downloaded(
+  repository: Repository,
+  source: Source,
+  files: readonly BinlogFile[],
+  options: Options,
+): Promise<readonly string[]> {
+  let lines: readonly string[] = [];
+  for (const names of batchesOf(files)) {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-changes-'));
+    try {
+      await repository.restore(source, { directory, names }, new AbortController().signal);
+      lines = lines.concat(await suspicionsIn(directory, names, options));
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  }
+  return lines;
 }
 
 async function suspicionsIn(

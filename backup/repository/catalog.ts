@@ -23,6 +23,11 @@ export interface BinlogFile {
   /** The commit times of the file's first and last transactions, or 0 while it has none. */
   readonly from: number;
   readonly to: number;
+  /**
+   * Set once the file is offloaded, that is, deleted from the working directory to free space. Later
+   * uploads lack the file, so this is the ID of the last snapshot that has it.
+   */
+  readonly snapshot?: string | undefined;
 }
 
 /** Binlogs that follow each other without a gap. */
@@ -141,6 +146,20 @@ export const rangeText = ({ from, to }: Range): string =>
 
 export const gtidsOf = (section: Section): GtidSet =>
   parseUnion([section.before, ...section.files.map(({ gtids }) => gtids)]);
+
+/** Returns all binlogs, oldest first. */
+export const filesOf = ({ sections }: Catalog): readonly BinlogFile[] =>
+  sections.flatMap(({ files }) => files);
+
+export const mapFiles = (catalog: Catalog, change: (file: BinlogFile) => BinlogFile): Catalog => ({
+  ...catalog,
+  sections: catalog.sections.map((section) => ({ ...section, files: section.files.map(change) })),
+});
+
+/** Returns the IDs of the snapshots that a catalog refers to, which a prune must keep. */
+export const snapshotsOf = (catalog: Catalog): readonly string[] => [
+  ...new Set([...catalog.copies, ...filesOf(catalog)].flatMap(({ snapshot }) => snapshot ?? [])),
+];
 
 /** Returns the last commit time in the files, or 0 if they contain no transaction. */
 export const lastCommitOf = (files: readonly BinlogFile[]): number =>

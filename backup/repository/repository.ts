@@ -3,8 +3,8 @@ import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Program, type RunOptions, argvOf, run } from '../../common/system/run.ts';
 import { environment } from '../../config/environment.ts';
-import type { Archive } from '../binlogs/archive.ts';
-import type { Catalog } from './catalog.ts';
+import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
+import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
 import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
 
 export interface RepositoryOptions {
@@ -65,13 +65,13 @@ export interface Download {
  * The maximum amount of data that one `restic prune` repacks. A prune blocks backup uploads, so it
  * must stay short even when many backups have expired.
  */
-const REPACK_MOST = '64M';
+const REPACK_MOST = 64 * 2 ** 20;
 /**
  * The maximum number of snapshots per `restic forget`. Thousands accumulate during a long full
  * backup.
  */
 const FORGET_MOST = 250;
-/** The number of binlog snapshots to keep. Each one contains all retained binlogs. */
+/** The number of binlog snapshots to keep. Each has all retained binlogs that are not offloaded. */
 const UPLOADS_KEPT = 2;
 /**
  * If more than this percentage of the repository is unused after a prune, the prune must run again.
@@ -221,8 +221,32 @@ export class Repository {
     }
   }
 
-  /** Downloads a snapshot into a directory. */
-  async restore(
+  /** Downloads a snapshot into a directory. A cluster's binlogs include the offloaded ones. */
+  async restore(source: Source, download: Download, signal: AbortSignal): Promise<void> {
+    if (typeof source === 'string') return await this.#download(source, download, signal);
+    const { directory, names = [] } = download;
+    // Only the catalog of this very snapshot tells which binlogs it lacks.
+    const all = names.length === 0 ? [] : [UPLOADED[0], ...names];
+    try {
+      await this.#download(source, { ...download, names: all }, signal);
+    } finally {
+      // Also after corruption, because the older binlogs may be intact.
+      if (Archive.isIn(directory)) await this.#downloadOffloaded(download, signal);
+    }
+  }
+
+  async #downloadOffloaded(download: Download, signal: AbortSignal): Promise<void> {
+    const wanted = new Set(download.names);
+    const files = filesOf(Archive.read(download.directory)).filter(
+      ({ name }) => wanted.size === 0 || wanted.has(binlogPath(name)),
+    );
+    for (const [snapshot, group] of Map.groupBy(files, (file) => file.snapshot)) {
+      const names = group.map(({ name }) => binlogPath(name));
+      if (snapshot !== undefined) await this.#download(snapshot, { ...download, names }, signal);
+    }
+  }
+
+  async #download(
     source: Source,
     { directory, names = [], report }: Download,
     signal: AbortSignal,
@@ -277,24 +301,26 @@ export class Repository {
   /**
    * Removes expired snapshots and prunes their data. The work blocks backup uploads, so it is split
    * into short steps.
-   * @param copies the snapshot IDs of the full backups to keep
+   * @param kept the snapshot IDs of the full backups and offloaded binlogs to keep
    * @param inTurn runs one step between two uploads
    * @returns false if there is more to remove
    */
   async tidy(
     cluster: string,
-    copies: readonly string[],
+    kept: readonly string[],
     inTurn = (step: () => Promise<string>): Promise<string> => step(),
+    { uploadsKept = UPLOADS_KEPT, repackBytes = REPACK_MOST } = {},
   ): Promise<boolean> {
     const step = (args: readonly string[]): Promise<string> => inTurn(() => this.#restic(args));
     await this.unlock();
     const found = await this.#snapshots(['--host', cluster, '--tag', 'copy']);
-    const old = [
-      ...found.filter((one) => !copies.some((id) => one.id.startsWith(id))),
-      ...(await this.#snapshots(binlogUploads(cluster))).slice(0, -UPLOADS_KEPT),
-    ].map(({ id }) => id);
+    const uploads = await this.#snapshots(binlogUploads(cluster));
+    const old = [...found, ...uploads.slice(0, -uploadsKept)]
+      .map(({ id }) => id)
+      .filter((id) => !kept.some((one) => id.startsWith(one)));
     while (old.length > 0) await step(['forget', ...old.splice(0, FORGET_MOST)]);
-    const output = await step(['prune', '--max-repack-size', REPACK_MOST]);
+    const most = `${Math.max(1, Math.floor(Math.min(repackBytes, REPACK_MOST) / 1024))}K`;
+    const output = await step(['prune', '--max-repack-size', most]);
     const [, unused = 0] = /^unused size after prune: .*\(([\d.]+)%/m.exec(output) ?? [];
     return Number(unused) <= UNUSED_MOST_PERCENT;
   }
@@ -389,6 +415,7 @@ export async function findRepository(
     const { cluster } = archive.catalog;
     const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);
     archive.setCopies(own?.catalog.copies ?? []);
+    archive.keepOffloaded(own === undefined ? [] : [own.snapshot, ...snapshotsOf(own.catalog)]);
   }
   writeFileSync(noted, repository.location);
 }

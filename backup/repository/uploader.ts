@@ -1,9 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Archive, UPLOADED } from '../binlogs/archive.ts';
-import type { Catalog } from './catalog.ts';
-import { type Repository, findRepository } from './repository.ts';
+import { type Catalog, sectionOf, snapshotsOf } from './catalog.ts';
+import { withCopies } from './expiry.ts';
+import { type Archived, type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
+import { stageArchive } from './stage.ts';
 
 /**
  * The interval between uploads while there are no new transactions. Such uploads still advance the
@@ -21,6 +24,8 @@ const UPLOADS_TO_PRUNE = 500;
 const UPLOADS_TO_RESUME = 12;
 /** The file that stores the last uploaded catalog. The archive's own catalog can be newer. */
 const RECEIPT = 'uploaded.json';
+/** The directory from which a catalog is uploaded without new binlogs. */
+const STAGED = 'staged';
 
 interface Receipt {
   readonly location: string;
@@ -38,6 +43,23 @@ export interface UploaderOptions {
   readonly directory: string;
   /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
+  /** Whether uploaded binlogs must leave the working directory, to free space. Default: never. */
+  readonly mustOffload?: () => boolean;
+}
+
+/** The steps that free space in a full repository. */
+export interface ReclaimSteps {
+  /**
+   * Removes expired data, and all uploads but the last.
+   * @returns false if there is more to remove
+   */
+  readonly prune: (repackBytes: number) => Promise<boolean>;
+  /**
+   * Removes from the repository's catalog the full backups that the archive no longer lists, without
+   * uploading new binlogs.
+   * @returns false if there are none, or if the catalog would be left without a usable backup
+   */
+  readonly replaceCatalog: () => Promise<boolean>;
 }
 
 /**
@@ -57,7 +79,7 @@ export class Uploader {
   /** When an upload last made progress or was skipped as unnecessary (monotonic ms). */
   #movedAt = performance.now();
   #uploadsToPrune = UPLOADS_TO_PRUNE;
-  #failure: string | undefined;
+  #failure: Error | undefined;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
@@ -78,11 +100,16 @@ export class Uploader {
   get problem(): string | undefined {
     const { repository, uploadMs } = this.#options;
     const isStuck = performance.now() - this.#movedAt > uploadMs + STUCK_MS;
-    if (this.#failure !== undefined || !isStuck) return this.#failure;
+    if (this.#failure !== undefined || !isStuck) return this.#failure?.message;
     return (
       `The backup repository ${repository.location} is not responding, or is locked by a ` +
       'prune. Check its disk, or its server and the network. Uploads resume automatically.'
     );
+  }
+
+  /** The error of the latest upload or prune, if it failed. */
+  get failure(): Error | undefined {
+    return this.#failure;
   }
 
   get isPruneDue(): boolean {
@@ -97,7 +124,7 @@ export class Uploader {
       return;
     }
     const isOld = revisionOf(archive.catalog) === this.#uploaded.revision;
-    if (isOld && Date.now() - this.#uploaded.at < IDLE_UPLOAD_MS) {
+    if (isOld && !this.#isOffloadDue && Date.now() - this.#uploaded.at < IDLE_UPLOAD_MS) {
       this.#noteCurrent();
       return;
     }
@@ -107,7 +134,7 @@ export class Uploader {
       // Remove stale repository locks, which a killed process may have left, before the next
       // upload.
       if (error instanceof LockedError) await repository.unlock().catch(() => undefined);
-      else if (!signal.aborted) this.#failure = (error as Error).message;
+      else if (!signal.aborted) this.#failure = error as Error;
     }
   }
 
@@ -118,21 +145,96 @@ export class Uploader {
    */
   upload(signal: AbortSignal, change = (): void => {}): Promise<void> {
     const { archive, repository, directory } = this.#options;
-    const report = (): number => (this.#movedAt = performance.now());
     return this.#inTurn(async () => {
       await findRepository(repository, archive, directory);
       change();
       archive.save();
       const { catalog } = archive;
-      const what = { cluster: catalog.cluster, kind: 'binlogs', names: UPLOADED } as const;
-      await repository.upload({ ...what, directory: archive.directory, report }, signal);
-      this.#uploaded = { revision: revisionOf(catalog), at: Date.now(), catalog };
-      const receipt: Receipt = { location: repository.location, catalogue: catalog };
-      writeFileSync(join(directory, RECEIPT), JSON.stringify(receipt), { mode: 0o600 });
+      const snapshot = await this.#send(catalog, archive.directory, signal);
+      if (this.#isOffloadDue) archive.offload(catalog, snapshot);
       this.#uploadsToPrune -= 1;
       this.#failure = undefined;
       this.#noteCurrent();
     });
+  }
+
+  /** A full backup reads the local binlogs, and a running prune would not know to keep the snapshot. */
+  get #isOffloadDue(): boolean {
+    const { archive, mustOffload } = this.#options;
+    const isFree = this.#users === 0 && this.#pruning === undefined;
+    return isFree && mustOffload?.() === true && archive.canOffload;
+  }
+
+  /** Uploads a directory that contains this catalog. @returns the ID of the snapshot */
+  async #send(catalog: Catalog, from: string, signal: AbortSignal): Promise<string> {
+    const { repository, directory } = this.#options;
+    const report = (): number => (this.#movedAt = performance.now());
+    const what = { cluster: catalog.cluster, kind: 'binlogs', names: UPLOADED } as const;
+    const { id } = await repository.upload({ ...what, directory: from, report }, signal);
+    this.#uploaded = { revision: revisionOf(catalog), at: Date.now(), catalog };
+    const receipt: Receipt = { location: repository.location, catalogue: catalog };
+    writeFileSync(join(directory, RECEIPT), JSON.stringify(receipt), { mode: 0o600 });
+    return id;
+  }
+
+  /**
+   * Runs `task` while nothing else of this process uses the repository.
+   * @returns false if a full backup or a check is running, or if the task fails
+   */
+  async exclusively(
+    signal: AbortSignal,
+    task: (steps: ReclaimSteps) => Promise<void>,
+  ): Promise<boolean> {
+    if (this.#users > 0 || this.#pruning !== undefined) return false;
+    const { archive, repository, directory } = this.#options;
+    const { cluster } = archive.catalog;
+    this.#pruning = this.#inTurn(async () => {
+      await findRepository(repository, archive, directory);
+      // Read the catalog from the repository, because a full disk may have truncated the receipt.
+      const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);
+      if (own === undefined) return;
+      let { catalog } = own;
+      await task({
+        prune: (repackBytes) => {
+          const kept = [archive.catalog, catalog].flatMap(snapshotsOf);
+          return repository.tidy(cluster, kept, undefined, { uploadsKept: 1, repackBytes });
+        },
+        replaceCatalog: async () => {
+          catalog = (await this.#replaceCatalog(own, signal)) ?? catalog;
+          return catalog !== own.catalog;
+        },
+      });
+    });
+    try {
+      await this.#pruning;
+      return true;
+    } catch (error) {
+      if (!(error instanceof LockedError) && !signal.aborted) this.#failure = error as Error;
+      return false;
+    } finally {
+      this.#pruning = undefined;
+    }
+  }
+
+  async #replaceCatalog(own: Archived, signal: AbortSignal): Promise<Catalog | undefined> {
+    const { archive } = this.#options;
+    const listed = new Set(snapshotsOf(archive.catalog));
+    const copies = own.catalog.copies.filter(({ snapshot }) => listed.has(snapshot));
+    const isUsable = copies.some((copy) => sectionOf(own.catalog, copy) !== undefined);
+    if (!isUsable || copies.length === own.catalog.copies.length) return undefined;
+    const directory = join(this.#options.directory, STAGED);
+    try {
+      const catalog = await stageArchive({
+        catalog: withCopies(own.catalog, copies),
+        snapshot: own.snapshot,
+        archive: archive.directory,
+        directory,
+      });
+      await this.#send(catalog, directory, signal);
+      return catalog;
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
   }
 
   /**
@@ -156,10 +258,10 @@ export class Uploader {
   async prune(signal: AbortSignal): Promise<void> {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
-    const { cluster, copies } = archive.catalog;
+    const { cluster } = archive.catalog;
     // Also keep the backups that the last uploaded catalog lists. After a failed upload, that
     // catalog can still refer to backups that have expired locally.
-    const ids = [...copies, ...this.catalog.copies].map(({ snapshot }) => snapshot);
+    const ids = [archive.catalog, this.catalog].flatMap(snapshotsOf);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
     // Abort only between steps, because an interrupted restic would leave its lock behind.
     const tidying = repository.tidy(cluster, ids, async (step) => {
@@ -172,7 +274,7 @@ export class Uploader {
     } catch (error) {
       // A restore or another cluster's upload holds the repository lock, so retry the prune soon.
       if (error instanceof LockedError) this.#uploadsToPrune = UPLOADS_TO_RESUME;
-      else if (!signal.aborted) this.#failure = (error as Error).message;
+      else if (!signal.aborted) this.#failure = error as Error;
     } finally {
       this.#pruning = undefined;
     }

@@ -228,7 +228,7 @@ function apiAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   ];
 }
 
-/** The backup alerts. Both also fire when the backup process is not running. */
+/** The backup alerts. The first two also fire when the backup process is not running. */
 function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[] {
   const own = selector(namespace);
   const staleSeconds = settings.backup.uploadSeconds + minutes(5);
@@ -248,6 +248,13 @@ function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[]
       expr: `absent(holdfast_backup_proven_copy_age_seconds${own} < ${minutes(48 * 60)})`,
       forSeconds: minutes(30),
       summary: 'No full backup was verified in the last two days.',
+    },
+    {
+      name: 'HoldfastBackupVolumeLow',
+      severity: 'warning',
+      expr: `max by (volume) (holdfast_backup_volume_low${own}) == 1`,
+      forSeconds: minutes(5),
+      summary: 'The {{ $labels.volume }} volume of the backups is nearly full.',
     },
   ];
 }

@@ -267,7 +267,7 @@ data:
       client_body_temp_path "/run/nginx/client_body";
       proxy_temp_path "/run/nginx/proxy";
       include "/run/nginx/here.conf";
-      proxy_cache_path "/run/nginx/cache" levels=1:2 keys_zone=pages:10m max_size=256m inactive=1h use_temp_path=off;
+      proxy_cache_path "/run/nginx/cache" keys_zone=pages:10m max_size=256m inactive=1h use_temp_path=off;
 
       log_format trouble escape=json '{"time":"$time_iso8601","request":"$request","status":$status,"requestId":"$request_id","seconds":$request_time,"upstream":"$upstream_addr","upstreamStatus":"$upstream_status","upstreamSeconds":"$upstream_response_time"}';
       access_log /dev/stdout trouble if=$trouble;
@@ -359,6 +359,10 @@ data:
       map $http_cookie $has_written {
         "~(^|[;, ])holdfast_seen(_[0-9]+)?=[^;]" 1;
       }
+      # A few responses of a megabyte or more could fill the cache's volume before the watchdog sees it.
+      map $upstream_http_content_length $is_large {
+        "~^[0-9]{7}" 1;
+      }
       map $http_cache_control $wants_newest {
         ~*no-cache 1;
       }
@@ -396,7 +400,8 @@ data:
         listen 0.0.0.0:8080 reuseport backlog=4096;
         client_max_body_size 102400;
         large_client_header_buffers 4 8192;
-        client_body_buffer_size 128k;
+        # A body must not need the disk. In chunks of one byte, it arrives at six times its size.
+        client_body_buffer_size 622592;
         set $was_paused "";
         if (-d "/run/nginx/lease") {
           set $was_paused yes;
@@ -405,8 +410,8 @@ data:
           set $was_paused "";
         }
         set $cache_off "";
-        if (!-d "/run/nginx/cache") {
-          set $cache_off yes;
+        if (!-d "/run/nginx/cache-on") {
+          set $cache_off "/run/nginx/cache";
         }
         if ($is_old_write) {
           return 503;
@@ -461,7 +466,7 @@ data:
           proxy_ignore_headers Cache-Control Expires;
           # A client that has just written must see its write. An answer that may be old is not cached.
           proxy_cache_bypass $has_written $wants_newest;
-          proxy_no_cache $upstream_http_x_freshness $cache_off;
+          proxy_no_cache $upstream_http_x_freshness $cache_off $is_large;
           # Koa answers 304 for a page that has expired and is still the same.
           proxy_cache_revalidate on;
           # Old pages only when no Koa answers. Not "updating": after a quiet hour the first client would
@@ -521,8 +526,8 @@ data:
           set $was_paused "";
         }
         set $cache_off "";
-        if (!-d "/run/nginx/cache") {
-          set $cache_off yes;
+        if (!-d "/run/nginx/cache-on") {
+          set $cache_off "/run/nginx/cache";
         }
         # Keep new clients away until writes are accepted again.
         if ($was_paused) {

@@ -197,7 +197,7 @@ spec:
             name: edge
           name: settings
         - emptyDir:
-            sizeLimit: 512Mi
+            sizeLimit: 1Gi
           name: run
         - emptyDir:
             sizeLimit: 1Mi

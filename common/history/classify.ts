@@ -33,7 +33,7 @@ const PROCESS_NAME = new RegExp(
 
 /** Only the operator gives its events a level. For the other sources, the code decides. */
 const WARNING =
-  /_(FAILED|EXITED|UNRESPONSIVE|TIMEOUT|REJECTED|FAULT|GAP|DISCARDED|IMPAIRED|WITHDRAWN)$/;
+  /_(FAILED|EXITED|UNRESPONSIVE|TIMEOUT|REJECTED|FAULT|GAP|LOW|DISCARDED|IMPAIRED|WITHDRAWN)$/;
 
 /** The first process or pod that a text names. */
 export const processIn = (text: string): string | undefined => PROCESS_NAME.exec(text)?.[0];

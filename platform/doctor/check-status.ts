@@ -1,7 +1,7 @@
 import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import { BACKUP_CUT_OFF, processProblem } from '../status/health.ts';
+import { BACKUP_CUT_OFF, processProblem, backupWarningsOf } from '../status/health.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
@@ -64,6 +64,16 @@ function judgeBackup({ backup }: StatusView): readonly Finding[] {
     ? [warning('backup', 'There is no verified full backup yet.', 'Run npx holdfast backup.')]
     : [ok('backup', `The last full backup was verified at ${backup.provenAt}.`)];
 }
+
+const judgeBackupSpace = ({ backup, shards = [] }: StatusView): readonly Finding[] =>
+  [
+    ...backupWarningsOf(backup),
+    ...shards
+      .slice(1)
+      .flatMap(({ shard, backupWarnings = [] }) =>
+        backupWarnings.map(({ cause, remedy }) => ({ cause: `Shard ${shard}: ${cause}`, remedy })),
+      ),
+  ].map(({ cause, remedy }) => warning('backup', cause, remedy));
 
 function judgeMigration({ migration }: StatusView): readonly Finding[] {
   if (migration === undefined) return [];
@@ -131,6 +141,7 @@ export const checkStatus = (status: StatusView): readonly Finding[] => [
   ),
   ...checkExpiries(status),
   ...judgeBackup(status),
+  ...judgeBackupSpace(status),
   ...judgeMigration(status),
   ...judgeShards(status),
 ];

@@ -1,3 +1,4 @@
+import type { SpaceWarning } from '../../backup/status.ts';
 import type { TableRow } from './process.ts';
 import type { StatusView } from './view.ts';
 
@@ -31,6 +32,10 @@ function mysqlProblem({ operator }: StatusView): readonly [string, string | unde
 }
 
 export const BACKUP_CUT_OFF = 'backup cannot reach any MySQL member';
+
+/** The warnings about the volumes that backups use. They do not make an installation unhealthy. */
+export const backupWarningsOf = (backup: StatusView['backup']): readonly SpaceWarning[] =>
+  (backup?.volumes ?? []).flatMap(({ warning }) => warning ?? []);
 
 function backupProblem({ backup }: StatusView): string | undefined {
   if (backup === undefined) return undefined;

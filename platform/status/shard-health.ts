@@ -1,3 +1,4 @@
+import { backupWarningsOf } from './health.ts';
 import type { StackStatus, ShardView } from './view.ts';
 import { volumeWarningsOf } from './volume-warnings.ts';
 
@@ -16,11 +17,13 @@ export function shardHealth(
   | 'keylessTables'
   | 'expiries'
   | 'volumeWarnings'
+  | 'backupWarnings'
 > {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
   const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
   const volumeWarnings = volumeWarningsOf(operator);
+  const backupWarnings = backupWarningsOf(backup);
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
@@ -39,5 +42,6 @@ export function shardHealth(
     ...(keylessTables.length > 0 && { keylessTables }),
     ...(expiries.length > 0 && { expiries }),
     ...(volumeWarnings.length > 0 && { volumeWarnings }),
+    ...(backupWarnings.length > 0 && { backupWarnings }),
   };
 }

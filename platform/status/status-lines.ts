@@ -11,7 +11,7 @@ import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
-import { BACKUP_CUT_OFF, healthProblems, processProblem } from './health.ts';
+import { BACKUP_CUT_OFF, healthProblems, processProblem, backupWarningsOf } from './health.ts';
 import { lastFailoverLines } from './history.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
 import type { TableRow } from './process.ts';
@@ -167,7 +167,10 @@ function backupLines({ backup }: StatusView): readonly string[] {
   const gaps = (backup.gaps ?? []).map(
     (gap) => `backup: cannot restore between ${gap.from} and ${gap.to ?? 'the next full backup'}`,
   );
-  return [text, ...gaps, ...(problem === null ? [] : [styleText('red', problem)])];
+  const warnings = backupWarningsOf(backup).map(({ cause, remedy }) =>
+    styleText('yellow', `backup: ${cause} ${remedy}`),
+  );
+  return [text, ...gaps, ...warnings, ...(problem === null ? [] : [styleText('red', problem)])];
 }
 
 export function migrationLines(migration: StatusView['migration']): readonly string[] {

@@ -1,4 +1,4 @@
-import type { BackupView } from '../../backup/status.ts';
+import type { BackupView, SpaceWarning } from '../../backup/status.ts';
 import type { ExpiryView } from '../../common/expiry/expiry.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
 import type { OperationView } from '../../maintenance/record.ts';
@@ -49,6 +49,8 @@ export interface ShardView {
   readonly expiries?: readonly ExpiryView[];
   /** The shard's members that are low on disk space. Undefined if there are none. */
   readonly volumeWarnings?: readonly { readonly reason: string; readonly remedy: string }[];
+  /** Omitted while the volumes of the shard's backups have enough free space. */
+  readonly backupWarnings?: readonly SpaceWarning[];
 }
 
 /** The supervisor's response to `GET /status`. */

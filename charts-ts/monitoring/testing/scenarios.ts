@@ -281,6 +281,11 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '19m': [], '20m': ['BackupFailing'] },
   },
   {
+    name: 'a backup volume that is nearly full alerts',
+    series: { 'holdfast_backup_volume_low{instance="backup-0",volume="work"}': RISES },
+    firing: { '14m': [], '15m': ['BackupVolumeLow volume="work"'] },
+  },
+  {
     name: 'uploads that stall without an error alert',
     series: { [backup('last_upload_age_seconds')]: COUNTS_SECONDS },
     firing: { '25m': [], '26m': ['BackupFailing'] },

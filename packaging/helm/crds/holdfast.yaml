@@ -484,7 +484,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         size:
-                          description: 'Initial size of the volume for a week of binary logs, and one copy of the data during a full backup. Immutable after the first kubectl apply. Default: "8Gi".'
+                          description: 'Initial size of the volume for binary logs until they are uploaded, and one copy of the data during a full backup. Immutable after the first kubectl apply. Default: "8Gi".'
                           x-kubernetes-preserve-unknown-fields: true
                         class:
                           description: "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply. Default: \"\"."

@@ -1,0 +1,137 @@
+import { isAbsolute } from 'node:path';
+import { Problem } from '../../common/errors/problem.ts';
+import type { Archive } from '../binlogs/archive.ts';
+import type { BackupEventCode } from '../events.ts';
+import { rangesOf, rangeText, timeText } from '../repository/catalog.ts';
+import { dispensableCopy } from '../repository/expiry.ts';
+import type { Uploader } from '../repository/uploader.ts';
+import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
+import { repositoryBytes, volumeOf } from './measure.ts';
+import { keepRepositoryReserve, releaseReserve } from './reserve.ts';
+
+/** The delay after an attempt that had nothing left to delete, or failed. */
+const AGAIN_MS = 60_000;
+/** The interval between checks that the reserve is complete. */
+const RESERVE_MS = 60_000;
+/** A prune that frees less than this is not repeated. */
+const PROGRESS_BYTES = 1e6;
+
+export interface ReclaimerOptions {
+  /** The repository's location. Only a local directory is managed. */
+  readonly location: string;
+  readonly archive: Archive;
+  readonly uploader: Uploader;
+  readonly say: (code: BackupEventCode, text: string) => void;
+}
+
+/** The state of the backup process that decides whether space is reclaimed, and how. */
+export interface ReclaimState {
+  /** The latest measurement of the repository's volume. */
+  readonly volume: Volume | undefined;
+  /** The errors of the latest upload and the latest full backup, if they failed. */
+  readonly failures: readonly unknown[];
+  /** False while the repository may be corrupt, so that an older backup may be the only good one. */
+  readonly isIntact: boolean;
+}
+
+export const isOutOfSpace = (error: unknown): error is Problem =>
+  error instanceof Problem && error.code === 'DISK_FULL';
+
+/**
+ * Frees space in a local repository whose volume is nearly full. It first prunes what has expired
+ * anyway, and then deletes one full backup at a time, oldest first.
+ */
+export class Reclaimer {
+  readonly #options: ReclaimerOptions;
+  readonly #handled = new WeakSet<Problem>();
+  /** Whether a prune alone was tried during this shortage. */
+  #isPruned = false;
+  #againAt = 0;
+  #reserveAt = 0;
+
+  constructor(options: ReclaimerOptions) {
+    this.#options = options;
+  }
+
+  /** Call this periodically. Never rejects. */
+  async reconcile(state: ReclaimState, signal: AbortSignal): Promise<void> {
+    const { location, archive } = this.#options;
+    if (!isAbsolute(location) || state.volume === undefined) return;
+    const failures = state.failures.filter(isOutOfSpace);
+    const isShort = (volume: Volume): boolean =>
+      volume.freeBytes < repositoryLimits(archive.catalog, volume).reclaimBelow ||
+      (volume.freeBytes < FULL_BYTES && failures.some((one) => !this.#handled.has(one)));
+    // Measure again before deleting, because the given measurement may precede the last prune.
+    const volume = isShort(state.volume) ? await volumeOf(location) : state.volume;
+    if (volume === undefined) return;
+    if (!isShort(volume)) {
+      // Pruning the remains of a failed upload frees space, but does not make that upload fit.
+      if (failures.length === 0) [this.#isPruned, this.#againAt] = [false, 0];
+      return await this.#keepReserve();
+    }
+    if (performance.now() < this.#againAt) return;
+    const mayDelete =
+      this.#isPruned && state.isIntact && isWorthShrinking(await repositoryBytes(location), volume);
+    await this.#reclaim(mayDelete, signal);
+    for (const failure of [...failures, this.#options.uploader.failure].filter(isOutOfSpace))
+      this.#handled.add(failure);
+  }
+
+  async #keepReserve(): Promise<void> {
+    if (performance.now() < this.#reserveAt || this.#options.uploader.catalog.sections.length === 0)
+      return;
+    this.#reserveAt = performance.now() + RESERVE_MS;
+    await keepRepositoryReserve(this.#options.location);
+  }
+
+  async #reclaim(mayDelete: boolean, signal: AbortSignal): Promise<void> {
+    const { location, uploader } = this.#options;
+    let hasDeleted = false;
+    // No upload runs meanwhile, because it would use up the reserve.
+    const isDone = await uploader.exclusively(signal, async (steps) => {
+      await releaseReserve(location);
+      try {
+        hasDeleted = mayDelete && this.#deleteOldest();
+        await this.#prune(steps.prune, signal);
+        if (await steps.replaceCatalog()) await this.#prune(steps.prune, signal);
+      } finally {
+        await keepRepositoryReserve(location);
+      }
+    });
+    if (!isDone || (this.#isPruned && !hasDeleted)) this.#againAt = performance.now() + AGAIN_MS;
+    this.#isPruned ||= isDone;
+  }
+
+  #deleteOldest(): boolean {
+    const { location, archive, say } = this.#options;
+    const oldest = dispensableCopy(archive.catalog);
+    if (oldest === undefined) return false;
+    archive.setCopies(archive.catalog.copies.filter((copy) => copy !== oldest));
+    say(
+      'BACKUP_DISCARDED',
+      `the full backup of ${timeText(oldest.takenAt)} and the binary logs that only it needs are ` +
+        `deleted early, because the volume of ${location} is nearly full; still restorable: ` +
+        rangesOf(archive.catalog).map(rangeText).join(', '),
+    );
+    archive.save();
+    return true;
+  }
+
+  /** Prunes in rounds, since restic needs room for the data that it repacks, and each round adds some. */
+  async #prune(
+    prune: (repackBytes: number) => Promise<boolean>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { location, archive } = this.#options;
+    let before = -Infinity;
+    for (;;) {
+      signal.throwIfAborted();
+      const volume = await volumeOf(location);
+      if (volume === undefined || volume.freeBytes < before + PROGRESS_BYTES) return;
+      const { warnBelow } = repositoryLimits(archive.catalog, volume);
+      if (before >= Math.max(warnBelow, FULL_BYTES)) return;
+      before = volume.freeBytes;
+      if (await prune(volume.freeBytes / 2)) return;
+    }
+  }
+}
