@@ -4,8 +4,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Program, type RunOptions, argvOf, run } from '../../common/system/run.ts';
 import { environment } from '../../config/environment.ts';
 import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
+import { FULL_BYTES } from '../space/limits.ts';
+import { volumeOf } from '../space/measure.ts';
 import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
-import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
+import {
+  DamagedError,
+  explained,
+  fullRepository,
+  isCrash,
+  LockedError,
+  MissingError,
+  unreadable,
+} from './restic-errors.ts';
 
 export interface RepositoryOptions {
   readonly restic: Program;
@@ -389,6 +399,9 @@ export class Repository {
       return await run(argv, { ...options, env: this.#env });
     } catch (error) {
       options.signal?.throwIfAborted();
+      const volume = isCrash(error) && isAbsolute(location) ? await volumeOf(location) : undefined;
+      if (volume !== undefined && volume.freeBytes < FULL_BYTES)
+        throw fullRepository(location, error);
       throw explained(error, location);
     }
   }

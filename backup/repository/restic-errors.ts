@@ -27,6 +27,17 @@ export class MissingError extends Problem {
   }
 }
 
+const outOfSpace = (at: string): string =>
+  `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
+  'Uploads resume automatically.';
+
+/** Whether restic crashed. Version 0.14 sometimes does on a full volume, without naming the cause. */
+export const isCrash = (error: unknown): boolean =>
+  error instanceof RunError && /^panic: /m.test(error.output);
+
+export const fullRepository = (location: string, cause: unknown): Problem =>
+  new Problem(outOfSpace(location), { code: 'DISK_FULL', cause });
+
 const KNOWN_FAILURES: readonly (readonly [
   pattern: RegExp,
   code: ErrorCode,
@@ -40,13 +51,7 @@ const KNOWN_FAILURES: readonly (readonly [
       'password that it was created with: the "backup" entry in secrets.json of the ' +
       'original data directory.',
   ],
-  [
-    /no space left|quota exceeded|disk full/i,
-    'DISK_FULL',
-    (at) =>
-      `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
-      'Uploads resume automatically.',
-  ],
+  [/no space left|quota exceeded|disk full/i, 'DISK_FULL', outOfSpace],
   [
     /read-only file system/i,
     'BACKUP_REPOSITORY_UNAVAILABLE',

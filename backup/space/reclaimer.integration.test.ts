@@ -105,10 +105,13 @@ slowTest(
   async (t) => {
     const bed = await setUp(t, [20 * MB, 20 * MB]);
     const { directory, volume, location, repository, archive, reconcile, listedDays } = bed;
+    const partial = join(location, 'data/00', `${'0'.repeat(64)}-tmp-123`);
+    writeFileSync(partial, '');
     volume.fill();
     await assert.rejects(repository.tidy(archive.catalog.cluster, ['']), { code: 'DISK_FULL' });
     await reconcile();
     assert.deepEqual(await listedDays(), [1, 2], 'a prune comes first');
+    assert.equal(existsSync(partial), false);
     await reconcile();
     assert.deepEqual(await listedDays(), [2]);
     assert.ok(((await volumeOf(location))?.freeBytes ?? 0) > 15 * MB);

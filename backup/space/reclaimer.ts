@@ -1,4 +1,5 @@
-import { isAbsolute } from 'node:path';
+import { readdir, rm } from 'node:fs/promises';
+import { isAbsolute, join } from 'node:path';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Archive } from '../binlogs/archive.ts';
 import type { BackupEventCode } from '../events.ts';
@@ -36,6 +37,16 @@ export interface ReclaimState {
 
 export const isOutOfSpace = (error: unknown): error is Problem =>
   error instanceof Problem && error.code === 'DISK_FULL';
+
+/**
+ * Deletes the temporary files that a crashed restic leaves, which a prune ignores. They are in no
+ * snapshot. If another process is still writing one, its upload fails and is retried.
+ */
+async function deletePartialPacks(location: string): Promise<void> {
+  const data = join(location, 'data');
+  for (const name of await readdir(data, { recursive: true }))
+    if (/[0-9a-f]{64}-tmp-\d+$/.test(name)) await rm(join(data, name), { force: true });
+}
 
 /**
  * Frees space in a local repository whose volume is nearly full. It first prunes what has expired
@@ -91,6 +102,7 @@ export class Reclaimer {
     const isDone = await uploader.exclusively(signal, async (steps) => {
       await releaseReserve(location);
       try {
+        await deletePartialPacks(location);
         hasDeleted = mayDelete && this.#deleteOldest();
         await this.#prune(steps.prune, signal);
         if (await steps.replaceCatalog()) await this.#prune(steps.prune, signal);
