@@ -14,7 +14,7 @@ export interface RawReceiver {
   readonly writing: boolean;
 }
 
-/** The JSON result of {@link STATUS_STATEMENT}. */
+/** The result of {@link STATUS_STATEMENT}. */
 export interface RawStatus {
   readonly serverUuid: string;
   /** The MySQL version, including its build suffix, such as `9.7.4-2`. */

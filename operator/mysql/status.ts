@@ -102,12 +102,11 @@ const rowIn = (table: string): string =>
     serverUuid: 'server_uuid',
   })} FROM ${table})`;
 
+/** Two GTID sets are outside the JSON, because with many tags its encoding takes most of a poll. */
 const statement = (row: string): string =>
-  `SELECT ${object({
+  `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, ${object({
     serverUuid: '@@global.server_uuid',
     version: '@@global.version',
-    executed: '@@global.gtid_executed',
-    purged: '@@global.gtid_purged',
     readOnly: '@@global.read_only',
     superReadOnly: '@@global.super_read_only',
     offline: '@@global.offline_mode',
@@ -122,7 +121,7 @@ const statement = (row: string): string =>
     row,
     filters: FILTERS,
     durable: object(Object.fromEntries(DURABLE.map((name) => [name, `@@global.${name}`]))),
-  } satisfies Record<keyof RawStatus, string>)} AS status`;
+  } satisfies Record<Exclude<keyof RawStatus, 'executed' | 'purged'>, string>)} AS status`;
 
 /** A member's whole status in one row and one round trip. */
 export const STATUS_STATEMENT = statement(rowIn(EPOCH_TABLE));
@@ -130,6 +129,10 @@ export const STATUS_STATEMENT = statement(rowIn(EPOCH_TABLE));
 export const STATUS_STATEMENT_OLD = statement(rowIn(OLD_EPOCH_TABLE));
 /** The status query for a member that has no epoch table yet. */
 export const STATUS_STATEMENT_WITHOUT_ROW = statement('NULL');
+
+/** Reads the result of a status query. */
+export const rawStatusIn = ({ status, executed, purged }: Row = {}): RawStatus =>
+  ({ ...(status as object), executed, purged }) as RawStatus;
 
 /**
  * Queries a member's status.
@@ -148,7 +151,7 @@ export async function askStatus(
       if (isElsewhere(error)) return [];
       throw error;
     });
-    return found?.['status'] as RawStatus | undefined;
+    return found && rawStatusIn(found);
   };
   const now = await ask(STATUS_STATEMENT);
   if (now !== undefined && now.row !== null) return readStatus(now, members, routes);
@@ -157,7 +160,7 @@ export async function askStatus(
     return { ...readStatus(old, members, routes), hasOldTable: true };
   }
   const [none] = await run(STATUS_STATEMENT_WITHOUT_ROW);
-  return readStatus(none?.['status'] as RawStatus, members, routes);
+  return readStatus(rawStatusIn(none), members, routes);
 }
 
 /**

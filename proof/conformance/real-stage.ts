@@ -6,7 +6,11 @@ import type { TestMember } from '../../harness/servers.ts';
 import { assemble } from '../../operator/assemble.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import { openSession, type Login, type AdminSession } from '../../operator/mysql/session.ts';
-import { STATUS_STATEMENT, STATUS_STATEMENT_WITHOUT_ROW } from '../../operator/mysql/status.ts';
+import {
+  rawStatusIn,
+  STATUS_STATEMENT,
+  STATUS_STATEMENT_WITHOUT_ROW,
+} from '../../operator/mysql/status.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { NO_TALLY } from '../simulation/environment/operators.ts';
 import { platformOf, type Stage } from './stage.ts';
@@ -93,7 +97,7 @@ function probesOf(
       const rows = await session
         .query(STATUS_STATEMENT, STATUS_MS)
         .catch(() => session.query(STATUS_STATEMENT_WITHOUT_ROW, STATUS_MS));
-      return rows[0]?.['status'] as RawStatus;
+      return rawStatusIn(rows[0]);
     } catch {
       probes.get(index)?.end();
       probes.delete(index);

@@ -44,7 +44,7 @@ import { type ServerSession, type Statement, OK, ModelError } from './protocol.t
 import { rotateRelayLog } from './relay-log.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
 import { listRequests, requestKill, setOrder } from './rewind.ts';
-import { statusOf } from './status-row.ts';
+import { asRow, statusOf } from './status-row.ts';
 import { setGlobal } from './variables.ts';
 import { commitNothing, find, write, writeEpochRow, writeSchema } from './writes.ts';
 
@@ -78,7 +78,7 @@ const status =
     (mysqld.source ? afterDisk(handler) : handler)(mysqld, session, statement);
 
 const wholeStatus: Handler = ({ member }, _, { done }) =>
-  done(member.disk.hasTable ? { rows: [{ status: statusOf(member) }] } : NO_SUCH_TABLE);
+  done(member.disk.hasTable ? { rows: [asRow(statusOf(member))] } : NO_SUCH_TABLE);
 
 const getLock: Handler = (mysqld, session, { values, done }) => {
   session.mark = String(values[1]);
@@ -180,7 +180,7 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
   [
     STATUS_STATEMENT_WITHOUT_ROW,
-    status(respond(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
+    status(respond(({ member }) => asRow({ ...statusOf(member), row: null }))),
   ],
   [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
   // The operator's search for unsafe tables finds none, because all simulated tables are InnoDB

@@ -85,3 +85,6 @@ export function statusOf(member: ModelMember): RawStatus {
     },
   };
 }
+
+/** Returns a status in the columns of the status query. */
+export const asRow = ({ executed, purged, ...status }: RawStatus) => ({ executed, purged, status });
