@@ -24,7 +24,7 @@ export async function operate(t: TestContext, stack: TestStack): Promise<void> {
       events.filter(({ code }) => FAILED.test(code ?? '')),
       [],
     );
-    assert.ok(operator !== null && operator.epoch > 400);
+    assert.ok(operator !== null && (operator.epoch ?? 0) > 400);
     for (const { executed } of operator.members)
       assert.ok(parseGtidSet(executed ?? '').size > 30_000);
     assert.ok((await stack.query('SHOW BINARY LOGS')).length > 2000);

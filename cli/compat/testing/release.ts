@@ -25,7 +25,7 @@ import { testPrograms } from '../../../harness/servers.ts';
 import { killStack } from '../../../harness/stack.ts';
 import { waitFor } from '../../../harness/wait.ts';
 import { pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
-import type { StackStatus } from '../../../platform/local/stack/status.ts';
+import type { StackStatus } from '../../../platform/status/view.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 
 const START_MS = 120_000;
