@@ -5,6 +5,7 @@ import { DATABASE, EPOCH_TABLE, TABLES } from '../../common/names.ts';
 import { testPrograms } from '../../harness/servers.ts';
 import { connectAsRoot } from '../../harness/stack.ts';
 import type { TestStack } from '../../harness/testing/stack.ts';
+import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { numbered, pathsIn } from '../../platform/local/stack/layout.ts';
 import { type MemberDirectory, memberDirectory } from '../../servers/mysql/files.ts';
 import { DAYS, executedOnDay, formerUuid, serverUuids } from './tags.ts';
@@ -63,10 +64,13 @@ export async function ageMembers(dataDir: string, signal: AbortSignal): Promise<
   const { mysqld } = await testPrograms();
   const tags = executedOnDay(uuidsIn(dataDir), DAYS);
   const sql = statements(Date.now());
+  const { root } = readSecrets(pathsIn(dataDir).secrets).mysql;
   const age = async (directory: MemberDirectory): Promise<void> => {
     const server = await startPrivateMysqld({ mysqld, directory, signal });
     try {
       await server.query(sql);
+      // A private mysqld replaces root's password.
+      await server.query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [root]);
       await server.query('SET GLOBAL gtid_purged = ?', [`+${tags}`]);
     } finally {
       await server.stop();

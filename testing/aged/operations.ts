@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { queryRestored } from '../../cli/compat/testing/release.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { runCli } from '../../harness/cli.ts';
+import type { SqlSession } from '../../harness/sql.ts';
 import type { TestStack } from '../../harness/testing/stack.ts';
 import { waitFor } from '../../harness/wait.ts';
 import { READING_COMMANDS } from './commands.ts';
@@ -56,6 +57,10 @@ export async function operate(t: TestContext, stack: TestStack): Promise<void> {
     assert.ok(events.length >= 800);
   });
 
+  await recover(t, stack, client);
+}
+
+async function recover(t: TestContext, stack: TestStack, client: SqlSession): Promise<void> {
   await t.test(
     'a transaction continues through a failover, and the old primary rejoins',
     async () => {
