@@ -25,8 +25,6 @@ const SHUT_DOWN =
 /** Retries the unmount until no process has a file open on the disk. */
 const UNMOUNT = 'until umount "$1" 2>/dev/null; do sleep 0.1; done';
 
-const ENLARGE = 'loop=$(findmnt -n -o SOURCE "$1") && losetup -c "$loop" && resize2fs "$loop"';
-
 interface Disk {
   readonly name: string;
   readonly directory: string;
@@ -143,13 +141,6 @@ export class Disks {
     const { bavail, bsize } = await statfs(directory);
     const filler = fillerIn(directory, fillersIn(directory).length);
     await run('fallocate', '--length', String(bavail * bsize - bytes), filler);
-  }
-
-  /** Enlarges a mounted disk, as a volume expansion does. @param size as for `truncate` */
-  async enlarge(name: string, size: string): Promise<void> {
-    const { directory } = this.#mounted(name);
-    await run('truncate', '--size', size, `${directory}.disk`);
-    await run('sh', '-c', ENLARGE, 'sh', directory);
   }
 
   /** Frees the space that {@link fill} took. Safe to call more than once. */

@@ -98,6 +98,9 @@ slowTest('data that fills the volumes is reported, and both remedies work', OPTI
     await client.query('CREATE TABLE photo (id SERIAL PRIMARY KEY, body LONGBLOB)');
     await waitFor('the warning', () => grow().then(areAll('low')), { ...SLOW, everyMs: 50 });
   };
+  // Deleting this file later stands for an expansion, which needs more privileges than mounting.
+  await hasReserves(bed);
+  for (const name of MEMBERS) await bed.disks.leave(name, 130 * 2 ** 20);
   await growUntilLow();
   const { stdout } = await stack.run('doctor');
   t.diagnostic(stdout);
@@ -122,7 +125,7 @@ slowTest('data that fills the volumes is reported, and both remedies work', OPTI
   for (let second = 0; second < 20; second += 1)
     await reader.query('SELECT COUNT(*), SLEEP(1) FROM page WHERE id = 0');
   t.diagnostic((await stack.run('doctor')).stdout);
-  for (const name of MEMBERS) await bed.disks.enlarge(name, '1G');
+  for (const name of MEMBERS) bed.disks.empty(name);
   await growing;
   await bed.assertComplete();
   await bed.update();
