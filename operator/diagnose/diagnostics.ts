@@ -162,7 +162,14 @@ export class Diagnostics {
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);
     const now = this.#context.clock.now();
-    const full = [...this.#volumes].filter(([, { isFull }]) => isFull).map(([name]) => name);
+    // After its reserve is released, a member has some space, but MySQL may wait for another minute.
+    const full = [...this.#volumes]
+      .filter(([name, { isFull, report }]) => {
+        const sampled = this.#sampled.get(name);
+        if (sampled === undefined) return isFull || report?.state === 'critical';
+        return isFull || sampled.suspects.blockers.some(({ kind }) => kind === 'disk');
+      })
+      .map(([name]) => name);
     return new Map(
       members.map((member): [string, MemberDiagnosis] => {
         const { sample, suspects } = this.#sampled.get(member.name) ?? {};

@@ -124,7 +124,7 @@ slowTest('data that fills the volumes is reported, and both remedies work', OPTI
   full.abort();
   for (let second = 0; second < 20; second += 1)
     await reader.query('SELECT COUNT(*), SLEEP(1) FROM page WHERE id = 0');
-  t.diagnostic((await stack.run('doctor')).stdout);
+  assert.doesNotMatch((await stack.run('doctor')).stdout, /large commit/);
   for (const name of MEMBERS) bed.disks.empty(name);
   await growing;
   await bed.assertComplete();
