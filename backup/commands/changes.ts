@@ -7,7 +7,7 @@ import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../binlogs/archive.ts';
 import { changedRows } from '../binlogs/changed-rows.ts';
-import { type BinlogFile, type Catalog, timeText } from '../repository/catalog.ts';
+import { type BinlogFile, type Catalog, filesOf, timeText } from '../repository/catalog.ts';
 import type { Repository, Source } from '../repository/repository.ts';
 
 /**
@@ -107,9 +107,29 @@ async function archived(directory: string, options: Options): Promise<readonly s
   for (const [snapshot, files] of Map.groupBy(all, (file) => file.snapshot)) {
     lines = lines.concat(
       snapshot === undefined
-        ? await suspicionsIn(directory, batchesOf(files).flat(), options)
+        ? await local(directory, files, options)
         : await downloaded(await options.openRepository(), snapshot, files, options),
     );
+  }
+  return lines;
+}
+
+/** Reads local binlogs, which the backup process may offload at any time. */
+async function local(
+  directory: string,
+  files: readonly BinlogFile[],
+  options: Options,
+): Promise<readonly string[]> {
+  let lines: readonly string[] = [];
+  for (const file of files) {
+    const found = await suspicionsIn(directory, [binlogPath(file.name)], options).catch(
+      async (error: unknown) => {
+        const now = filesOf(Archive.read(directory)).find(({ name }) => name === file.name);
+        if (now?.snapshot === undefined) throw error;
+        return await downloaded(await options.openRepository(), now.snapshot, [now], options);
+      },
+    );
+    lines = lines.concat(found);
   }
   return lines;
 }

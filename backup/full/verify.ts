@@ -1,6 +1,3 @@
-import { constants } from 'node:fs';
-import { copyFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../common/async/wait.ts';
 import { holds } from '../../common/binlog/reader.ts';
@@ -28,13 +25,17 @@ import type { Follower } from '../binlogs/follow.ts';
 import { type Snapshot, snapshotOf } from '../members/inspect.ts';
 import type { Access } from '../members/members.ts';
 import type { PrivateMysqld } from '../private-mysqld.ts';
+import type { Repository } from '../repository/repository.ts';
 import { cutBinlogs, executedOn, replay } from '../restore/replay.ts';
+import { gatherBinlogs } from './gather-binlogs.ts';
 
 export interface VerifyOptions {
   /** The temporary mysqld that runs on the restored backup. */
   readonly server: PrivateMysqld;
   readonly directory: MemberDirectory;
   readonly archive: Archive;
+  /** Supplies the binlogs that were offloaded from the archive. */
+  readonly repository?: Repository;
   readonly follower: Follower;
   readonly access: Access;
   readonly report: (text: string) => void;
@@ -180,12 +181,8 @@ async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Pr
 async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean> {
   const { server, directory, archive, report, signal } = options;
   await archived(options, wanted);
-  const paths: string[] = [];
-  for (const path of archive.pathsBeyond(await executedOn(server))) {
-    const copy = join(directory.root, basename(path));
-    await copyFile(path, copy, constants.COPYFILE_FICLONE);
-    paths.push(copy);
-  }
+  const place = { ...options, directory: directory.root };
+  const paths = await gatherBinlogs(place, await executedOn(server));
   const { catalog } = archive;
   const undone = parseGtidSet(catalog.undone);
   const all = union(wanted, undone);
