@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import {
+  closeSync,
   copyFileSync,
   existsSync,
   mkdirSync,
+  openSync,
+  readdirSync,
   readFileSync,
   statSync,
   writeFileSync,
@@ -132,6 +135,25 @@ slowTest(
       ['binlogs/000001-mysql-1-binlog.000001', BINLOG],
     ] as const)
       assert.ok(readFileSync(join(back, restored)).equals(readFileSync(original)), restored);
+  },
+);
+
+slowTest(
+  'no second backup is deleted while the space of the first is pending',
+  OPTIONS,
+  async (t) => {
+    const { volume, location, reconcile, listedDays } = await setUp(t, [15 * MB, 15 * MB, 15 * MB]);
+    // Open files delay the release of their space, as btrfs and ZFS do for all files.
+    const packs = readdirSync(join(location, 'data'), { recursive: true, encoding: 'utf8' }).map(
+      (name) => openSync(join(location, 'data', name), 'r'),
+    );
+    try {
+      volume.fill();
+      for (let round = 0; round < 3; round += 1) await reconcile();
+      assert.deepEqual(await listedDays(), [2, 3]);
+    } finally {
+      for (const pack of packs) closeSync(pack);
+    }
   },
 );
 

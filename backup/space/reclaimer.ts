@@ -7,10 +7,10 @@ import { rangesOf, rangeText, timeText } from '../repository/catalog.ts';
 import { dispensableCopy } from '../repository/expiry.ts';
 import type { Uploader } from '../repository/uploader.ts';
 import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
-import { repositoryBytes, volumeOf } from './measure.ts';
-import { keepRepositoryReserve, releaseReserve } from './reserve.ts';
+import { bytesIn, repositoryBytes, volumeOf } from './measure.ts';
+import { keepRepositoryReserve, releaseReserve, RESERVE } from './reserve.ts';
 
-/** The delay after an attempt that had nothing left to delete, or failed. */
+/** The delay after an attempt that had nothing left to delete, failed, or shows no effect yet. */
 const AGAIN_MS = 60_000;
 /** The interval between checks that the reserve is complete. */
 const RESERVE_MS = 60_000;
@@ -47,6 +47,12 @@ async function deletePartialPacks(location: string): Promise<void> {
   for (const name of await readdir(data, { recursive: true }))
     if (/[0-9a-f]{64}-tmp-\d+$/.test(name)) await rm(join(data, name), { force: true });
 }
+
+/** The bytes that a repository takes with its reserve, and those that are free on its volume. */
+const footprintOf = async (location: string) => ({
+  taken: (await repositoryBytes(location)) + (await bytesIn(join(location, RESERVE))),
+  free: (await volumeOf(location))?.freeBytes ?? 0,
+});
 
 /**
  * Frees space in a local repository whose volume is nearly full. It first prunes what has expired
@@ -98,6 +104,7 @@ export class Reclaimer {
   async #reclaim(mayDelete: boolean, signal: AbortSignal): Promise<void> {
     const { location, uploader } = this.#options;
     let hasDeleted = false;
+    const before = await footprintOf(location);
     // No upload runs meanwhile, because it would use up the reserve.
     const isDone = await uploader.exclusively(signal, async (steps) => {
       await releaseReserve(location);
@@ -110,7 +117,12 @@ export class Reclaimer {
         await keepRepositoryReserve(location);
       }
     });
-    if (!isDone || (this.#isPruned && !hasDeleted)) this.#againAt = performance.now() + AGAIN_MS;
+    const after = await footprintOf(location);
+    // btrfs and ZFS report the space of deleted files only at their next commit, up to 30 s later.
+    const deleted = before.taken - after.taken;
+    const isPending = deleted > PROGRESS_BYTES && after.free - before.free < deleted / 2;
+    if (!isDone || isPending || (this.#isPruned && !hasDeleted))
+      this.#againAt = performance.now() + AGAIN_MS;
     this.#isPruned ||= isDone;
   }
 
