@@ -26,6 +26,8 @@ measure_volume() {
 release_part() {
   [ -e "$volume/reserve-$1" ] || return 0
   rm -f "$volume/reserve-$1" && say "has a full volume, so it has deleted the file reserve-$1"
+  # btrfs reports the space only after its next commit.
+  sync -f "$volume" 2>/dev/null || :
 }
 
 # Random bytes, since a file system may compress. A restored part leaves twice its size free, so
@@ -40,9 +42,25 @@ restore_part() {
 
 # See operator/mysql/request-reserve.ts. mysqld renames the file only if it could write it.
 reserve_request=$data/reserve.requested
-is_reserve_requested() { [ -e "$reserve_request" ] || [ -e "$reserve_request.incomplete" ]; }
+# On a full XFS volume, mysqld cannot create even an empty file. So it finds this one, with the line
+# "none", and truncates it.
+request_slot=$reserve_request.incomplete
 
-has_whole_reserve() { [ -e "$volume/reserve-running" ] && [ -e "$volume/reserve-start" ]; }
+is_reserve_requested() {
+  [ ! -e "$reserve_request" ] || return 0
+  [ -e "$request_slot" ] || return 1
+  ! read -r slot_line <"$request_slot" || [ "$slot_line" != none ]
+}
+
+restore_slot() {
+  [ -e "$volume/reserve-running" ] && [ ! -e "$request_slot" ] || return 0
+  echo none >"$volume/reserve-slot.new" && mv "$volume/reserve-slot.new" "$request_slot"
+  rm -f "$volume/reserve-slot.new"
+}
+
+has_whole_reserve() {
+  [ -e "$volume/reserve-running" ] && [ -e "$volume/reserve-start" ] && [ -e "$request_slot" ]
+}
 
 # During a start, InnoDB deletes its spare redo logs and temporary files, and then needs their space.
 has_started() { [ -e "$data/mysqld.pid" ] && [ ! "$recovery_mark" -nt "$data/mysqld.pid" ]; }
@@ -51,12 +69,13 @@ has_started() { [ -e "$data/mysqld.pid" ] && [ ! "$recovery_mark" -nt "$data/mys
 tend_reserve() {
   measure_volume || return 0
   if is_reserve_requested; then
-    rm -f "$reserve_request" "$reserve_request.incomplete"
+    rm -f "$reserve_request" "$request_slot"
     [ "$free_kib" -ge $full_kib ] || release_part running
   fi
   has_started || return 0
   restore_part start
   restore_part running
+  restore_slot
 }
 
 # Before anything is written for a start of mysqld.

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../harness/directory.ts';
@@ -19,7 +19,8 @@ test('one half of the reserve is released on request, the other for a start, and
   assert.equal(await reserveAfter('tend_reserve', 20_000), whole);
   assert.equal(await reserveAfter('release_reserve_for_start', 20_000), whole);
   assert.equal(await reserveAfter('tend_reserve', 0), whole);
-  writeFileSync(join(directory.data, 'reserve.requested.incomplete'), '');
+  // A full XFS volume lets mysqld truncate a file, but not create one.
+  truncateSync(join(directory.data, 'reserve.requested.incomplete'));
   assert.equal(await reserveAfter('tend_reserve', 0), 'data reserve-start');
   assert.equal(await reserveAfter('tend_reserve', 5000), 'data reserve-start');
   assert.equal(await reserveAfter('release_reserve_for_start', 0), 'data');

@@ -1,4 +1,5 @@
 import { existsSync, statfsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RESERVE_REQUEST_FILE } from '../../common/mysql/reserve-request.ts';
@@ -44,8 +45,11 @@ export async function keepReserve(directory: MemberDirectory, signal: AbortSigna
   let tendedAt = -Infinity;
   const tend = async (): Promise<void> => {
     if (freeBytes(directory.root) >= AMPLE_BYTES) return;
-    const isRequested = existsSync(request) || existsSync(`${request}.incomplete`);
-    const isWhole = reserveFiles(directory.root).every((file) => existsSync(file));
+    // See request_slot in reserve.sh.
+    const slot = await readFile(`${request}.incomplete`, 'utf8').catch(() => undefined);
+    const isRequested = existsSync(request) || (slot !== undefined && slot !== 'none\n');
+    const isWhole =
+      slot !== undefined && reserveFiles(directory.root).every((file) => existsSync(file));
     if (!isRequested && (isWhole || performance.now() - tendedAt < RESTORE_MS)) return;
     tendedAt = performance.now();
     await runOnReserve(directory, 'tend_reserve');
