@@ -156,10 +156,15 @@ review() {
   [ -z "$problem" ] || say "$POD_NAME $problem"
 }
 
-# mysqld logs that its disk is full. The readiness check may be blocked then, and publish nothing.
+# A full volume can block the readiness check, which then publishes nothing.
+publish_free_space() {
+  free_space_statement | timeout 10 sh -c '. /etc/holdfast/mysql-client.sh; run_client'
+}
+
+# mysqld logs that its disk is full.
 publish_full_volume() {
   measure_volume && [ "$free_kib" -lt "$full_kib" ] || return 0
-  free_space_statement | timeout 10 sh -c '. /etc/holdfast/mysql-client.sh; run_client'
+  publish_free_space
 }
 
 # The interval differs between members, so that two damaged replicas do not stop at the same moment.
@@ -205,16 +210,20 @@ drop_binlog_links() {
   handled= rounds=0
   while nap 2; do
     rounds=$((rounds + 1))
-    [ $((rounds % 1800)) -ne 0 ] || drop_old_binlogs
-    if is_reserve_requested || { [ $((rounds % 15)) -eq 1 ] && ! has_whole_reserve; }; then
+    [ $((rounds % 1800)) -ne 0 ] || drop_old_binlogs 2>/dev/null
+    if is_reserve_requested; then
+      tend_reserve
+      # The operator purges only once it sees the space, and waiting writes soon use that up.
+      publish_free_space
+    elif [ $((rounds % 15)) -eq 1 ] && ! has_whole_reserve; then
       tend_reserve
     fi
-    read -r first <"$data/binlog.index" || continue
+    read -r first 2>/dev/null <"$data/binlog.index" || continue
     [ "$first" != "$handled" ] || continue
-    drop_purged_binlogs
+    drop_purged_binlogs 2>/dev/null
     handled=$first
   done
-} 2>/dev/null
+}
 
 # --- the loop ---
 
