@@ -166,3 +166,17 @@ slowTest('SIGTERM during a long statement does not delay the failover', LIMIT, a
   });
   await nothingLost(load);
 });
+
+slowTest('a long statement that begins to wait has not ended', LIMIT, async (t) => {
+  const { load, old, client } = await begin(t);
+  // Works for four seconds, and then waits, as ALTER TABLE does for its last metadata lock.
+  const statement = client.query(`INSERT INTO ${COPY} (a) SELECT /*+ NO_BNL() */
+    IF(SYSDATE(6) < NOW(6) + INTERVAL 4 SECOND, LENGTH(SHA2(REPEAT(d0.n, 8e6), 256)), SLEEP(60))
+    FROM ${DIGITS} d0, ${DIGITS} d1, ${DIGITS} d2, ${DIGITS} d3`);
+  const interrupted = assert.rejects(statement);
+  await sleep(2000);
+  await assert.rejects(request(), { code: 'LONG_WRITER', message: /waiting in INSERT/ });
+  await old.run(`KILL ${client.threadId}`);
+  await interrupted;
+  await nothingLost(load);
+});

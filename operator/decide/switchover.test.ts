@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { EMPTY_GTID_SET } from '../../common/gtid/set.ts';
 import { decide } from './decide.ts';
 import { cluster, gone, member, primary } from './fixtures.ts';
-import { isLong, type Writer } from './writers.ts';
+import { isLong, longAmong, type Writer } from './writers.ts';
 
 const TO_1 = { switchover: { to: 'mysql-1' } };
 
@@ -95,5 +95,32 @@ test('DDL and large idle transactions are long writers, but small waiting ones a
   assert.deepEqual(
     writers.map((one) => isLong({ ...INSERT, ...one })),
     [true, true, false, false, false],
+  );
+});
+
+test('a primary that is about to be stopped waits only ten seconds for batches to be applied', () => {
+  const old = primary(0, { executed: '0:1-11' });
+  const committed = old.status?.executed ?? assert.fail();
+  const after = (waitedMs: number) =>
+    decide(
+      cluster([old, member(1), member(2)], {
+        leaving: ['mysql-0'],
+        writers: { long: [], committed, waitedMs },
+      }),
+    ).kind;
+  assert.deepEqual([after(9999), after(10_000)], ['wait', 'failover']);
+});
+
+test('a long writer stays long while it waits or commits, unlike its next transaction', () => {
+  const alter = { ...INSERT, rowsModified: 0 };
+  const later: Partial<Writer>[] = [
+    { activity: 'waiting' },
+    { activity: 'committing' },
+    { activity: 'waiting', session: 43 },
+    { seconds: 0, statementSeconds: 0 },
+  ];
+  assert.deepEqual(
+    later.map((one) => longAmong([{ ...alter, ...one }], [alter]).length),
+    [1, 1, 0, 0],
   );
 });

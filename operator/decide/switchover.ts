@@ -68,6 +68,8 @@ function handOver(
   const { name: from, status } = primary;
   const obstacle = whyAwaitWriters(observation, from);
   if (obstacle !== undefined) return { kind: 'wait', situation, reason: `${reason}; ${obstacle}` };
+  // Overlapping batch jobs keep advancing `committed`, so a lagging replica might never have it.
+  const committed = isOverdue(observation, from) ? undefined : writers?.committed;
   const isReady = (member: ReachableMember): boolean => {
     const { name, work } = member;
     const isWanted = to === undefined ? name !== from : name === to;
@@ -78,7 +80,7 @@ function handOver(
       work === undefined &&
       !hasHungDisk(member) &&
       missing <= MAY_LACK &&
-      contains(member.status.executed, writers?.committed ?? EMPTY_GTID_SET) &&
+      contains(member.status.executed, committed ?? EMPTY_GTID_SET) &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
       whyRejoin(member, primary) === undefined
@@ -121,15 +123,18 @@ export function isDispensable(members: ClusterObservation['members'], primary: s
 const isForced = ({ switchover, members }: ClusterObservation, primary: string): boolean =>
   switchover?.force === true && isDispensable(members, primary);
 
+/** Whether a primary that is about to be stopped can no longer wait for its writers. */
+const isOverdue = ({ writers, leaving }: ClusterObservation, primary: string): boolean =>
+  leaving.includes(primary) && (writers?.waitedMs ?? 0) >= LEAVING_WAIT_MS;
+
 /** Why a planned change must wait for the primary's writers; undefined if it need not. */
 export function whyAwaitWriters(
   observation: ClusterObservation,
   primary: string,
 ): string | undefined {
-  const { writers, leaving } = observation;
-  if (writers === undefined) return undefined;
-  const { long, waitedMs } = writers;
-  if (leaving.includes(primary) && waitedMs >= LEAVING_WAIT_MS) return undefined;
+  const { writers } = observation;
+  if (writers === undefined || isOverdue(observation, primary)) return undefined;
+  const { long } = writers;
   if (long === undefined) return `checking ${primary} for long writers`;
   // KILL cannot interrupt a commit, and the successor would have to apply it during the pause.
   const awaited = isForced(observation, primary)

@@ -52,6 +52,21 @@ export const isLong = (writer: Writer): boolean =>
     (writer.activity === 'running' || writer.activity === 'rolling back'));
 
 /**
+ * Returns the long writers. One stays long until it ends: ALTER TABLE finally waits for a metadata
+ * lock, and the commit of a few large rows can take seconds.
+ * @param before the long writers of the previous sample
+ */
+export const longAmong = (
+  writers: readonly Writer[],
+  before: readonly Writer[] = [],
+): readonly Writer[] =>
+  writers.filter(
+    (writer) =>
+      isLong(writer) ||
+      (writer.seconds >= LONG_SECONDS && before.some(({ session }) => session === writer.session)),
+  );
+
+/**
  * Whether a killed session delays `super_read_only` because it has changes to undo. A session that
  * hangs for another reason, such as a missing acknowledgment, does not count.
  */

@@ -2,7 +2,7 @@ import { EMPTY_GTID_SET, type GtidSet } from '../../common/gtid/set.ts';
 import { controlOf, type Context } from '../act/context.ts';
 import { responding, type ClusterObservation } from '../decide/observation.ts';
 import { servingPrimary } from '../decide/roles.ts';
-import { describeWriters, isLong, type Writer, type WriterCheck } from '../decide/writers.ts';
+import { describeWriters, longAmong, type Writer, type WriterCheck } from '../decide/writers.ts';
 import { readWriters, WRITERS_POLL_MS } from '../mysql/writers.ts';
 
 /** An older sample does not permit a switchover, ms. */
@@ -81,7 +81,7 @@ export class WriterWatch {
     const { clock, journal, locks, watch } = this.#context;
     const { name, long: before } = pending;
     await locks.of(name).take();
-    const long = (await readWriters(controlOf(this.#context, name))).filter(isLong);
+    const long = longAmong(await readWriters(controlOf(this.#context, name)), before);
     const hasEnded = before?.some((one) => !isAmong(long, one)) ?? true;
     if (hasEnded) {
       await watch.refresh([name]);
