@@ -12,6 +12,7 @@ import {
   FIND_SESSION,
   READ_PASSWORDS,
   SESSION_ROUTINES,
+  SWITCH_TAG,
   TICKET_KEY,
 } from './sessions.ts';
 
@@ -22,7 +23,7 @@ import {
  * would revoke its grants.
  */
 
-export const ADMIT = qualified('gateway_admit_5');
+export const ADMIT = qualified('gateway_admit_6');
 
 const grantTo = (routine: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON ${routine} TO ', QUOTE(account), '@''%''');
@@ -32,7 +33,7 @@ const grantTo = (routine: string): string => `
 
 const FOR_SESSIONS = [
   `FUNCTION ${INSPECT}`,
-  ...[CLEAR_INSERT_ID, RESTORE_COUNTS, ENTER].map((name) => `PROCEDURE ${name}`),
+  ...[CLEAR_INSERT_ID, RESTORE_COUNTS, SWITCH_TAG, ENTER].map((name) => `PROCEDURE ${name}`),
 ];
 
 /**

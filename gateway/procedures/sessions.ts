@@ -5,6 +5,7 @@ import { qualified, type Routines } from './routine.ts';
 
 export const TICKET_KEY = qualified('gateway_ticket_key_1');
 export const ENTER = qualified('gateway_enter_5');
+export const SWITCH_TAG = qualified('gateway_switch_tag_1');
 export const CHECK_ACCOUNT = qualified('gateway_check_account_1');
 export const READ_PASSWORDS = qualified('gateway_read_passwords_1');
 export const FIND_SESSION = qualified('gateway_find_session_1');
@@ -64,6 +65,17 @@ BEGIN
 END`;
 
 /**
+ * Moves a session that has entered to a shared GTID tag. Its tickets differ from those of
+ * {@link ENTER}, so that no session can return to a tag that has passed to another account.
+ */
+const CREATE_SWITCH_TAG = `CREATE PROCEDURE ${SWITCH_TAG}(known_epoch BIGINT UNSIGNED, tag VARBINARY(32), ticket VARBINARY(64))
+IF ticket = SHA2(CONCAT_WS(' ', 'shared', tag, CONNECTION_ID(), @@server_uuid, known_epoch, '${KEY_PLACEHOLDER}'), 256) THEN
+  SET SESSION gtid_next = CONCAT('AUTOMATIC:', tag);
+ELSE
+  SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = ${REFUSED}, MESSAGE_TEXT = 'ticket';
+END IF`;
+
+/**
  * Checks the host and TLS restrictions of an account whose password has expired. Such an account
  * cannot call procedures, so this procedure runs on one of the gateway's own connections instead of
  * in the client's session.
@@ -96,6 +108,7 @@ const CREATE_FIND_SESSION = `CREATE PROCEDURE ${FIND_SESSION}(id BIGINT UNSIGNED
 export const SESSION_ROUTINES: Routines = {
   [TICKET_KEY]: CREATE_TICKET_KEY,
   [ENTER]: CREATE_ENTER,
+  [SWITCH_TAG]: CREATE_SWITCH_TAG,
   [CHECK_ACCOUNT]: CREATE_CHECK_ACCOUNT,
   [READ_PASSWORDS]: CREATE_READ_PASSWORDS,
   [FIND_SESSION]: CREATE_FIND_SESSION,

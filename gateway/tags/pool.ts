@@ -1,4 +1,7 @@
+import { SharedTags, type Tag } from './shared.ts';
 import { commitsIn, type Survey } from './survey.ts';
+
+export type { Tag };
 
 /**
  * How many GTID tags must have an unknown commit count before the counts are reread from the
@@ -6,16 +9,15 @@ import { commitsIn, type Survey } from './survey.ts';
  */
 const BATCH = { tags: 16, part: 1 / 16 };
 
-/**
- * A GTID tag that is reserved for one session, and the number of commits with that tag on the
- * primary.
- */
-export interface Tag {
-  readonly name: string;
-  readonly commits: number;
-}
+/** This many sessions of a gateway write under their own tags. The others borrow shared ones. */
+const OWN_WRITERS = 64;
+/** The least time between two surveys that wait for the sessions of an earlier pool to end. */
+const SURVIVORS_MS = 1000;
 
 export const NO_TAG: Tag = { name: '', commits: 0 };
+
+/** Whether the session with this own tag is one of those that borrow shared tags. */
+export const isBeyondOwn = (name: string): boolean => Number(name.split('_')[1]) >= OWN_WRITERS;
 
 /**
  * The GTID tags that this gateway owns in one epoch, under one lease (the gateway's registration on
@@ -44,10 +46,26 @@ export class TagPool {
   #unsurveyed = 0;
   #recount: Promise<void> | undefined;
   #size = 0;
+  /** The own tags of an earlier pool's sessions that may still commit under a shared tag. */
+  #survivors: readonly string[];
+  #surveyedAt = performance.now();
+  #shared: SharedTags | undefined;
 
   constructor(survey: Survey, takeSurvey: () => Promise<Survey>) {
     this.survey = survey;
     this.#takeSurvey = takeSurvey;
+    const prefix = `g${survey.lease?.slot}_`;
+    this.#survivors = [...survey.marked].filter(
+      (one) => one.startsWith(prefix) && isBeyondOwn(one),
+    );
+    this.#shareIfSafe(survey);
+  }
+
+  /** Undefined while a session of an earlier pool may still commit under one of the shared tags. */
+  sharedTags(): SharedTags | undefined {
+    if (this.#shared === undefined && performance.now() - this.#surveyedAt > SURVIVORS_MS)
+      this.#recount ??= this.#countAgain();
+    return this.#shared;
   }
 
   /**
@@ -69,21 +87,36 @@ export class TagPool {
 
   /**
    * Returns a session's GTID tag to the pool.
-   * @param commits the number of transactions committed with the tag. Undefined if that number is
-   * uncertain, or if the session might still commit
+   * @param commits the number of transactions committed with the tag, or with the shared one that
+   * the session has borrowed. Undefined if that is uncertain, or if the session might still commit
    */
   release(name: string, commits: number | undefined): void {
     if (name === '') return;
     if (commits === undefined) {
       this.#uncounted.add(name);
       this.#unsurveyed += 1;
-    } else this.#free.push({ name, commits });
+    } else this.#makeFree(this.#shared?.settle(name, () => commits) ?? { name, commits });
+  }
+
+  /** The tags that need no borrowing are taken first. */
+  #makeFree(tag: Tag): void {
+    if (isBeyondOwn(tag.name)) this.#free.unshift(tag);
+    else this.#free.push(tag);
+  }
+
+  #shareIfSafe(survey: Survey): void {
+    this.#survivors = this.#survivors.filter((name) => survey.marked.has(name));
+    if (this.#survivors.length === 0)
+      this.#shared ??= new SharedTags(survey, `s${this.survey.lease?.slot}_`);
   }
 
   #add(name: string, survey: Survey): void {
-    const commits = commitsIn(survey, { serverUuid: survey.serverUuid, tag: name });
-    if (survey.marked.has(name)) this.#uncounted.add(name);
-    else if (commits !== undefined) this.#free.push({ name, commits });
+    if (survey.marked.has(name)) return void this.#uncounted.add(name);
+    const count = (tag: string): number | undefined =>
+      commitsIn(survey, { serverUuid: survey.serverUuid, tag });
+    this.#shared?.settle(name, count);
+    const commits = count(name);
+    if (commits !== undefined) this.#makeFree({ name, commits });
   }
 
   async #countAgain(): Promise<void> {
@@ -92,7 +125,9 @@ export class TagPool {
     const survey = await this.#takeSurvey().catch(() => undefined);
     this.#unsurveyed -= unsurveyed;
     this.#recount = undefined;
+    this.#surveyedAt = performance.now();
     if (survey === undefined) return;
+    this.#shareIfSafe(survey);
     for (const name of names) {
       this.#uncounted.delete(name);
       this.#add(name, survey);

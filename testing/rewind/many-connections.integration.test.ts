@@ -74,7 +74,7 @@ slowTest(
     const rewinds = events.match(/"REWIND_STARTED"/g)?.length ?? 0;
     t.diagnostic(`${rewinds} rewinds, ${written} writes`);
     assert.ok(rewinds > 6, 'Some member must have returned to a server UUID, and written under it');
-    assert.ok(sources.length < 15_000, `${sources.length} tags`);
+    assert.ok(sources.length < 3000, `${sources.length} tags`);
     const expected = [`${written} ${written} ${(written * (written + 1)) / 2}`];
     await stack.assertEverywhere(CONTENTS, expected);
 

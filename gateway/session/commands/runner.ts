@@ -57,8 +57,8 @@ const concernsTracking = ({ setsTracking, readsTracking, pin, ifSingle }: Statem
   (setsTracking ?? readsTracking) !== undefined || (pin === OWN_TRACKING && ifSingle === undefined);
 
 /** The GTID that the session's next commit will get. */
-const nextGtid = ({ entry, commits }: Link): string =>
-  `${entry.serverUuid}:${entry.tag}:${commits.value + 1}`;
+const nextGtid = ({ commits: { source, value } }: Link): string =>
+  `${source.serverUuid}:${source.tag}:${value + 1}`;
 
 /**
  * Runs a session's commands on the member that the session is connected to.
@@ -390,7 +390,7 @@ export class Runner {
    */
   async #recount({ commits, entry, primary }: Link): Promise<void> {
     commits.isExact = false;
-    const sql = `SELECT ${commitsSql(entry)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
+    const sql = `SELECT ${commitsSql(commits.source)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
     try {
       const { sets } = await runOn(this.#context.topology, primary, sql);
       const count = parseCommits(sets[0]?.[0]?.['commits']);

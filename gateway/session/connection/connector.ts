@@ -155,7 +155,7 @@ export class Connector {
     const { backend, primary } = link;
     this.#wasReset = true;
     try {
-      if (link.entry.isPasswordExpired) await this.#admit(primary);
+      if (link.entry.isPasswordExpired) await this.admit(primary);
       return await this.#attempt(link, () => backend.reset(), finish);
     } catch (error) {
       if (!isTransient(error)) throw error;
@@ -246,7 +246,7 @@ export class Connector {
    */
   async #beforeRetry(error: unknown, primary: Primary): Promise<void> {
     const errno = error instanceof ServerError ? error.errno : 0;
-    if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
+    if (errno === ERRNO.procedureAccessDenied) await this.admit(primary);
     else if (!this.#mayRetry(error)) throw error;
   }
 
@@ -340,7 +340,7 @@ export class Connector {
    * Grants the client's account the privilege to call the gateway's stored procedures. The member
    * must already have verified the account's password.
    */
-  async #admit(primary: Primary): Promise<void> {
+  async admit(primary: Primary): Promise<void> {
     if (isStandIn(primary)) return sleep(10 * RETRY_MS);
     const user = this.identity.account.user.toString();
     try {

@@ -50,7 +50,12 @@ export class Link {
    * connected while there was no primary, this field holds a replica.
    */
   readonly primary: Primary;
-  readonly commits: CommitCount;
+  /** Counts the commits under the connection's present GTID tag: its own, or a shared one. */
+  commits: CommitCount;
+  /** The count under the last earlier tag with which this connection has committed. */
+  earlierCommits: CommitCount | undefined;
+  /** The shared tag has passed to another session. No statement may run before a switch. */
+  hasLostTag = false;
   /** The cursors that are open on this connection, at the row that the client expects. */
   readonly cursors = new Set<Cursor>();
   /** The gateway, not the member, has closed the connection. */
@@ -78,6 +83,13 @@ export class Link {
 
   get isOnPrimary(): boolean {
     return !isStandIn(this.primary) && this.backend.member.name === this.primary.pool.member.name;
+  }
+
+  /** Records a switch to another GTID tag. */
+  countUnder(commits: CommitCount): void {
+    if (this.commits.hasGrown) this.earlierCommits = this.commits;
+    this.commits = commits;
+    this.hasLostTag = false;
   }
 
   release(): void {

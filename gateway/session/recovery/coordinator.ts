@@ -11,6 +11,7 @@ import { Runner } from '../commands/runner.ts';
 import type { Connector } from '../connection/connector.ts';
 import { IdleTimeout } from '../connection/idle-timeout.ts';
 import type { Link } from '../connection/link.ts';
+import { TagLoan } from '../connection/tag-loan.ts';
 import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
 import { Recorder } from '../transaction/recorder.ts';
@@ -36,7 +37,10 @@ export class RecoveryCoordinator {
   readonly #idleTimeout: IdleTimeout;
   #detached: Detached | undefined;
   #recovery: Promise<void> | undefined;
+  #loan: TagLoan | undefined;
   #isBusy = false;
+  /** Like `#isBusy`, but false while flow control delays a response. */
+  #isServing = false;
   /** Whether a command that has not started yet is waiting for the recovery. */
   #isAwaited = false;
   #isStopped = false;
@@ -117,7 +121,7 @@ export class RecoveryCoordinator {
    * @throws SessionEnded, ServerError
    */
   async serve(command: Command): Promise<Packets> {
-    this.#isBusy = true;
+    this.#isBusy = this.#isServing = true;
     this.#idleTimeout.cancel();
     try {
       return await (this.connector.identity.isReadOnly
@@ -127,7 +131,8 @@ export class RecoveryCoordinator {
       this.#isStopped = true;
       throw error;
     } finally {
-      this.#isBusy = false;
+      this.#isBusy = this.#isServing = false;
+      this.#loan?.offer();
       this.#idleTimeout.restart();
       if (this.link.backend.isClosed) this.#recoverWhileIdle();
     }
@@ -271,6 +276,11 @@ export class RecoveryCoordinator {
       if (command.onlyOn !== undefined && command.onlyOn !== this.link.backend)
         throw new SessionEnded('the thread that it kills was on the previous member');
       try {
+        const switching = this.#loan?.before(command);
+        if (switching !== undefined) {
+          await switching;
+          continue;
+        }
         if (aborted.exists) return await aborted.run(this.link, command);
         this.link.started = command.statement;
         return await this.#runner.run(this.link, command);
@@ -323,6 +333,15 @@ export class RecoveryCoordinator {
 
   #watch(): void {
     const { link } = this;
+    this.#loan = new TagLoan(link, {
+      connector: this.connector,
+      recorder: this.recorder,
+      isServing: () => this.#isServing || this.#isStopped,
+      isSettled: () =>
+        this.isBetweenTransactions &&
+        !this.#transfer.aborted.exists &&
+        this.#finalCommits() !== undefined,
+    });
     link.backend.onClose = () => this.#recoverWhileIdle();
     link.sendFile = async (request) => {
       this.#hasRequestedFile = true;

@@ -5,7 +5,6 @@ import type { AbortReason } from '../../metrics.ts';
 import { CREATE_SCRATCH } from '../../procedures/results.ts';
 import { ERRNO, SESSION_STATUS } from '../../protocol/constants.ts';
 import type { Place } from '../../replay-order.ts';
-import { commitsIn } from '../../tags/survey.ts';
 import type { Runner } from '../commands/runner.ts';
 import { mayNeedScratch, needsScratchFirst } from '../commands/scratch.ts';
 import type { Connector } from '../connection/connector.ts';
@@ -13,6 +12,7 @@ import type { Link } from '../connection/link.ts';
 import { inspect } from '../state/inspection.ts';
 import { haveSameVariables } from '../state/inventory.ts';
 import { AbortedTransaction } from '../transaction/aborted.ts';
+import { beyond } from '../transaction/commit-count.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import { isOrdered, Replay } from './replay.ts';
 import {
@@ -204,7 +204,8 @@ export class SessionTransfer {
    * received a response.
    * @throws SessionEnded if the commits cannot be counted
    */
-  #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
+  #extraCommits(link: Link, { entry }: Link): number {
+    const { entry: old, commits, earlierCommits, hasLostTag } = link;
     // An unchanged epoch means that there was no failover. The session is then reconnecting only
     // because the gateway closed its member connection while it was idle, so no commit was in
     // flight.
@@ -225,14 +226,11 @@ export class SessionTransfer {
     const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
     if (isAlive && this.#runner.inFlight !== 'nothing')
       throw new SessionEnded('its statement may still be running', 'response_lost');
-    const final = commitsIn(successor, old);
-    const current = commitsIn(entry.tagPool.survey, old);
-    if (final === undefined || current === undefined)
-      throw new SessionEnded('its GTIDs are not consecutive');
-    // Both values count the session's commits: `final` on the old primary's immediate successor,
-    // and `current` on the present primary. Use the lower count, because a forced failover between
-    // those two primaries may have lost commits.
-    return Math.min(final, current) - commits.value;
+    const surveys = [successor, entry.tagPool.survey];
+    const earlier = earlierCommits === undefined ? 0 : beyond(earlierCommits, surveys);
+    if (earlier < 0) return earlier;
+    // Later commits under a tag that the session has given up are those of other sessions.
+    return Math.min(beyond(commits, surveys), hasLostTag ? 0 : Infinity);
   }
 
   /**

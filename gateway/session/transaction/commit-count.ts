@@ -1,5 +1,6 @@
 import { intervalOf, type Source } from '../../decide/commits.ts';
 import { SessionEnded } from '../../errors.ts';
+import { commitsIn, type Survey } from '../../tags/survey.ts';
 
 /**
  * Builds an SQL expression that finds the transaction numbers of one server UUID and GTID tag in
@@ -43,11 +44,18 @@ export class CommitCount {
    * counted by tag, so `value` stays 0 for such a session.
    */
   lastUntagged: string | undefined;
-  readonly #source: Counted;
+  readonly source: Counted;
+  readonly #initial: number;
 
   constructor(source: Counted, value: number) {
-    this.#source = source;
+    this.source = source;
     this.value = value;
+    this.#initial = value;
+  }
+
+  /** Whether the session itself has committed under this tag. */
+  get hasGrown(): boolean {
+    return this.value > this.#initial;
   }
 
   /**
@@ -55,16 +63,28 @@ export class CommitCount {
    * @returns false if those GTIDs do not continue the session's sequence of transaction numbers
    */
   add(gtids: string): boolean {
-    if (this.#source.tag === '') {
-      if (!this.#source.isWriter || !/^[\da-f-]{36}:[\d:-]+$/.test(gtids)) return false;
+    if (this.source.tag === '') {
+      if (!this.source.isWriter || !/^[\da-f-]{36}:[\d:-]+$/.test(gtids)) return false;
       this.lastUntagged = gtids;
       return true;
     }
-    const interval = intervalOf(gtids, this.#source);
+    const interval = intervalOf(gtids, this.source);
     if (interval === undefined || interval.last < this.value) return false;
     if (this.isExact && interval.first > this.value + 1) return false;
     this.value = interval.last;
     this.isExact = true;
     return true;
   }
+}
+
+/**
+ * Returns how many more commits later primaries have under a tag than the gateway has counted.
+ * @param surveys of the old primary's immediate successor, and of the present primary. The lower
+ * count applies, because a forced failover between the two may have lost commits
+ * @throws SessionEnded if the commits cannot be counted
+ */
+export function beyond({ source, value }: CommitCount, surveys: readonly Survey[]): number {
+  const counts = surveys.map((survey) => commitsIn(survey, source) ?? NaN);
+  if (counts.includes(NaN)) throw new SessionEnded('its GTIDs are not consecutive');
+  return Math.min(...counts) - value;
 }
