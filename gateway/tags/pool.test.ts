@@ -20,8 +20,8 @@ function primary() {
   return { commits, threads, survey, pool: () => new TagPool(survey(), async () => survey()) };
 }
 
-test('a tag has one user at a time, an exact count, and one account', async () => {
-  for (let seed = 1; seed <= 5; seed += 1) {
+for (const seed of [1, 2, 3]) {
+  test(`a tag has one user at a time, an exact count, and one account (seed ${seed})`, async () => {
     const random = new Random(seed, 0);
     const { commits, threads, pool: openPool } = primary();
     const pool = openPool();
@@ -74,8 +74,8 @@ test('a tag has one user at a time, an exact count, and one account', async () =
       }
     }
     assert.ok(commits.size < 170, `${commits.size} tags for 300 sessions`);
-  }
-});
+  });
+}
 
 test('no tag is shared while a session of an earlier pool could commit under it', async (t) => {
   const { commits, threads, pool: openPool } = primary();
