@@ -59,7 +59,7 @@ test('a session that loses its tag keeps its state and its previous results', OP
   assert.equal(await outcomeOf(pending.query('INSERT INTO written (n) VALUES (2)')), 1792);
   await holder.query('COMMIT');
   const executed = String(await value(observer, 'SELECT @@gtid_executed'));
-  assert.equal(executed.match(/:s0_/g)?.length, 64);
+  assert.equal(executed.match(/:s0_/g)?.length, 63, 'all 64 but that of `pending`');
   assert.ok((executed.match(/:g0_/g)?.length ?? 0) <= 64);
 });
 
