@@ -7,6 +7,7 @@ import { DiskFaults, type DiskRule } from '../harness/disk-faults.ts';
 import { missingForPreload } from '../harness/preload.ts';
 import type { TestMember } from '../harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
+import { discardData } from './act/resolve-hold.ts';
 import { switchover } from './switchover.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 
@@ -200,3 +201,28 @@ slowTest('no failover during a long statement on a slow disk', OPTIONS, async (t
   await updated;
   assert.doesNotMatch(events(), /A new primary is needed/);
 });
+
+slowTest(
+  'a re-seed succeeds after a disk error has closed the binary log index',
+  OPTIONS,
+  async (t) => {
+    const { old } = await begin(t);
+    const [victim] = replicas(old);
+    const since = operator.context.journal.events.at(-1)?.at ?? '';
+    const hasLogged = (pattern: RegExp) => () =>
+      operator.context.journal.events.some(({ at, text }) => at > since && pattern.test(text));
+    const rule = disk?.add({
+      member: victim.name,
+      operations: ['open'],
+      files: ['binary log'],
+      error: 'ENOSPC',
+    });
+    t.after(() => rule?.remove());
+    await discardData(operator.context, victim.name);
+    await within(60_000, 'a failed clone', hasLogged(/binlog\.index/));
+    rule?.remove();
+    await within(90_000, 'the re-seed', hasLogged(/was re-seeded/));
+    await waitUntilHealthy(operator, 60_000);
+    await sameEverywhere(cluster.members, 90_000);
+  },
+);

@@ -18,6 +18,7 @@ const QUICK_MS = 2000;
 const TRIAL_MS = 15_000;
 const ER_CANT_CREATE_DB = 1006;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
+const ER_IO_ERR_LOG_INDEX_READ = 1374;
 const ER_RESTART_SERVER_FAILED = 3707;
 const ER_CLONE_DONOR = 3862;
 
@@ -71,6 +72,8 @@ export async function clone(
   } catch (error) {
     stalled.signal.throwIfAborted();
     if (errnoOf(error) === ER_LOCK_WAIT_TIMEOUT) await rollBackPrepared(control);
+    // After a disk error has closed the binary log index, every CLONE fails until mysqld restarts.
+    if (errnoOf(error) === ER_IO_ERR_LOG_INDEX_READ) await control.restart();
     if (!isEndOfServer(error)) throw error;
   } finally {
     copying.abort();
