@@ -94,3 +94,60 @@ slowTest('sessions continue if their account lacks the privilege to switch', OPT
   const forged = borrower.query(`CALL ${SWITCH_TAG}(1, 's0_0', SHA2('', 256))`);
   await assert.rejects(forged, { message: 'ticket' });
 });
+
+/** Opens a session that is beyond the first 64, and has not borrowed a tag yet. */
+async function beyondOwn(options: Parameters<typeof bed.connect>[0] = {}): Promise<Connection> {
+  for (;;) {
+    const connection = await bed.connect(options);
+    if (Number(/:g0_(\d+)$/.exec(String(await tagOf(connection)))?.[1]) >= 64) return connection;
+  }
+}
+
+const WRITE = 'INSERT INTO written (n) VALUES (7)';
+
+test('a session that writes only through hidden SQL shares a tag', OPTIONS, async () => {
+  await observer.query(`CREATE PROCEDURE write_one() ${WRITE}`);
+  for (const statements of [['CALL write_one()'], [`PREPARE one FROM '${WRITE}'`, 'EXECUTE one']])
+    assert.match(String(await tagOf(await run(await beyondOwn(), ...statements))), /:s0_/);
+});
+
+test('a session that sets the isolation of each transaction shares a tag', OPTIONS, async () => {
+  const connection = await beyondOwn();
+  await run(connection, 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED', 'BEGIN', WRITE, 'COMMIT');
+  assert.match(String(await tagOf(connection)), /:s0_/);
+});
+
+slowTest('a session that writes under a named lock shares a tag', OPTIONS, async () => {
+  const connection = await beyondOwn();
+  await run(connection, "SELECT GET_LOCK('job', 0)", WRITE, "SELECT RELEASE_LOCK('job')");
+  assert.match(String(await tagOf(connection)), /:s0_/);
+});
+
+test('a switch keeps a default database that is created again', OPTIONS, async () => {
+  await bed.asRoot('CREATE DATABASE again; GRANT ALL ON again.* TO shop');
+  const connection = await beyondOwn({ database: 'again' });
+  await bed.asRoot('DROP DATABASE again');
+  await run(connection, 'BEGIN', 'COMMIT');
+  await bed.asRoot('CREATE DATABASE again');
+  assert.equal(await value(connection, 'SELECT DATABASE()'), 'again');
+});
+
+slowTest('a refused switch leaves no error in the session', OPTIONS, async () => {
+  const connection = await run(await beyondOwn(), 'SET autocommit = 0');
+  await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${SWITCH_TAG} FROM shop`);
+  assert.deepEqual(await rows(connection, 'SELECT @@error_count, ROW_COUNT()'), [[0, 0]]);
+});
+
+slowTest('accounts that write one after another do not each add a tag', OPTIONS, async () => {
+  await beyondOwn();
+  const count = async () =>
+    String(await value(observer, 'SELECT @@gtid_executed')).match(/:[gs]0_/g)?.length ?? 0;
+  const earlier = await count();
+  for (let n = 0; n < 100; n += 1) {
+    const user = `tenant${n}`;
+    await bed.asRoot(`CREATE USER ${user} IDENTIFIED BY 'tenant'; GRANT ALL ON shop.* TO ${user}`);
+    await (await run(await beyondOwn({ user, password: 'tenant' }), WRITE)).end();
+  }
+  const added = (await count()) - earlier;
+  assert.ok(added < 80, `${added} tags for one writer at a time`);
+});

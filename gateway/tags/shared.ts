@@ -2,6 +2,8 @@ import { commitsIn, type Survey } from './survey.ts';
 
 /** Up to this many shared tags, no session loses its tag to another. */
 const LEAST_SHARED = 64;
+/** Each account needs a shared tag, whereas own tags pass from one account to another. */
+const MOST_ACCOUNTS = 64;
 
 /** A GTID tag that one session at a time uses, and the number of its commits on the primary. */
 export interface Tag {
@@ -50,6 +52,10 @@ export class SharedTags {
   constructor(survey: Survey, prefix: string) {
     this.#survey = survey;
     this.#prefix = prefix;
+  }
+
+  isOpenTo(account: string): boolean {
+    return this.#accounts.has(account) || this.#accounts.size < MOST_ACCOUNTS;
   }
 
   /** Reserves a tag for a session that has none. Never waits: a new tag is always possible. */

@@ -2,6 +2,7 @@ import type { Statement } from '../../decide/statement.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import { SWITCH_TAG } from '../../procedures/sessions.ts';
 import { COM, ERRNO, STATUS } from '../../protocol/constants.ts';
+import { join } from '../../protocol/packets.ts';
 import { isBeyondOwn } from '../../tags/pool.ts';
 import type { Borrower, SharedTags } from '../../tags/shared.ts';
 import type { Command } from '../commands/command.ts';
@@ -12,8 +13,10 @@ import type { Link } from './link.ts';
 
 /** How often the switch is tried after `KILL QUERY`, or after the account has lost its privilege. */
 const ATTEMPTS = 3;
-/** After these errors, the procedure has certainly not run. */
-const NOT_RUN = new Set<number>([ERRNO.procedureAccessDenied, ERRNO.noSuchProcedure]);
+/** The errors of an account that lacks the privilege, or of an unfinished upgrade. */
+const NOT_ADMITTED = new Set<number>([ERRNO.procedureAccessDenied, ERRNO.noSuchProcedure]);
+/** Removes the error of the gateway's statement from the session. */
+const CLEAR_ERROR = 'SET @holdfast.report = NULL';
 
 /** What a loan needs to know about its session. */
 export interface Session {
@@ -31,6 +34,11 @@ export class TagLoan {
   readonly #session: Session;
   #mayBorrow: boolean;
   #borrower: Borrower | undefined;
+  /**
+   * A `CALL` deselects a default database that has been dropped, whereas a stock session uses it
+   * again once it is recreated. Set while the gateway must keep trying to select it.
+   */
+  #lostSchema: { triedBefore?: Command } | undefined;
 
   constructor(link: Link, session: Session) {
     this.#link = link;
@@ -43,7 +51,8 @@ export class TagLoan {
    * @returns undefined if the command can run as it is
    * @throws ConnectionLost, SessionEnded, ServerError
    */
-  before({ packet, statement }: Command): Promise<void> | undefined {
+  before(command: Command): Promise<void> | undefined {
+    const { packet, statement } = command;
     if (!this.#mayBorrow || packet[0] === COM.ping || statement?.isDiagnostic === true)
       return undefined;
     const isNeeded =
@@ -51,7 +60,11 @@ export class TagLoan {
         ? statement !== undefined && this.#leadsToCommit(statement) && this.#canSwitch()
         : this.#link.hasLostTag;
     const shared = isNeeded ? this.#link.entry.tagPool?.sharedTags() : undefined;
-    return shared && this.#switch(shared);
+    if (shared?.isOpenTo(this.#account) === true) return this.#switch(shared);
+    if (this.#lostSchema === undefined || this.#lostSchema.triedBefore === command)
+      return undefined;
+    this.#lostSchema.triedBefore = command;
+    return this.#selectSchema();
   }
 
   /** Lets another session take the tag until this one's next command. */
@@ -60,9 +73,27 @@ export class TagLoan {
   }
 
   /** A wrong guess costs only a round trip or a tag. */
-  #leadsToCommit({ kind, isReadOnly }: Statement): boolean {
+  #leadsToCommit({ kind, isReadOnly, callsRoutine, usesNamedLock, names }: Statement): boolean {
     const isManual = (this.#session.recorder.state.status & STATUS.autocommit) === 0;
-    return isReadOnly !== true || kind === 'begin' || isManual;
+    const mayWrite = isReadOnly !== true || kind === 'other' || callsRoutine === true;
+    // After these, a write could not switch any more.
+    const isLastChance =
+      kind === 'begin' || usesNamedLock === true || (kind === 'set' && names.has('transaction'));
+    return isManual || mayWrite || isLastChance;
+  }
+
+  get #account(): string {
+    return this.#session.connector.identity.account.user.toString('latin1');
+  }
+
+  async #selectSchema(): Promise<void> {
+    const { backend } = this.#link;
+    const { previous, state } = this.#session.recorder;
+    await previous.keep(backend);
+    backend.send([join([COM.initDb], state.schema)]);
+    const errno = await backend.succeeded().then(() => undefined, errnoOf);
+    if (errno !== ERRNO.unknownDatabase) this.#lostSchema = undefined;
+    if (errno !== undefined) await backend.query(CLEAR_ERROR);
   }
 
   /** Whether a `CALL` would work now, and the gateway could hide it from the client. */
@@ -88,30 +119,40 @@ export class TagLoan {
     const sign = await connector.context.tickets.signerFor(primary);
     await recorder.previous.keep(backend);
     const isFirst = this.#borrower === undefined;
-    const account = connector.identity.account.user.toString('latin1');
     const own = { name: entry.tag, commits: before.value };
-    this.#borrower ??= { own, account, giveUp: this.#giveUp };
+    this.#borrower ??= { own, account: this.#account, giveUp: this.#giveUp };
     const { name: tag, commits } = shared.lend(this.#borrower);
     // Before the call, so that a failover during it counts a tag that no other session uses.
     link.countUnder(new CommitCount({ ...entry, tag }, commits));
     const ticket = sign(`shared ${tag}`, backend.connectionId);
     const sql = `CALL ${SWITCH_TAG}(${entry.epoch}, _binary'${tag}', _binary'${ticket}')`;
     for (let attempt = 1; ; attempt += 1) {
-      const errno = await backend.query(sql).then(() => undefined, errnoOf);
+      const errno = await this.#call(sql);
       if (errno === undefined) return;
-      const admitted = NOT_RUN.has(errno) ? connector.admit(primary) : undefined;
-      if (admitted !== undefined && isFirst && attempt === 1) {
+      const admitted = NOT_ADMITTED.has(errno) ? connector.admit(primary) : undefined;
+      const hasNotRun = admitted !== undefined || errno === ERRNO.userLimitReached;
+      if (hasNotRun && isFirst && attempt === 1) {
         // An account from an earlier release lacks the privilege. Waiting for the grant could
         // deadlock with a global read lock, so this connection keeps its own tag.
-        admitted.catch(() => undefined);
+        admitted?.catch(() => undefined);
         shared.settle(entry.tag, () => commits);
         link.countUnder(before);
         [this.#borrower, this.#mayBorrow] = [undefined, false];
-        return;
+        return void (await backend.query(CLEAR_ERROR).catch(errnoOf));
       }
       if (attempt === ATTEMPTS) throw new SessionEnded(`its GTID tag was refused with ${errno}`);
       await admitted;
     }
+  }
+
+  /** @returns the error number, if the call fails */
+  async #call(sql: string): Promise<number | undefined> {
+    const { backend } = this.#link;
+    const outcome = await backend.query(sql).catch(errnoOf);
+    if (typeof outcome === 'number') return outcome;
+    if (outcome.warnings > 0 && this.#session.recorder.state.schema.length > 0)
+      this.#lostSchema = {};
+    return undefined;
   }
 }
 
