@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module';
  * failover is treated as failed.
  */
 
-const ORIGINAL = 'Math.min(final, current) - commits.value';
+const ORIGINAL = 'Math.min(beyond(commits, surveys), hasLostTag ? 0 : Infinity)';
 const MUTATED = '0';
 
 registerHooks({

@@ -5,7 +5,7 @@ export const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
   'the commit count': [
     {
       file: 'gateway/session/recovery/transfer.ts',
-      find: 'Math.min(final, current) - commits.value',
+      find: 'Math.min(beyond(commits, surveys), hasLostTag ? 0 : Infinity)',
       replace: '0',
     },
   ],
