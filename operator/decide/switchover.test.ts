@@ -124,3 +124,19 @@ test('a long writer stays long while it waits or commits, unlike its next transa
     [1, 1, 0, 0],
   );
 });
+
+test('a rollout waits for the updated replica, although the outdated one has applied a commit sooner', () => {
+  const ahead = { executed: '0:1-11' };
+  const old = primary(0, ahead);
+  const writers = { long: [], committed: old.status?.executed ?? assert.fail(), waitedMs: 0 };
+  const whenUpdatedHas = (executed: string) =>
+    decide(
+      cluster([old, member(1, ahead), member(2, { executed })], {
+        leaving: ['mysql-0'],
+        outdated: ['mysql-0', 'mysql-1'],
+        writers,
+      }),
+    );
+  assert.equal(whenUpdatedHas('0:1-10').kind, 'wait');
+  assert.partialDeepStrictEqual(whenUpdatedHas('0:1-11'), { kind: 'failover', prefer: 'mysql-2' });
+});

@@ -45,8 +45,16 @@ export function planSwitchover(
   });
 }
 
-const unmarkedFirst = (a: ReachableMember, b: ReachableMember): number =>
-  Number(a.status.mark.state !== 'none') - Number(b.status.mark.state !== 'none');
+/** Prefers members that are already updated, and then those without unlogged data. */
+function bestOf(
+  members: readonly ReachableMember[],
+  outdated: readonly string[],
+): readonly ReachableMember[] {
+  const rank = ({ name, status }: ReachableMember): number =>
+    (outdated.includes(name) ? 2 : 0) + (status.mark.state === 'none' ? 0 : 1);
+  const best = Math.min(...members.map(rank));
+  return members.filter((member) => rank(member) === best);
+}
 
 interface SwitchoverRequest {
   readonly situation: 'switchover' | 'leaving';
@@ -80,24 +88,23 @@ function handOver(
       work === undefined &&
       !hasHungDisk(member) &&
       missing <= MAY_LACK &&
-      contains(member.status.executed, committed ?? EMPTY_GTID_SET) &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
       whyRejoin(member, primary) === undefined
     );
   };
-  const ready = candidates(observation, primary, situation)
-    .filter(isReady)
-    .toSorted(unmarkedFirst)
-    .map(({ name }) => name);
-  if (ready.length === 0) {
+  // The best replicas are chosen first. Otherwise a worse one would win by applying `committed` a
+  // moment sooner.
+  const prefer = bestOf(candidates(observation, primary, situation).filter(isReady), outdated).find(
+    (member) => contains(member.status.executed, committed ?? EMPTY_GTID_SET),
+  )?.name;
+  if (prefer === undefined) {
     const waiting =
       `waiting until ${to ?? 'a replica'} is not shutting down, replicates from ${from}, ` +
       'lacks at most ' +
       `${MAY_LACK} transactions and is not applying a large one`;
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
-  const prefer = to ?? ready.find((name) => !outdated.includes(name)) ?? ready[0];
   const late = lateFollowers(observation, primary, prefer);
   if (late.length > 0) {
     const waiting =
