@@ -137,7 +137,7 @@ test('holdfast reload starts or stops the backup process when backup.repository 
   assert.equal(typeof (await pids())['backup'], 'number');
   assert.match(
     (await holdfast('reload', '--set', 'backup.repository=')).stdout,
-    /stopping backup\nReloaded/,
+    /stopping backup\nupdating operator\nReloaded/,
   );
   assert.equal((await pids())['backup'], undefined);
 });
