@@ -109,7 +109,7 @@ function handOver(
   if (late.length > 0) {
     const waiting =
       `waiting until ${late.join(' or ')} has caught up and can acknowledge the commits of ` +
-      `${prefer}`;
+      prefer;
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
   const why = { from, isOpen: true, drain: true, prefer, reason };
