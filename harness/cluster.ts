@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { decide } from '../operator/decide/decide.ts';
 import { highestRow } from '../operator/decide/epoch.ts';
-import { servingPrimary } from '../operator/decide/roles.ts';
+import { lastPrimary, servingPrimary } from '../operator/decide/roles.ts';
 import { localHost } from '../operator/local/platform.ts';
 import { startOperator, type Operator } from '../operator/operator.ts';
 import { NO_NOTICE, type MemberNotice } from '../operator/ports.ts';
@@ -116,6 +116,10 @@ async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal):
 export const primaryOf = ({ loop }: Operator): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
+/** The last promoted member. It need not respond: after a stall of this process, none briefly does. */
+export const lastPrimaryOf = ({ loop }: Operator): string | undefined =>
+  lastPrimary(loop.observe().members)?.name;
+
 /**
  * Returns the highest epoch (a counter that each promotion increments) on any member. A lagging
  * replica can still show an older epoch.
@@ -159,7 +163,7 @@ export async function waitUntilHealthy(operator: Operator, timeoutMs = 40_000): 
       decide(operator.loop.observe()).situation === 'healthy',
     { ...STRICT, timeoutMs, why: () => stateOf(operator) },
   );
-  return primaryOf(operator) ?? '';
+  return lastPrimaryOf(operator) ?? '';
 }
 
 /**

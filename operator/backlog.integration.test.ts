@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   anotherPrimary,
-  primaryOf,
+  lastPrimaryOf,
   takeDown,
   textsOf,
   waitUntilHealthy,
@@ -115,7 +115,7 @@ test(
     assert.equal(await anotherPrimary(operator, primary.name), first.name);
     await detach();
     assert.doesNotMatch(textsOf(operator), /Changing the primary failed/);
-    assert.equal(primaryOf(operator), first.name);
+    assert.equal(lastPrimaryOf(operator), first.name);
     cluster.down.clear();
   },
 );

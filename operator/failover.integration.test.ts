@@ -59,7 +59,7 @@ test(
     await waitFor('a hand-over that is owed', () => operator.loop.isChangePending, STRICT);
     await operator.settle(10_000);
     assert.equal(operator.loop.isChangePending, false);
-    assert.equal(primaryOf(operator), updated.name);
+    assert.equal(primary().name, updated.name);
     assert.match(
       textsOf(operator),
       new RegExp(`^${outdated.name} and ${updated.name} fenced`, 'm'),
@@ -68,7 +68,7 @@ test(
     await leaving.kill('SIGKILL');
     cluster.notices.clear();
     await nothingLost(load);
-    assert.equal(primaryOf(operator), updated.name);
+    assert.equal(primary().name, updated.name);
   },
 );
 
@@ -84,7 +84,7 @@ test(
     await leaving.freeze();
     t.after(leaving.thaw);
     await operator.settle(10_000);
-    assert.notEqual(primaryOf(operator) ?? leaving.name, leaving.name);
+    assert.notEqual(primary().name, leaving.name);
     await leaving.thaw();
     cluster.notices.clear();
     assert.notEqual(await waitUntilHealthy(operator), leaving.name);
@@ -155,7 +155,7 @@ test(
     // test would prove nothing.
     assert.equal(await Promise.race([committed, sleep(4000, 'pending')]), 'pending');
     await Promise.all([committed, ...slowed]);
-    assert.equal(primaryOf(operator), old.name);
+    assert.equal(primary().name, old.name);
     await writer.query('DROP TABLE holdfast.long');
     writer.destroy();
     await waitUntilHealthy(operator);
@@ -190,7 +190,7 @@ test(
     replaceOperator();
     await hung;
     for (const connection of [client, other]) connection.destroy();
-    assert.equal(primaryOf(operator), source.name);
+    assert.equal(primary().name, source.name);
     cluster.down.delete(away.name);
     await waitUntilHealthy(operator, 60_000);
   },

@@ -6,6 +6,7 @@ import { outcomeOf } from '../gateway/testing/queries.ts';
 import {
   anotherPrimary,
   epochOf,
+  lastPrimaryOf,
   primaryOf,
   takeDown,
   waitUntilHealthy,
@@ -174,7 +175,7 @@ test(
     const epoch = epochOf(operator) ?? 0;
     await old.kill('SIGKILL');
     await load.more(10, { why: texts });
-    assert.equal(primaryOf(operator), old.name);
+    assert.equal(lastPrimaryOf(operator), old.name);
     assert.ok((epochOf(operator) ?? 0) > epoch);
     for (const blocker of blockers) await blocker.end();
     await nothingLost(load);

@@ -358,7 +358,11 @@ export class ControlLoop {
   get isChangePending(): boolean {
     if (this.isChanging) return true;
     if (!this.#context.locks.leads || this.#context.platform.paused()) return false;
-    const { kind, situation } = decide(this.observe());
+    const observation = this.observe();
+    // After a stall of the operator, the decision is only to wait for the primary's next response.
+    const primary = lastPrimary(observation.members)?.name;
+    if (primary !== undefined && observation.leaving.includes(primary)) return true;
+    const { kind, situation } = decide(observation);
     return kind === 'failover' || situation === 'switchover' || situation === 'leaving';
   }
 

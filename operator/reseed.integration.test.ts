@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
-import { primaryOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
+import { lastPrimaryOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
 import { freePorts } from '../harness/ports.ts';
 import {
   cluster,
@@ -70,7 +70,7 @@ test(
     await delay(0);
     await load.more();
     await nothingLost(load);
-    assert.equal(primaryOf(operator), primary.name);
+    assert.equal(lastPrimaryOf(operator), primary.name);
   },
 );
 

@@ -48,8 +48,10 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   // An old primary that is shutting down or rolling back would be slow to fence, and useless as a
   // replica, so the remaining steps leave it out.
   if (closed === 'rolling back') return { ...plan, drain: false };
-  const isLeaving = caughtUp && plan.situation === 'leaving';
-  return isLeaving ? { ...plan, drain: isNeeded(context, plan) } : plan;
+  if (!caughtUp || plan.situation !== 'leaving') return plan;
+  // After a stall of the operator, the replicas count as silent until their next poll.
+  if (isNeeded(context, plan)) await context.watch.refresh(fence);
+  return { ...plan, drain: isNeeded(context, plan) };
 }
 
 /** Whether the old primary is needed for a quorum. */

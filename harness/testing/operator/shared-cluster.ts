@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
-import { lastPrimary } from '../../../operator/decide/roles.ts';
 import {
   checkNothingLost,
   clientOf,
@@ -10,7 +9,7 @@ import {
   startLoad,
   write,
 } from '../../../operator/testing/load.ts';
-import { startCluster, stateOf, waitUntilHealthy } from '../../cluster.ts';
+import { lastPrimaryOf, startCluster, stateOf, waitUntilHealthy } from '../../cluster.ts';
 import type { TestMember } from '../../servers.ts';
 import type { TestProxy } from '../../sync-proxy.ts';
 import { STRICT, waitFor } from '../../wait.ts';
@@ -28,9 +27,7 @@ export function replaceOperator(): void {
   operator = cluster.operate();
 }
 
-/** The last promoted member. It need not respond: after a stall of this process, none briefly does. */
-export const primary = (): TestMember =>
-  cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
+export const primary = (): TestMember => cluster.member(lastPrimaryOf(operator) ?? '');
 
 export function replicas(of = primary()): readonly [TestMember, TestMember] {
   const [first, second] = cluster.members.filter((member) => member !== of);
