@@ -51,6 +51,16 @@ test('an absent replica gives way before the archive', () => {
   );
 });
 
+test('when the data fills the volume, the last few files stay for whoever needs them', () => {
+  const oldest = OLDEST.map((log) => ({ ...log, bytes: 10 * MIB }));
+  const members = [primary(0), member(1), member(2, { executed: '0:1' })];
+  assert.deepEqual(
+    [30, 40, 50].map((logMiB) => purged(5, { members, oldest, logBytes: logMiB * MIB })),
+    [1, 1, 2],
+  );
+  assert.equal(purged(5, { oldest, logBytes: 30 * MIB, archived: gtids('') }), 'keep');
+});
+
 test('keeps the only copy, errant transactions, and the logs of a member whose GTIDs were reset', () => {
   assert.equal(purged(1, { members: [primary(0), member(1, DOWN), member(2, DOWN)] }), 'blocked');
   const members = [primary(0, { executed: '0:1-2' }), member(1), member(2)];

@@ -58,6 +58,13 @@ const READERS_SHARE = 3 / 4;
 const ARCHIVE_SHARE = 1 / 2;
 
 /**
+ * Whether the logs are too small to be worth a re-seed or a gap: about two files. The data is what
+ * fills such a volume, so a clone would not fit on it either.
+ */
+const isNegligible = (size: number, logBytes: number): boolean =>
+  logBytes <= Math.min(size / 32, 2 ** 30);
+
+/**
  * The free space that purging maintains: a quarter of the volume, but no more than the binary logs
  * take. Logs that are smaller than the free space are not what fills a disk, such as a laptop's.
  */
@@ -102,14 +109,16 @@ export function planPurge(input: PurgeInput): PurgePlan {
   const { members, member, space, logBytes, oldest, archived } = input;
   const isArchived = (gtids: GtidSet): boolean =>
     archived === undefined || contains(archived, gtids);
-  const shareFor = ({ through }: ClosedLog): number => {
-    if (!isArchived(through)) return ARCHIVE_SHARE;
-    return lacking(members, through).length > 0 ? READERS_SHARE : 1;
+  const shareFor = ({ through }: ClosedLog, leftBytes: number): number => {
+    if (isArchived(through) && lacking(members, through).length === 0) return 1;
+    if (isNegligible(space.size, leftBytes)) return 0;
+    return isArchived(through) ? READERS_SHARE : ARCHIVE_SHARE;
   };
   const logs: ClosedLog[] = [];
   let freed = 0;
   for (const log of oldest) {
-    if (space.free + freed >= shareFor(log) * marginOf(space.size, logBytes - freed)) break;
+    const leftBytes = logBytes - freed;
+    if (space.free + freed >= shareFor(log, leftBytes) * marginOf(space.size, leftBytes)) break;
     if (!hasOtherCopies(members, member, log.through)) break;
     logs.push(log);
     freed += log.bytes;
@@ -121,7 +130,7 @@ export function planPurge(input: PurgeInput): PurgePlan {
       logs,
       abandoned: lacking(members, last.through),
       outrunsArchive: !isArchived(last.through),
-      evictsReaders: isUrgent(space, logBytes),
+      evictsReaders: isUrgent(space, logBytes) && !isNegligible(space.size, logBytes),
     };
   }
   const [first] = oldest;
