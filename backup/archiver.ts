@@ -283,6 +283,7 @@ export class Archiver {
     // Only a new full backup lets the binlogs since the last one be deleted from a full repository.
     const volume = this.#repositoryVolume;
     const freesSpace = !!volume?.warning && isWorthCopying(this.#archive.catalog, volume);
+    if (isFresh && last === this.#unlisted) return;
     if (isFresh && !freesSpace && !this.#problems.has('copy')) return;
     await this.copy().catch(() => undefined);
   }

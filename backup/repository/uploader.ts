@@ -55,9 +55,9 @@ export interface ReclaimSteps {
    */
   readonly prune: (repackBytes: number) => Promise<boolean>;
   /**
-   * Removes from the repository's catalog the full backups that the archive no longer lists, without
+   * Replaces the full backups in the repository's catalog by those that the archive lists, without
    * uploading new binlogs.
-   * @returns false if there are none, or if the catalog would be left without a usable backup
+   * @returns false if that would remove none, or leave the catalog without a usable backup
    */
   readonly replaceCatalog: () => Promise<boolean>;
 }
@@ -218,10 +218,12 @@ export class Uploader {
 
   async #replaceCatalog(own: Archived, signal: AbortSignal): Promise<Catalog | undefined> {
     const { archive } = this.#options;
-    const listed = new Set(snapshotsOf(archive.catalog));
-    const copies = own.catalog.copies.filter(({ snapshot }) => listed.has(snapshot));
+    // This can add a verified backup: on a full volume, the upload that would list it has failed.
+    const { copies } = archive.catalog;
+    const listed = new Set(copies.map(({ snapshot }) => snapshot));
     const isUsable = copies.some((copy) => sectionOf(own.catalog, copy) !== undefined);
-    if (!isUsable || copies.length === own.catalog.copies.length) return undefined;
+    if (!isUsable || own.catalog.copies.every(({ snapshot }) => listed.has(snapshot)))
+      return undefined;
     const directory = join(this.#options.directory, STAGED);
     try {
       const catalog = await stageArchive({

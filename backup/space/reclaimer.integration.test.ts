@@ -46,14 +46,15 @@ async function setUp(t: TestContext, sizes: readonly number[]) {
   await repository.create();
   const data = join(directory, 'data');
   mkdirSync(data);
-  for (const [index, bytes] of sizes.entries()) {
+  const backUp = async (index: number, bytes: number): Promise<void> => {
     writeFileSync(join(data, 'table'), randomBytes(bytes));
     const { cluster, copies } = archive.catalog;
     const upload = { cluster, kind: 'copy', directory: data, names: ['.'], report() {} } as const;
     const { id: snapshot } = await repository.upload(upload, signal);
     const takenAt = Date.UTC(2026, 0, 1 + index);
     archive.setCopies([...copies, { snapshot, takenAt, provenAt: takenAt, executed: '', bytes }]);
-  }
+  };
+  for (const [index, bytes] of sizes.entries()) await backUp(index, bytes);
   await uploader.upload(signal);
   const events: string[] = [];
   const reclaimer = new Reclaimer({
@@ -72,7 +73,7 @@ async function setUp(t: TestContext, sizes: readonly number[]) {
       new Date(takenAt).getUTCDate(),
     );
   const bed = { directory, volume, location, repository, archive, uploader };
-  return { ...bed, events, reconcile, listedDays };
+  return { ...bed, events, backUp, reconcile, listedDays };
 }
 
 slowTest(
@@ -135,6 +136,24 @@ slowTest(
       ['binlogs/000001-mysql-1-binlog.000001', BINLOG],
     ] as const)
       assert.ok(readFileSync(join(back, restored)).equals(readFileSync(original)), restored);
+  },
+);
+
+slowTest(
+  'a backup that filled the repository before a catalog listed it replaces the older one',
+  OPTIONS,
+  async (t) => {
+    const { volume, repository, uploader, backUp, reconcile, listedDays } = await setUp(t, [
+      30 * MB,
+    ]);
+    await backUp(1, 20 * MB);
+    volume.fill();
+    await reconcile();
+    assert.deepEqual(await listedDays(), [1]);
+    await reconcile();
+    assert.deepEqual(await listedDays(), [2]);
+    await uploader.upload(t.signal);
+    await repository.check(1, 1, t.signal);
   },
 );
 

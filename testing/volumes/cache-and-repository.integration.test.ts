@@ -52,14 +52,20 @@ slowTest(
       const codes = new Set<string>();
       const untilUploaded = async (): Promise<void> => {
         const now = new Date().toISOString();
+        let last: unknown;
         const isUploaded = async (): Promise<boolean> => {
           await stack.query('DROP TABLE IF EXISTS shop.absent');
           const { backup } = await stack.status();
+          last = backup;
           for (const { code } of backup?.events ?? []) codes.add(code);
           // The early full backup needs time, which a real volume gives it.
           return (backup?.restorableUntil ?? '') > now && backup?.work === null;
         };
-        await waitFor('the upload', isUploaded, { timeoutMs: 200_000, everyMs: 1000 });
+        await waitFor('the upload', isUploaded, {
+          timeoutMs: 200_000,
+          everyMs: 1000,
+          why: () => JSON.stringify(last),
+        });
       };
       for (let round = 0; round < 11; round += 1) {
         for (const sql of CHURN) await stack.query(sql);
