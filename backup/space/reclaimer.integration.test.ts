@@ -8,6 +8,7 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -156,6 +157,19 @@ slowTest(
     await repository.check(1, 1, t.signal);
   },
 );
+
+slowTest('a prune repacks a file that takes most of the reserve', OPTIONS, async (t) => {
+  const { volume, location, archive, uploader, reconcile } = await setUp(t, [MB]);
+  const prefix = archive.nextPrefix('mysql-1');
+  writeFileSync(`${prefix}binlog.000001`, randomBytes(10 * MB));
+  writeFileSync(`${prefix}binlog.000002`, randomBytes(2 * MB));
+  await uploader.upload(t.signal);
+  rmSync(`${prefix}binlog.000001`);
+  await uploader.upload(t.signal);
+  volume.fill();
+  await reconcile();
+  assert.ok(((await volumeOf(location))?.freeBytes ?? 0) > 8 * MB);
+});
 
 slowTest(
   'no second backup is deleted while the space of the first is pending',

@@ -8,7 +8,7 @@ import { dispensableCopy } from '../repository/expiry.ts';
 import type { Uploader } from '../repository/uploader.ts';
 import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
 import { bytesIn, repositoryBytes, volumeOf } from './measure.ts';
-import { keepRepositoryReserve, releaseReserve, RESERVE } from './reserve.ts';
+import { indexRoom, keepRepositoryReserve, releaseReserve, RESERVE } from './reserve.ts';
 
 /** The delay after an attempt that had nothing left to delete, failed, or shows no effect yet. */
 const AGAIN_MS = 60_000;
@@ -155,7 +155,9 @@ export class Reclaimer {
       const { warnBelow } = repositoryLimits(archive.catalog, volume);
       if (before >= Math.max(warnBelow, FULL_BYTES)) return;
       before = volume.freeBytes;
-      if (await prune(volume.freeBytes / 2)) return;
+      // restic skips a file that exceeds the limit, even if little of it is in use.
+      const beside = volume.freeBytes - (await indexRoom(location)) - PROGRESS_BYTES;
+      if (await prune(Math.max(volume.freeBytes / 2, beside))) return;
     }
   }
 }

@@ -37,6 +37,10 @@ export async function reconcileWorkReserve(directory: string): Promise<void> {
   else if (volume.freeBytes > LEAST_FREE_BYTES.later) await fillReserve(directory, RESERVE_BYTES);
 }
 
+/** The space in which a prune writes a local repository's new index. */
+export const indexRoom = async (location: string): Promise<number> =>
+  2 * (await bytesIn(join(location, 'index')));
+
 /** Keeps the reserve of a local repository. Does nothing if its disk is not mounted. */
 export async function keepRepositoryReserve(location: string): Promise<void> {
   const volume = await access(join(location, 'config')).then(
@@ -44,6 +48,6 @@ export async function keepRepositoryReserve(location: string): Promise<void> {
     () => undefined,
   );
   if (volume === undefined) return;
-  const bytes = RESERVE_BYTES + 2 * (await bytesIn(join(location, 'index')));
+  const bytes = RESERVE_BYTES + (await indexRoom(location));
   await fillReserve(location, Math.min(bytes, volume.sizeBytes / 4));
 }
