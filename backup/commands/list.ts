@@ -9,6 +9,9 @@ import {
 } from '../repository/catalog.ts';
 import type { Repository } from '../repository/repository.ts';
 
+const ONLY_LATEST =
+  'The binary logs of the last full backup are not uploaded yet, so it restores only without --at.';
+
 const row = (copy: string, size: string, verified: string): string =>
   `  ${copy.padEnd(24)}  ${size.padStart(9)}  ${verified}`;
 
@@ -19,6 +22,7 @@ export function listLines(catalog: Catalog): readonly string[] {
   return [
     `Cluster ${cluster} can be restored to any point in time in these ranges:`,
     ...rangesOf(catalog).map((range) => `  ${rangeText(range)}`),
+    ...(copies.at(-1)?.lacksBinlogs ? [ONLY_LATEST] : []),
     ...gapsOf(catalog).map((gap) => `The backups have ${gapText(gap)}.`),
     '',
     row('FULL BACKUP', 'SIZE', 'VERIFIED AT'),

@@ -7,11 +7,13 @@ import {
   type Target,
   copiesToKeep,
   gapsOf,
+  latestOf,
   needsCopy,
   plansFor,
   rangesOf,
   stateBefore,
 } from './catalog.ts';
+import { withoutDiscarded } from './expiry.ts';
 
 const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
 const HOUR = 3600 * 1000;
@@ -148,4 +150,22 @@ test('retention keeps the first full backup of each gapless binlog range, so tha
     kept(week),
     days.map(({ snapshot }) => snapshot),
   );
+});
+
+test('a backup that is listed before its binary logs restores only the latest state', () => {
+  const uploaded = {
+    ...CATALOG,
+    sections: CATALOG.sections.slice(0, 1),
+    copies: [copy('old', 100, 1)],
+  };
+  const undone = `${UUID}:291-300`;
+  const local = { ...uploaded, undone, copies: [copy('lagging', 250, 5)] };
+  const catalog = withoutDiscarded(uploaded, local) ?? assert.fail();
+  assert.deepEqual([rangesOf(catalog), plansFor(catalog, { at: at(5) })], [[], []]);
+  assert.deepEqual([latestOf(catalog), catalog.undone], [at(4), undone]);
+  assert.deepEqual(
+    plansFor(catalog, 'newest').map((plan) => [plan.copy.snapshot, plan.files[0]?.name]),
+    [['lagging', 'b']],
+  );
+  assert.equal(withoutDiscarded(uploaded, { ...local, copies: [] }), undefined);
 });

@@ -61,6 +61,11 @@ export interface Copy {
   readonly bytes: number;
   /** The settings of the cloned member. Absent in the backups of earlier releases. */
   readonly settings?: ReplaySettings;
+  /**
+   * Set until the binlogs up to `takenAt` are uploaded. The cloned replica may have lagged, so the
+   * backup cannot restore a given time, only the latest state.
+   */
+  readonly lacksBinlogs?: true;
 }
 
 /** The settings of the members that sent the binlogs, until the next change. */
@@ -193,7 +198,7 @@ const endOf = (catalog: Catalog, copy: Copy): number =>
 /** Returns the periods that are available for point-in-time recovery, oldest first. */
 export function rangesOf(catalog: Catalog): readonly Range[] {
   const ranges: Range[] = [];
-  for (const copy of catalog.copies) {
+  for (const copy of catalog.copies.filter(({ lacksBinlogs }) => !lacksBinlogs)) {
     const range = { from: copy.takenAt, to: endOf(catalog, copy) };
     const last = ranges.at(-1);
     if (last === undefined || last.to < range.from) ranges.push(range);
@@ -225,6 +230,12 @@ export function gapsOf(catalog: Catalog): readonly Gap[] {
   });
 }
 
+/** Returns the time up to which a restore of the latest state has every transaction. */
+export function latestOf(catalog: Catalog): number | undefined {
+  const copy = catalog.copies.at(-1);
+  return copy?.lacksBinlogs ? sectionOf(catalog, copy)?.until : rangesOf(catalog).at(-1)?.to;
+}
+
 export const gapText = ({ from, to }: Gap): string =>
   `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
@@ -244,9 +255,11 @@ function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefine
   });
   const end = endOf(catalog, copy);
   if (target === 'newest')
-    return end === rangesOf(catalog).at(-1)?.to ? upTo(files.length) : undefined;
+    return catalog.copies.every((one) => endOf(catalog, one) <= end)
+      ? upTo(files.length)
+      : undefined;
   if ('at' in target) {
-    if (target.at < copy.takenAt || target.at > end) return undefined;
+    if (copy.lacksBinlogs || target.at < copy.takenAt || target.at > end) return undefined;
     const last = files.findIndex(({ to }) => to > target.at);
     return upTo(last < 0 ? files.length : last);
   }

@@ -53,3 +53,20 @@ export function dispensableCopy(catalog: Catalog): Copy | undefined {
     catalog.sections.findIndex((section) => section === sectionOf(catalog, copy));
   return later.some((copy) => rank(copy) >= Math.max(0, rank(oldest))) ? oldest : undefined;
 }
+
+/**
+ * Returns the repository's catalog without the full backups that the local one has dropped; undefined
+ * if there are none, or if no usable backup would remain.
+ */
+export function withoutDiscarded(uploaded: Catalog, local: Catalog): Catalog | undefined {
+  const kept = new Set(local.copies.map(({ snapshot }) => snapshot));
+  const copies = uploaded.copies.filter(({ snapshot }) => kept.has(snapshot));
+  if (copies.length === uploaded.copies.length) return undefined;
+  const catalog = { ...uploaded, undone: local.undone, epoch: local.epoch };
+  const isUsable = (copy: Copy): boolean => sectionOf(catalog, copy) !== undefined;
+  if (copies.some(isUsable)) return withCopies(catalog, copies);
+  // The latest backup has filled the volume, so the upload that would list it has failed.
+  const latest = local.copies.at(-1);
+  if (latest === undefined || !isUsable(latest)) return undefined;
+  return withCopies(catalog, [...copies, { ...latest, lacksBinlogs: true }]);
+}

@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Archive, UPLOADED } from '../binlogs/archive.ts';
-import { type Catalog, sectionOf, snapshotsOf } from './catalog.ts';
-import { withCopies } from './expiry.ts';
+import { type Catalog, snapshotsOf } from './catalog.ts';
+import { withoutDiscarded } from './expiry.ts';
 import { type Archived, type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 import { stageArchive } from './stage.ts';
@@ -55,9 +55,9 @@ export interface ReclaimSteps {
    */
   readonly prune: (repackBytes: number) => Promise<boolean>;
   /**
-   * Replaces the full backups in the repository's catalog by those that the archive lists, without
+   * Removes from the repository's catalog the full backups that the archive no longer lists, without
    * uploading new binlogs.
-   * @returns false if that would remove none, or leave the catalog without a usable backup
+   * @returns false if there are none, or if the catalog would be left without a usable backup
    */
   readonly replaceCatalog: () => Promise<boolean>;
 }
@@ -218,16 +218,12 @@ export class Uploader {
 
   async #replaceCatalog(own: Archived, signal: AbortSignal): Promise<Catalog | undefined> {
     const { archive } = this.#options;
-    // This can add a verified backup: on a full volume, the upload that would list it has failed.
-    const { copies } = archive.catalog;
-    const listed = new Set(copies.map(({ snapshot }) => snapshot));
-    const isUsable = copies.some((copy) => sectionOf(own.catalog, copy) !== undefined);
-    if (!isUsable || own.catalog.copies.every(({ snapshot }) => listed.has(snapshot)))
-      return undefined;
+    const shrunk = withoutDiscarded(own.catalog, archive.catalog);
+    if (shrunk === undefined) return undefined;
     const directory = join(this.#options.directory, STAGED);
     try {
       const catalog = await stageArchive({
-        catalog: withCopies(own.catalog, copies),
+        catalog: shrunk,
         snapshot: own.snapshot,
         archive: archive.directory,
         directory,

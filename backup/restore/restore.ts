@@ -21,6 +21,7 @@ import {
   gapText,
   gapsOf,
   lastCommitOf,
+  latestOf,
   plansFor,
   rangeText,
   rangesOf,
@@ -131,7 +132,7 @@ const momentsOf = ({ catalog }: Archived): string => rangesOf(catalog).map(range
 
 function wordsOf(target: Target, { catalog }: Archived): string {
   if (target !== 'newest' && 'before' in target) return `before ${target.before}`;
-  const at = target === 'newest' ? rangesOf(catalog).at(-1)?.to : target.at;
+  const at = target === 'newest' ? latestOf(catalog) : target.at;
   return `up to ${timeText(at ?? 0)}`;
 }
 

@@ -5,7 +5,7 @@ import type { Archive } from '../binlogs/archive.ts';
 import type { BackupEventCode } from '../events.ts';
 import { rangesOf, rangeText, timeText } from '../repository/catalog.ts';
 import { dispensableCopy } from '../repository/expiry.ts';
-import type { Uploader } from '../repository/uploader.ts';
+import type { ReclaimSteps, Uploader } from '../repository/uploader.ts';
 import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
 import { bytesIn, repositoryBytes, volumeOf } from './measure.ts';
 import { indexRoom, keepRepositoryReserve, releaseReserve, RESERVE } from './reserve.ts';
@@ -142,22 +142,30 @@ export class Reclaimer {
   }
 
   /** Prunes in rounds, since restic needs room for the data that it repacks, and each round adds some. */
-  async #prune(
-    prune: (repackBytes: number) => Promise<boolean>,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #prune(prune: ReclaimSteps['prune'], signal: AbortSignal): Promise<void> {
     const { location, archive } = this.#options;
     let before = -Infinity;
     for (;;) {
       signal.throwIfAborted();
       const volume = await volumeOf(location);
-      if (volume === undefined || volume.freeBytes < before + PROGRESS_BYTES) return;
+      if (volume === undefined) return;
+      if (volume.freeBytes < before + PROGRESS_BYTES) return await this.#repackLarge(prune, volume);
       const { warnBelow } = repositoryLimits(archive.catalog, volume);
       if (before >= Math.max(warnBelow, FULL_BYTES)) return;
       before = volume.freeBytes;
-      // restic skips a file that exceeds the limit, even if little of it is in use.
-      const beside = volume.freeBytes - (await indexRoom(location)) - PROGRESS_BYTES;
-      if (await prune(Math.max(volume.freeBytes / 2, beside))) return;
+      // The other half is for restic's temporary files, which may be on the same volume.
+      if (await prune(volume.freeBytes / 2)) return;
+    }
+  }
+
+  /** restic skips a file that exceeds the repack limit, even if little of it is in use. */
+  async #repackLarge(prune: ReclaimSteps['prune'], { freeBytes }: Volume): Promise<void> {
+    const { location } = this.#options;
+    try {
+      await prune(freeBytes - (await indexRoom(location)) - PROGRESS_BYTES);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      await deletePartialPacks(location);
     }
   }
 }
