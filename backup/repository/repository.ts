@@ -7,6 +7,7 @@ import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
 import { FULL_BYTES } from '../space/limits.ts';
 import { volumeOf } from '../space/measure.ts';
 import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
+import { FullVolumeGuard } from './full-volume-guard.ts';
 import {
   DamagedError,
   explained,
@@ -176,16 +177,21 @@ export class Repository {
     { cluster, kind, directory, names, report }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
+    using guard = new FullVolumeGuard(this.location);
     let last: unknown;
     const onLine = (line: string): void => {
       // Report progress only if the byte count changed, because restic repeats its status while
       // stalled.
       const { percent_done: share, bytes_done: done } = parsed(line);
-      if (typeof share === 'number' && done !== last) report(share);
+      if (typeof share === 'number' && done !== last) {
+        guard.noteProgress();
+        report(share);
+      }
       last = done;
     };
     const args = ['backup', '--json', '--host', cluster, '--tag', kind, ...names];
-    const send = (): Promise<string> => this.#restic(args, { cwd: directory, signal, onLine });
+    const options = { cwd: directory, signal: AbortSignal.any([signal, guard.signal]), onLine };
+    const send = (): Promise<string> => this.#restic(args, options);
     const output = await send().catch((error: unknown) => {
       // Retry once after a corruption error: the unreadable data may belong to the previous
       // snapshot, which the retry does not read.

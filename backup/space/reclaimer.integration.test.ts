@@ -15,6 +15,7 @@ import {
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
+import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { NEEDS_MOUNT, SmallVolume } from '../../harness/testing/small-volume.ts';
 import { findRestic } from '../../platform/local/programs/programs.ts';
@@ -169,6 +170,21 @@ slowTest('a prune repacks a file that takes most of the reserve', OPTIONS, async
   volume.fill();
   await reconcile();
   assert.ok(((await volumeOf(location))?.freeBytes ?? 0) > 8 * MB);
+});
+
+slowTest('an upload that hangs on a full volume fails as out of space', OPTIONS, async (t) => {
+  const { directory, volume, location } = await setUp(t, [MB]);
+  const pipe = join(directory, 'never-written');
+  await run(['mkfifo', pipe]);
+  const found = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+  const restic = { ...found, extraArgs: [`--cacert=${pipe}`] };
+  const repository = new Repository({ restic, location, password: 'a', cacheDir: directory });
+  volume.fill();
+  const upload = { cluster: 'c', kind: 'copy', directory, names: ['data'], report() {} } as const;
+  await assert.rejects(repository.upload(upload, t.signal), {
+    code: 'DISK_FULL',
+    cause: new Error('restic made no progress'),
+  });
 });
 
 slowTest(
