@@ -141,6 +141,15 @@ slowTest(
   },
 );
 
+slowTest('a statement that sleeps between its rows is a long writer', LIMIT, async (t) => {
+  const { load, old, client } = await begin(t);
+  client.query(insert(3).replace("'secret'", 'SLEEP(0.1)')).catch(() => undefined);
+  await sleep(3000);
+  await assert.rejects(request(), { code: 'LONG_WRITER', message: /running INSERT/ });
+  await old.run(`KILL ${client.threadId}`);
+  await nothingLost(load);
+});
+
 slowTest('a switchover waits for DDL', LIMIT, async (t) => {
   const { load, old, client, events } = await begin(t);
   await client.query(insert(4));
@@ -169,9 +178,12 @@ slowTest('SIGTERM during a long statement does not delay the failover', LIMIT, a
 
 slowTest('a long statement that begins to wait has not ended', LIMIT, async (t) => {
   const { load, old, client } = await begin(t);
+  using holder = await clientOf(old);
+  await holder.query("DO GET_LOCK('held', 0)");
   // Works for four seconds, and then waits, as ALTER TABLE does for its last metadata lock.
   const statement = client.query(`INSERT INTO ${COPY} (a) SELECT /*+ NO_BNL() */
-    IF(SYSDATE(6) < NOW(6) + INTERVAL 4 SECOND, LENGTH(SHA2(REPEAT(d0.n, 8e6), 256)), SLEEP(60))
+    IF(SYSDATE(6) < NOW(6) + INTERVAL 4 SECOND, LENGTH(SHA2(REPEAT(d0.n, 8e6), 256)),
+      GET_LOCK('held', 60))
     FROM ${DIGITS} d0, ${DIGITS} d1, ${DIGITS} d2, ${DIGITS} d3`);
   const interrupted = assert.rejects(statement);
   await sleep(2000);

@@ -9,7 +9,7 @@ export interface Writer {
   readonly account: string;
   /** The leading keywords of its statement, since the rest may contain secrets. */
   readonly statement: string | null;
-  /** `waiting` is a wait for a lock, or SLEEP(). */
+  /** `waiting` is a wait for a lock. */
   readonly activity: 'running' | 'waiting' | 'idle' | 'committing' | 'rolling back';
   /** The age of its transaction or statement, whichever is older. */
   readonly seconds: number;

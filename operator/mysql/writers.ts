@@ -66,6 +66,6 @@ function activityOf(session: Row, transactionState: unknown): Writer['activity']
   if (transactionState === 'ROLLING BACK') return 'rolling back';
   if (COMMIT_STATES.includes(state)) return 'committing';
   if (session['command'] === 'Sleep') return 'idle';
-  const isWaiting = transactionState === 'LOCK WAIT' || /^(?:Waiting for|User )/.test(state);
+  const isWaiting = transactionState === 'LOCK WAIT' || /^(?:Waiting for|User lock)/.test(state);
   return isWaiting ? 'waiting' : 'running';
 }
