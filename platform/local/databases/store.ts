@@ -2,12 +2,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { writeJson } from '../../../common/system/write-json.ts';
 import {
   keyOf,
   type Credentials,
   type CredentialStore,
 } from '../../../maintenance/databases/home.ts';
-import { writeJson } from '../stack/file-store.ts';
 
 const isCredentials = (entry: Partial<Credentials> | null): boolean =>
   [entry?.database, entry?.user, entry?.password].every((text) => typeof text === 'string');

@@ -1,34 +1,13 @@
 import { createHash } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import { Changes } from '../../../common/async/changes.ts';
 import type { Store } from '../../../common/deployment/store.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { writeJson } from '../../../common/system/write-json.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';
 import { pathsIn } from './layout.ts';
-
-/** Atomically replaces a private file. The new content survives a power loss. */
-export function writeJson(path: string, value: unknown, next = `${path}.next`): void {
-  const text = `${JSON.stringify(value, undefined, 2)}\n`;
-  writeFileSync(next, text, { mode: 0o600, flush: true });
-  renameSync(next, path);
-  const directory = openSync(dirname(path), 'r');
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
-}
 
 /** A store that someone has edited or repaired manually is read again after this time, ms. */
 const REREAD_MS = 5000;
