@@ -128,14 +128,14 @@ test('a full backup can still be restored to the time when it was taken after th
 const kept = (catalog: Catalog): readonly string[] =>
   copiesToKeep(catalog).map(({ snapshot }) => snapshot);
 
-test('retains the last full backup of each of seven days and each of four weeks', () => {
+test('retains daily full backups that span seven days, and the last of each of four weeks', () => {
   const copies = Array.from({ length: 60 }, (_, day) => [
     copy(`${day}`, 1, day * 24),
     copy(`${day} later`, 1, day * 24 + 1),
   ]).flat();
   assert.deepEqual(
     kept({ ...CATALOG, copies, sections: [] }),
-    [41, 48, 53, 54, 55, 56, 57, 58, 59].map((day) => `${day} later`),
+    [41, 48, 52, 53, 54, 55, 56, 57, 58, 59].map((day) => `${day} later`),
   );
 });
 
@@ -143,8 +143,8 @@ test('retention keeps the first full backup of each gapless binlog range, so tha
   const later = [copy('third', 460, 7.5), copy('fourth', 470, 8)];
   const catalog = { ...CATALOG, copies: [...CATALOG.copies, ...later] };
   assert.deepEqual(kept(catalog), ['first', 'second', 'fourth']);
-  // On the eighth day, the backups of the first day expire.
-  const days = Array.from({ length: 7 }, (_, day) => copy(`day ${day}`, 480, 33 + day * 24));
+  // On the ninth day, the backups of the first day expire.
+  const days = Array.from({ length: 8 }, (_, day) => copy(`day ${day}`, 480, 33 + day * 24));
   const week = { ...catalog, copies: [...catalog.copies, ...days] };
   assert.deepEqual(
     kept(week),

@@ -286,11 +286,12 @@ const dayOf = ({ takenAt }: Copy): number => Math.floor(takenAt / DAY_MS);
 const weekOf = (copy: Copy): number => Math.floor(dayOf(copy) / 7);
 
 /**
- * Returns the full backups of the last `RETENTION.days` days, not counting days without a backup.
+ * Returns the full backups of the last day and the `RETENTION.days` days before it, not counting days
+ * without a backup.
  * Binlogs are retained from the oldest returned backup onward.
  */
 export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
-  const first = [...new Set(copies.map(dayOf))].slice(-RETENTION.days)[0] ?? 0;
+  const first = [...new Set(copies.map(dayOf))].slice(-RETENTION.days - 1)[0] ?? 0;
   return copies.filter((copy) => dayOf(copy) >= first);
 }
 
