@@ -8,7 +8,7 @@ import type { Program } from '../common/system/run.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
-import type { BackupEventCode } from './events.ts';
+import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
 import { makeCopy } from './full/copy.ts';
 import type { Access } from './members/members.ts';
 import {
@@ -59,31 +59,6 @@ export interface ArchiverOptions {
   readonly log: (code: BackupEventCode, text: string) => void;
 }
 
-type Part = 'stream' | 'upload' | 'copy' | 'check';
-
-const PART_EVENTS = {
-  stream: {
-    failed: 'BINLOG_ARCHIVING_FAILED',
-    recovered: 'BINLOG_ARCHIVING_RECOVERED',
-    text: 'binary log archiving has caught up',
-  },
-  upload: {
-    failed: 'BACKUP_UPLOAD_FAILED',
-    recovered: 'BACKUP_UPLOAD_RECOVERED',
-    text: 'uploads to the backup repository have resumed',
-  },
-  copy: {
-    failed: 'BACKUP_FAILED',
-    recovered: 'BACKUP_RECOVERED',
-    text: 'full backups are succeeding again',
-  },
-  check: {
-    failed: 'BACKUP_CHECK_FAILED',
-    recovered: 'BACKUP_CHECK_RECOVERED',
-    text: 'the backup repository passed its integrity check',
-  },
-} as const;
-
 /**
  * The main loop of the backup process. It archives a cluster's binlogs continuously and takes full
  * backups. A full backup is listed only after it was restored and compared with the live data.
@@ -120,7 +95,12 @@ export class Archiver {
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);
     this.#archive = archive;
-    const uploader = new Uploader({ ...options, archive, mustOffload: () => this.#mustOffload });
+    const uploader = new Uploader({
+      ...options,
+      archive,
+      mustOffload: () => this.#mustOffload,
+      onFork: (previous) => this.#noteFork(previous),
+    });
     const { location } = options.repository;
     this.#uploader = uploader;
     this.#space = new SpaceMonitor({ directory, location, archive, say });
@@ -212,6 +192,15 @@ export class Archiver {
     this.#options.log(code, text);
   }
 
+  #noteFork(previous: string): void {
+    [this.#nextCopyAt, this.#unlisted] = [0, undefined];
+    this.#say(
+      'BACKUP_FORKED',
+      `another installation has continued or removed the backups of the cluster ${previous}; ` +
+        `this one continues as the cluster ${this.#archive.catalog.cluster}, with a new full backup`,
+    );
+  }
+
   get #copyDirectory(): string {
     return join(this.#options.directory, 'copy');
   }
@@ -242,6 +231,7 @@ export class Archiver {
     // Uploads have recovered. A full backup may have failed for the same reason, so retry it now.
     if (problem === undefined && this.#problems.has('upload')) this.#nextCopyAt = 0;
     this.#settle('upload', problem);
+    this.#settle('prune', this.#uploader.pruneProblem);
     try {
       await this.#follower.look();
       this.#settle('stream', this.#follower.problem);
@@ -274,7 +264,7 @@ export class Archiver {
     const { copies, sections } = this.#archive.catalog;
     const last = copies.at(-1);
     const section = sections.at(-1);
-    if (this.#archive.isRecovering) return;
+    if (this.#archive.isRecovering || this.#uploader.isWaiting) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     // Use the absolute age, because an incorrect clock may have dated the last backup in the
@@ -324,6 +314,7 @@ export class Archiver {
     // Check that the repository is reachable before putting the load of a clone on a member.
     await repository.find();
     await this.#cleared;
+    const { cluster } = archive.catalog;
     const copy = await makeCopy({
       mysqld: programs.mysqld,
       access,
@@ -340,6 +331,12 @@ export class Archiver {
     // The backup is complete only once the catalog that lists it is uploaded.
     await this.#uploader.upload(signal, () => {
       const { catalog } = archive;
+      // The installation that keeps the old ID would prune this backup.
+      if (catalog.cluster !== cluster) {
+        throw new Problem('The cluster ID changed during the full backup, which is retried.', {
+          code: 'BACKUP_FAILED',
+        });
+      }
       archive.setCopies(copiesToKeep({ ...catalog, copies: [...catalog.copies, copy] }));
       this.#unlisted = copy;
     });
@@ -383,7 +380,8 @@ export class Archiver {
   async #copy(): Promise<string> {
     try {
       this.#work = 'waiting for the backup repository';
-      return this.#complete(await this.#uploader.withoutPrune(() => this.#makeCopy()));
+      const { signal } = this.#over;
+      return this.#complete(await this.#uploader.withoutPrune(() => this.#makeCopy(), signal));
     } catch (error) {
       this.#copyFailure = error;
       this.#nextCopyAt = Date.now() + this.#copyAgainMs;

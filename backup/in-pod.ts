@@ -9,6 +9,8 @@ import { backupPrograms } from '../servers/programs/installed.ts';
 import { changes } from './commands/changes.ts';
 import { list } from './commands/list.ts';
 import { copyNow } from './commands/now.ts';
+import { remove } from './commands/remove.ts';
+import { repair } from './commands/repair.ts';
 import { backupConfig } from './config.ts';
 import { Repository } from './repository/repository.ts';
 
@@ -39,6 +41,9 @@ const COMMANDS: Readonly<Record<string, (options: Options) => Promise<number>>> 
   },
   copy: () => copyNow(port, replicationPassword),
   list: async ({ json }) => list(await openRepository(), { json: json === true }),
+  remove: async ({ cluster, yes }) =>
+    remove(await openRepository(), { cluster: String(cluster), yes: yes === true }),
+  repair: async () => repair(await openRepository()),
   // JSON cannot represent Infinity, so an open-ended period arrives with `to: null`.
   changes: ({ from, to }) =>
     changes({

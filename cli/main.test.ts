@@ -255,6 +255,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'data discard': 'mysql-0',
   kill: 'mysql-0 1',
   'backup changes': '--from 10:00',
+  'backup remove': '--cluster 15fdb4b3',
   drill: 'all',
   measure: 'all',
   history: 'drill.jsonl',

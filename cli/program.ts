@@ -217,6 +217,16 @@ function addBackups(program: Command): void {
       new Option('--to <time>', 'end of the period').argParser(time).default(Infinity, 'now'),
     )
     .action(does(async () => (await import('./operations/backup.ts')).changes));
+  backup
+    .command('remove')
+    .description('Delete all backups of a retired cluster')
+    .requiredOption('--cluster <id>', 'its ID, as holdfast backup list shows it')
+    .option('--yes', 'delete them; without it, only say what would be deleted')
+    .action(does(async () => (await import('./operations/backup.ts')).remove));
+  backup
+    .command('repair')
+    .description('Rebuild the index of the backup repository')
+    .action(does(async () => (await import('./operations/backup.ts')).repair));
   program
     .command('restore')
     .description('Point-in-time recovery into a new data directory (--data)')
@@ -274,7 +284,7 @@ const argumentTerm = (argument: Argument): string => {
 /** Formats a command for the help's command list, with arguments and subcommands but no options. */
 const subcommandTerm = (command: Command): string => {
   const names = command.commands.map((one) => one.name());
-  const commands = names.length > 4 ? 'COMMAND' : names.join('|');
+  const commands = names.join('|').length > 24 ? 'COMMAND' : names.join('|');
   const words = [command.name(), ...command.registeredArguments.map(argumentTerm)];
   return [...words, ...(commands === '' ? [] : [`[${commands}]`])].join(' ');
 };

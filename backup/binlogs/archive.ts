@@ -61,6 +61,8 @@ const byArrival = (a: string, b: string): number =>
   a.length - b.length ||
   Number(a > b) - Number(a < b);
 
+const newCluster = (): string => randomUUID().slice(0, 8);
+
 /** Data written within this period before a power failure may not have reached the disk. */
 const UNSURE_MS = 60_000;
 
@@ -168,8 +170,7 @@ export class Archive {
     mkdirSync(join(directory, BINLOGS), { recursive: true, mode: 0o700 });
     if (Archive.isIn(directory))
       return new Archive(directory, { ...Archive.read(directory), mysql });
-    const cluster = randomUUID().slice(0, 8);
-    const known = { format: 1, cluster, mysql, epoch: 0, undone: '' } as const;
+    const known = { format: 1, cluster: newCluster(), mysql, epoch: 0, undone: '' } as const;
     return new Archive(directory, { ...known, sections: [], copies: [] });
   }
 
@@ -469,6 +470,14 @@ export class Archive {
     this.#catalog = mapFiles(this.#catalog, ({ snapshot, ...file }) =>
       snapshot !== undefined && isKept(snapshot) ? { ...file, snapshot } : file,
     );
+  }
+
+  /** Takes a new cluster ID, and leaves what the repository has under the old one to its owner. */
+  fork(): void {
+    this.#catalog = { ...this.#catalog, cluster: newCluster() };
+    this.setCopies([]);
+    this.keepOffloaded([]);
+    this.save();
   }
 
   /** Writes the catalog beside the binlogs. */

@@ -220,7 +220,7 @@ async function restoreAndVerify(
   const { mysqld, repository, report, signal } = options;
   const directory = memberDirectory(options.directory);
   report('restoring the full backup to verify it');
-  await repository.restore(snapshot, { directory: directory.data }, signal);
+  await repository.restore(snapshot, { directory: directory.data, mayRepair: true }, signal);
   const server = await startPrivateMysqld({ mysqld, directory, settings, signal });
   try {
     const executed = await executedOn(server);

@@ -53,7 +53,7 @@ test('an uploaded snapshot can be restored until it is pruned', LIMIT, async (co
 });
 
 test(
-  'a restore rebuilds a deleted restic index, and the next upload replaces deleted data files',
+  'a repair rebuilds a deleted restic index, and the next upload replaces deleted data files',
   LIMIT,
   async () => {
     const location = join(directory, 'mended');
@@ -67,12 +67,18 @@ test(
     };
     const back = { directory: join(directory, 'whole') };
     lose('index');
+    await assert.rejects(at(location).restore(id, back, SIGNAL), /holdfast backup repair/);
+    assert.deepEqual(readdirSync(join(location, 'index')), [], 'a restore only reads');
+    await at(location).rebuildIndex();
     await at(location).restore(id, back, SIGNAL);
     lose('data');
     // Delete the index too. Otherwise restic retries reading the lost data for a minute.
     lose('index');
     const repository = at(location);
-    await assert.rejects(repository.restore(id, back, SIGNAL), /is corrupt/);
+    await assert.rejects(
+      repository.restore(id, { ...back, mayRepair: true }, SIGNAL),
+      /is corrupt/,
+    );
     await repository.upload(upload('one'), SIGNAL);
     await repository.restore(id, back, SIGNAL);
     assert.equal(readFileSync(join(back.directory, 'file'), 'utf8'), 'x'.repeat(10_000));

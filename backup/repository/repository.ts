@@ -25,20 +25,19 @@ export interface RepositoryOptions {
   readonly password: string;
   /** Absolute path of restic's cache directory. */
   readonly cacheDir: string;
-  /** How long a download waits for a prune to end, ms. Default: two minutes. */
-  readonly lockWaitMs?: number;
 }
 
 /** The file in the backup working directory that records the repository's location. */
 export const NOTED = 'repository';
 
 /** An entry in the output of `restic snapshots`. */
-interface Snapshot {
+export interface Snapshot {
   readonly id: string;
   /** The cluster ID, which is stored in restic's hostname field. */
   readonly hostname: string;
   /** The time of the snapshot, in ISO 8601 format. */
   readonly time: string;
+  readonly tags?: readonly string[];
 }
 
 /** The backups of one cluster in the repository. */
@@ -53,6 +52,8 @@ export interface Upload {
   readonly cluster: string;
   /** The snapshot's tag. Binlogs and full backups have different retention rules. */
   readonly kind: 'binlogs' | 'copy';
+  /** A further tag, which identifies the upload (see lineage.ts). */
+  readonly tag?: string;
   readonly directory: string;
   /** The paths to upload, relative to `directory`. */
   readonly names: readonly string[];
@@ -68,8 +69,10 @@ export interface Download {
   readonly directory: string;
   /** The files to download. Default: all files. */
   readonly names?: readonly string[];
-  /** Receives a progress message while the download waits for a lock. */
+  /** Receives a message when the download has to start over. */
   readonly report?: (text: string) => void;
+  /** Whether to rebuild the index of a corrupt repository. Otherwise the download only reads. */
+  readonly mayRepair?: boolean;
 }
 
 /**
@@ -90,33 +93,38 @@ const UPLOADS_KEPT = 2;
  * `REPACK_MOST`.
  */
 const UNUSED_MOST_PERCENT = 6;
-/** A lock that is held for longer than this is assumed to be left by a machine that is gone. */
-const LOCK_WAIT_MS = 120_000;
 
 /** The minimum interval between index rebuilds of a corrupt repository. */
 const REBUILD_INTERVAL_MS = 3600 * 1000;
 /**
- * The number of attempts to lock the repository for an index rebuild. Retries are needed because an
+ * The number of attempts to lock the repository outside the uploader. Retries are needed because an
  * upload may hold the lock.
  */
 const LOCK_TRIES = 30;
 const LOCK_AGAIN_MS = 500;
+/** Each long download of corrupt data can coincide with a prune, so the attempts are limited. */
+const READ_TRIES = 3;
+
+/** Runs one restic command that locks the repository. */
+type Step = (args: readonly string[]) => Promise<string>;
 
 /** A restic repository. On failure, every method throws a Problem that includes the remedy. */
 export class Repository {
   readonly #options: RepositoryOptions;
-  readonly #env: Readonly<Record<string, string>>;
   /** The earliest time of the next index rebuild (monotonic ms). */
   #mendAgainAt = 0;
 
   constructor(options: RepositoryOptions) {
-    const { restic, location, password, cacheDir } = options;
     this.#options = options;
-    // The storage backend's credentials may be defined in `.env`.
+  }
+
+  /** Reads `.env` each time, because it may have the storage backend's rotated credentials. */
+  get #env(): Readonly<Record<string, string>> {
+    const { restic, location, password, cacheDir } = this.#options;
     const given = Object.entries(environment()).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, value]],
     );
-    this.#env = {
+    return {
       ...Object.fromEntries(given),
       ...restic.env,
       RESTIC_REPOSITORY: location,
@@ -136,7 +144,7 @@ export class Repository {
 
   /** Checks that the repository exists and that the password is correct. */
   async find(): Promise<void> {
-    await this.#restic(['cat', 'config', '--no-lock']);
+    await this.#run(['cat', 'config', '--no-lock']);
   }
 
   /**
@@ -174,7 +182,7 @@ export class Repository {
    * @returns the ID of the snapshot and its size in bytes
    */
   async upload(
-    { cluster, kind, directory, names, report }: Upload,
+    { cluster, kind, tag, directory, names, report }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
     using guard = new FullVolumeGuard(this.location);
@@ -189,7 +197,8 @@ export class Repository {
       }
       last = done;
     };
-    const args = ['backup', '--json', '--host', cluster, '--tag', kind, ...names];
+    const tags = tag === undefined ? kind : `${kind},${tag}`;
+    const args = ['backup', '--json', '--host', cluster, '--tag', tags, ...names];
     const options = { cwd: directory, signal: AbortSignal.any([signal, guard.signal]), onLine };
     const send = (): Promise<string> => this.#restic(args, options);
     const output = await send().catch((error: unknown) => {
@@ -231,9 +240,7 @@ export class Repository {
       return await this.#run([...args, '--no-lock']);
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
-      // Retry with a lock, because a concurrent prune may have moved the data during the unlocked
-      // read.
-      return await this.#underLock(args, {});
+      return await this.#besidePrunes(args, {});
     }
   }
 
@@ -264,54 +271,39 @@ export class Repository {
 
   async #download(
     source: Source,
-    { directory, names = [], report }: Download,
+    { directory, names = [], report, mayRepair = false }: Download,
     signal: AbortSignal,
   ): Promise<void> {
     const which =
       typeof source === 'string' ? [source] : ['latest', ...binlogUploads(source.binlogsOf)];
     const only = names.flatMap((name) => ['--include', `/${name}`]);
-    await this.#underLock(
-      ['restore', ...which, '--target', directory, ...only],
-      { signal },
-      report,
-    );
+    const args = ['restore', ...which, '--target', directory, ...only];
+    const download = (): Promise<string> => this.#besidePrunes(args, { signal }, report);
+    await (mayRepair ? this.#mending(download, signal) : download());
   }
 
   /**
-   * Runs a read command, with a repository lock if possible. Without the lock, a concurrent prune
-   * can make intact data appear to be missing.
+   * Runs a read command without a lock, so that it works on a full or read-only repository. A
+   * concurrent prune can then make intact data appear to be missing. It deletes the old index files
+   * before any data, which tells that case from corruption.
    */
-  async #underLock(
+  async #besidePrunes(
     args: readonly string[],
     options: Pick<RunOptions, 'signal'>,
     report?: Download['report'],
   ): Promise<string> {
-    const endMs = performance.now() + (this.#options.lockWaitMs ?? LOCK_WAIT_MS);
-    for (;;) {
+    const indexFiles = async (): Promise<ReadonlySet<string>> =>
+      new Set((await this.#run(['list', 'index', '--no-lock'], options)).split('\n'));
+    for (let tries = 1; ; tries += 1) {
+      const before = await indexFiles();
       try {
-        return await this.#restic(args, options);
+        return await this.#run([...args, '--no-lock'], options);
       } catch (error) {
-        if (options.signal?.aborted || error instanceof DamagedError) throw error;
-        // Retry without a lock, because the lock file cannot be created on a full or read-only
-        // disk.
-        if (!(error instanceof LockedError)) return this.#restic([...args, '--no-lock'], options);
-        if (performance.now() >= endMs) return this.#despite(error, args, options);
+        if (!(error instanceof DamagedError) || tries === READ_TRIES) throw error;
+        if (before.isSubsetOf(await indexFiles())) throw error;
       }
-      report?.('waiting for a prune of the backup repository to end');
-      await this.unlock().catch(() => undefined);
-      await sleep(LOCK_AGAIN_MS);
+      report?.('a prune has moved data in the backup repository; downloading again');
     }
-  }
-
-  /**
-   * Runs a restic read command without the repository lock, after locking has failed with the error
-   * `lock`. restic verifies all data that it reads, so a success can be trusted. A corruption error
-   * cannot be trusted, because a concurrent prune may have caused it, so `lock` is thrown instead.
-   */
-  #despite(lock: LockedError, args: readonly string[], options: RunOptions): Promise<string> {
-    return this.#run([...args, '--no-lock'], options).catch((error: unknown) => {
-      throw error instanceof DamagedError ? lock : error;
-    });
   }
 
   /**
@@ -327,14 +319,31 @@ export class Repository {
     inTurn = (step: () => Promise<string>): Promise<string> => step(),
     { uploadsKept = UPLOADS_KEPT, repackBytes = REPACK_MOST } = {},
   ): Promise<boolean> {
-    const step = (args: readonly string[]): Promise<string> => inTurn(() => this.#restic(args));
+    const step: Step = (args) => inTurn(() => this.#restic(args));
     await this.unlock();
-    const found = await this.#snapshots(['--host', cluster, '--tag', 'copy']);
-    const uploads = await this.#snapshots(binlogUploads(cluster));
+    const found = await this.snapshots(['--host', cluster, '--tag', 'copy']);
+    const uploads = await this.uploadsOf(cluster);
     const old = [...found, ...uploads.slice(0, -uploadsKept)]
       .map(({ id }) => id)
       .filter((id) => !kept.some((one) => id.startsWith(one)));
-    while (old.length > 0) await step(['forget', ...old.splice(0, FORGET_MOST)]);
+    await this.forget(old, step);
+    return await this.prune(repackBytes, step);
+  }
+
+  /** Removes snapshots, but not yet their data. */
+  async forget(
+    ids: readonly string[],
+    step: Step = (args) => this.#whenUnlocked(args),
+  ): Promise<void> {
+    for (let at = 0; at < ids.length; at += FORGET_MOST)
+      await step(['forget', ...ids.slice(at, at + FORGET_MOST)]);
+  }
+
+  /** Removes data that is in no snapshot. @returns false if there is more to remove */
+  async prune(
+    repackBytes: number = REPACK_MOST,
+    step: Step = (args) => this.#whenUnlocked(args),
+  ): Promise<boolean> {
     const most = `${Math.max(1, Math.floor(Math.min(repackBytes, REPACK_MOST) / 1024))}K`;
     const output = await step(['prune', '--max-repack-size', most]);
     const [, unused = 0] = /^unused size after prune: .*\(([\d.]+)%/m.exec(output) ?? [];
@@ -356,37 +365,64 @@ export class Repository {
   }
 
   /** Lists the snapshots that match restic's filter arguments, oldest first. */
-  async #snapshots(which: readonly string[]): Promise<readonly Snapshot[]> {
-    return oldestFirst(await this.#restic([...SNAPSHOTS, ...which]));
+  async snapshots(which: readonly string[] = []): Promise<readonly Snapshot[]> {
+    const { stdout, stderr } = await this.#execute([...SNAPSHOTS, ...which]);
+    // restic exits with 0 even if the listing itself fails.
+    const [warning] = /^.*could not load snapshots.*$/m.exec(stderr) ?? [];
+    if (warning !== undefined) throw unreadable(this.location, warning);
+    return oldestFirst(stdout);
   }
 
-  async #restic(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
+  /** Lists a cluster's binlog snapshots, oldest first. */
+  uploadsOf(cluster: string): Promise<readonly Snapshot[]> {
+    return this.snapshots(binlogUploads(cluster));
+  }
+
+  #restic(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
+    return this.#mending(() => this.#run(args, options), options.signal);
+  }
+
+  /** Repeats a command that has found corruption, after rebuilding the index. */
+  async #mending(command: () => Promise<string>, signal?: AbortSignal): Promise<string> {
     try {
-      return await this.#run(args, options);
+      return await command();
     } catch (error) {
-      if (!(error instanceof DamagedError) || !(await this.#mend(options.signal))) throw error;
-      return await this.#run(args, options);
+      if (!(error instanceof DamagedError) || !(await this.#mend(signal))) throw error;
+      return await command();
     }
+  }
+
+  async #mend(signal?: AbortSignal): Promise<boolean> {
+    if (performance.now() < this.#mendAgainAt) return false;
+    this.#mendAgainAt = performance.now() + REBUILD_INTERVAL_MS;
+    return await this.rebuildIndex(signal).then(
+      () => true,
+      () => false,
+    );
   }
 
   /**
    * Rebuilds the repository's index, which replaces lost index files. The new index omits any data
    * that the repository has lost, so the next full backup uploads that data again.
    */
-  async #mend(signal?: AbortSignal): Promise<boolean> {
-    if (performance.now() < this.#mendAgainAt) return false;
-    this.#mendAgainAt = performance.now() + REBUILD_INTERVAL_MS;
-    for (let tries = 0; tries < LOCK_TRIES; tries += 1) {
+  async rebuildIndex(signal?: AbortSignal): Promise<void> {
+    await this.#whenUnlocked(['rebuild-index'], { ...(signal && { signal }) });
+  }
+
+  /** Runs a command that needs the exclusive lock, between other processes' uploads. */
+  async #whenUnlocked(
+    args: readonly string[],
+    options: Pick<RunOptions, 'signal'> = {},
+  ): Promise<string> {
+    for (let tries = 1; ; tries += 1) {
       try {
-        await this.#run(['unlock'], { ...(signal && { signal }) });
-        await this.#run(['rebuild-index'], { ...(signal && { signal }) });
-        return true;
+        await this.#run(['unlock'], options);
+        return await this.#run(args, options);
       } catch (error) {
-        if (!(error instanceof LockedError)) return false;
+        if (!(error instanceof LockedError) || tries === LOCK_TRIES) throw error;
         await sleep(LOCK_AGAIN_MS);
       }
     }
-    return false;
   }
 
   async #run(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
@@ -399,10 +435,11 @@ export class Repository {
   ): ReturnType<typeof run> {
     const { restic, location } = this.#options;
     // Older restic versions, such as Debian's 0.14, ignore RESTIC_CACERT and need the flag.
-    const { RESTIC_CACERT: ca = '' } = this.#env;
+    const env = this.#env;
+    const { RESTIC_CACERT: ca = '' } = env;
     const argv = argvOf(restic, ca === '' ? args : [`--cacert=${ca}`, ...args]);
     try {
-      return await run(argv, { ...options, env: this.#env });
+      return await run(argv, { ...options, env });
     } catch (error) {
       options.signal?.throwIfAborted();
       const volume = isCrash(error) && isAbsolute(location) ? await volumeOf(location) : undefined;

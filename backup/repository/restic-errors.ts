@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path';
 import type { ErrorCode } from '../../common/errors/codes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { RunError } from '../../common/system/run.ts';
@@ -51,7 +52,11 @@ const KNOWN_FAILURES: readonly (readonly [
       'password that it was created with: the "backup" entry in secrets.json of the ' +
       'original data directory.',
   ],
-  [/no space left|quota exceeded|disk full/i, 'DISK_FULL', outOfSpace],
+  [
+    /no space left|quota ?exceeded|disk full|insufficient ?storage|minimum free (?:disk|drive)/i,
+    'DISK_FULL',
+    outOfSpace,
+  ],
   [
     /read-only file system/i,
     'BACKUP_REPOSITORY_UNAVAILABLE',
@@ -108,11 +113,19 @@ export function explained(error: unknown, location: string): unknown {
   const [unopened] = UNOPENED.exec(output) ?? [];
   if (ABSENT.test(unopened?.replaceAll(location, '') ?? ''))
     return new MissingError(location, { cause: error });
+  // In a directory, an early end of file means that the file is truncated.
+  if (!isAbsolute(location) && /\bEOF\b/.test(output)) {
+    return new Problem(
+      `A transfer from the backup repository ${location} was cut off. Check the network and any ` +
+        'proxy, and retry. If only one file keeps failing, it may be truncated on the server.',
+      { code: 'BACKUP_REPOSITORY_UNAVAILABLE', cause: error },
+    );
+  }
   if (unopened === undefined && DAMAGED.test(output)) {
     return new DamagedError(
       `The backup repository ${location} is corrupt. Recover its missing files if you ` +
-        'can. Otherwise set BACKUP_REPOSITORY to a new location, and keep this repository ' +
-        'for its intact backups.',
+        'can, and run npx holdfast backup repair. Otherwise set BACKUP_REPOSITORY to a new ' +
+        'location, and keep this repository for its intact backups.',
       { cause: error },
     );
   }

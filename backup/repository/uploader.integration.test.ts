@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
@@ -23,11 +23,11 @@ const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined }
 const root = temporaryDirectory('holdfast-uploader-');
 
 /** Creates a repository and uploads an empty archive to it. */
-async function setUp(name: string, lockWaitMs = 100_000) {
+async function setUp(name: string) {
   const directory = join(root, name);
   const location = join(directory, 'restic');
   const cacheDir = join(directory, 'cache');
-  const repository = new Repository({ restic, location, password: 'a', cacheDir, lockWaitMs });
+  const repository = new Repository({ restic, location, password: 'a', cacheDir });
   const archive = Archive.open(join(directory, 'archive'), '9.7.4');
   archive.begin(new Map());
   const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
@@ -128,41 +128,11 @@ slowTest(
   },
 );
 
-slowTest(
-  'a restore waits while a prune locks the backup repository, and then downloads the latest binlogs',
-  LIMIT,
-  async () => {
-    const { directory, location, repository, archive, uploader, cluster } = await setUp('restore');
-    archive.note({ epoch: 7, undone: '' });
-    await uploader.upload(SIGNAL);
-    const unlock = await lock(location);
-    const reported = new Set<string>();
-    const back = join(directory, 'back');
-    const report = (text: string): void => {
-      if (reported.size === 0) void unlock();
-      reported.add(text);
-    };
-    await repository.restore({ binlogsOf: cluster }, { directory: back, report }, SIGNAL);
-    assert.deepEqual([...reported], ['waiting for a prune of the backup repository to end']);
-    assert.equal(Archive.read(back).epoch, 7);
-  },
-);
-
-slowTest(
-  'a stale repository lock neither blocks a restore nor counts as corruption',
-  LIMIT,
-  async () => {
-    const { directory, location, repository, cluster } = await setUp('left', 0);
-    const unlock = await lock(location);
-    const back = { directory: join(directory, 'back') };
-    await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
-    assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
-    // Remove the index, to simulate a prune in progress.
-    for (const name of ['index', '../cache']) rmSync(join(location, name), { recursive: true });
-    mkdirSync(join(location, 'index'));
-    await assert.rejects(repository.restore({ binlogsOf: cluster }, back, SIGNAL), {
-      code: 'BACKUP_REPOSITORY_LOCKED',
-    });
-    await unlock();
-  },
-);
+slowTest('a lock does not block a restore', LIMIT, async () => {
+  const { directory, location, repository, cluster } = await setUp('locked');
+  const unlock = await lock(location);
+  const back = { directory: join(directory, 'back') };
+  await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
+  assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
+  await unlock();
+});

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Archive, UPLOADED } from '../binlogs/archive.ts';
 import { type Catalog, snapshotsOf } from './catalog.ts';
 import { withoutDiscarded } from './expiry.ts';
+import { Ownership } from './ownership.ts';
 import { type Archived, type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 import { stageArchive } from './stage.ts';
@@ -13,6 +14,8 @@ import { stageArchive } from './stage.ts';
  * latest time to which a restore is possible.
  */
 const IDLE_UPLOAD_MS = 60_000;
+/** The time that an ordinary upload may take. */
+const UPLOAD_MS = 25_000;
 /** A problem is reported when an overdue upload makes no progress for this long. */
 const STUCK_MS = 60_000;
 /**
@@ -22,6 +25,8 @@ const STUCK_MS = 60_000;
 const UPLOADS_TO_PRUNE = 500;
 /** The number of uploads after which an unfinished prune is resumed. */
 const UPLOADS_TO_RESUME = 12;
+/** The number of uploads after which a failed prune is tried again. */
+const UPLOADS_TO_RETRY = 60;
 /** The file that stores the last uploaded catalog. The archive's own catalog can be newer. */
 const RECEIPT = 'uploaded.json';
 /** The directory from which a catalog is uploaded without new binlogs. */
@@ -45,6 +50,8 @@ export interface UploaderOptions {
   readonly uploadMs: number;
   /** Whether uploaded binlogs must leave the working directory, to free space. Default: never. */
   readonly mustOffload?: () => boolean;
+  /** Called when the archive has got a new cluster ID, because another installation uses this one. */
+  readonly onFork?: (previous: string) => void;
 }
 
 /** The steps that free space in a full repository. */
@@ -80,10 +87,25 @@ export class Uploader {
   #movedAt = performance.now();
   #uploadsToPrune = UPLOADS_TO_PRUNE;
   #failure: Error | undefined;
+  #pruneFailure: Error | undefined;
+  readonly #ownership: Ownership;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
     this.#uploaded = { revision: '', at: 0, catalog: lastUploaded(options) };
+    this.#ownership = new Ownership({
+      ...options,
+      leaseMs: IDLE_UPLOAD_MS + options.uploadMs + UPLOAD_MS,
+      onFork: (previous) => {
+        this.#uploaded = { revision: '', at: 0, catalog: lastUploaded(options) };
+        options.onFork?.(previous);
+      },
+    });
+  }
+
+  /** Whether the repository must not be written yet, because the working directory may be a copy. */
+  get isWaiting(): boolean {
+    return this.#ownership.isWaiting;
   }
 
   /** The catalog as of the last successful upload. */
@@ -109,7 +131,13 @@ export class Uploader {
 
   /** The error of the latest upload or prune, if it failed. */
   get failure(): Error | undefined {
-    return this.#failure;
+    return this.#failure ?? this.#pruneFailure;
+  }
+
+  /** Explains why the latest prune failed. Undefined if it succeeded. */
+  get pruneProblem(): string | undefined {
+    const { message } = this.#pruneFailure ?? {};
+    return message && `Expired backups cannot be deleted, so the repository grows. ${message}`;
   }
 
   get isPruneDue(): boolean {
@@ -119,7 +147,7 @@ export class Uploader {
   /** Uploads the archive if it has changed, or if `IDLE_UPLOAD_MS` has passed. */
   async uploadNew(signal: AbortSignal): Promise<void> {
     const { archive, repository } = this.#options;
-    if (archive.catalog.sections.length === 0 || archive.isRecovering) {
+    if (archive.catalog.sections.length === 0 || archive.isRecovering || this.isWaiting) {
       this.#movedAt = performance.now();
       return;
     }
@@ -144,9 +172,9 @@ export class Uploader {
    * reading the archive's files
    */
   upload(signal: AbortSignal, change = (): void => {}): Promise<void> {
-    const { archive, repository, directory } = this.#options;
+    const { archive } = this.#options;
     return this.#inTurn(async () => {
-      await findRepository(repository, archive, directory);
+      await this.#open();
       change();
       archive.save();
       const { catalog } = archive;
@@ -156,6 +184,13 @@ export class Uploader {
       this.#failure = undefined;
       this.#noteCurrent();
     });
+  }
+
+  /** Call this before writing to the repository. */
+  async #open(): Promise<void> {
+    const { archive, repository, directory } = this.#options;
+    await findRepository(repository, archive, directory);
+    await this.#ownership.confirmWhenDue();
   }
 
   /** A full backup reads the local binlogs, and a running prune would not know to keep the snapshot. */
@@ -170,7 +205,9 @@ export class Uploader {
     const { repository, directory } = this.#options;
     const report = (): number => (this.#movedAt = performance.now());
     const what = { cluster: catalog.cluster, kind: 'binlogs', names: UPLOADED } as const;
-    const { id } = await repository.upload({ ...what, directory: from, report }, signal);
+    const { id } = await this.#ownership.tagged((tag) =>
+      repository.upload({ ...what, tag, directory: from, report }, signal),
+    );
     this.#uploaded = { revision: revisionOf(catalog), at: Date.now(), catalog };
     const receipt: Receipt = { location: repository.location, catalogue: catalog };
     writeFileSync(join(directory, RECEIPT), JSON.stringify(receipt), { mode: 0o600 });
@@ -185,11 +222,12 @@ export class Uploader {
     signal: AbortSignal,
     task: (steps: ReclaimSteps) => Promise<void>,
   ): Promise<boolean> {
-    if (this.#users > 0 || this.#pruning !== undefined) return false;
+    if (!this.#mayPrune) return false;
     const { archive, repository, directory } = this.#options;
-    const { cluster } = archive.catalog;
     this.#pruning = this.#inTurn(async () => {
       await findRepository(repository, archive, directory);
+      await this.#ownership.confirmForPrune();
+      const { cluster } = archive.catalog;
       // Read the catalog from the repository, because a full disk may have truncated the receipt.
       const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);
       if (own === undefined) return;
@@ -207,6 +245,7 @@ export class Uploader {
     });
     try {
       await this.#pruning;
+      this.#pruneFailure = undefined;
       return true;
     } catch (error) {
       if (!(error instanceof LockedError) && !signal.aborted) this.#failure = error as Error;
@@ -240,42 +279,52 @@ export class Uploader {
    * pruned meanwhile. A prune would delete a new backup that is not verified yet, or move data that
    * the integrity check is about to read.
    */
-  async withoutPrune<T>(task: () => Promise<T>): Promise<T> {
-    const { archive, repository, directory } = this.#options;
+  async withoutPrune<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    if (this.isWaiting) await this.#ownership.endOfWait(signal);
     this.#users += 1;
     try {
       await this.#pruning?.catch(() => undefined);
-      await this.#inTurn(() => findRepository(repository, archive, directory));
+      await this.#inTurn(() => this.#open());
       return await task();
     } finally {
       this.#users -= 1;
     }
   }
 
+  get #mayPrune(): boolean {
+    return this.#users === 0 && this.#pruning === undefined && !this.isWaiting;
+  }
+
   /** Removes expired data, unless a full backup or a check is running. Uploads continue. */
   async prune(signal: AbortSignal): Promise<void> {
-    if (this.#users > 0 || this.#pruning !== undefined) return;
-    const { archive, repository } = this.#options;
-    const { cluster } = archive.catalog;
-    // Also keep the backups that the last uploaded catalog lists. After a failed upload, that
-    // catalog can still refer to backups that have expired locally.
-    const ids = [archive.catalog, this.catalog].flatMap(snapshotsOf);
+    if (!this.#mayPrune) return;
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
-    // Abort only between steps, because an interrupted restic would leave its lock behind.
-    const tidying = repository.tidy(cluster, ids, async (step) => {
-      signal.throwIfAborted();
-      return await this.#inTurn(step);
-    });
+    const tidying = this.#tidy(signal);
     this.#pruning = tidying;
     try {
       if (!(await tidying)) this.#uploadsToPrune = UPLOADS_TO_RESUME;
+      this.#pruneFailure = undefined;
     } catch (error) {
-      // A restore or another cluster's upload holds the repository lock, so retry the prune soon.
-      if (error instanceof LockedError) this.#uploadsToPrune = UPLOADS_TO_RESUME;
-      else if (!signal.aborted) this.#failure = error as Error;
+      // Another cluster's upload holds the repository lock, so retry the prune soon.
+      const isLocked = error instanceof LockedError;
+      this.#uploadsToPrune = isLocked ? UPLOADS_TO_RESUME : UPLOADS_TO_RETRY;
+      if (!isLocked && !signal.aborted) this.#pruneFailure = error as Error;
     } finally {
       this.#pruning = undefined;
     }
+  }
+
+  async #tidy(signal: AbortSignal): Promise<boolean> {
+    const { archive, repository } = this.#options;
+    await this.#inTurn(() => this.#ownership.confirmForPrune());
+    // Also keep the backups that the last uploaded catalog lists. After a failed upload, that
+    // catalog can still refer to backups that have expired locally.
+    const ids = [archive.catalog, this.catalog].flatMap(snapshotsOf);
+    // Abort only between steps, because an interrupted restic would leave its lock behind.
+    return await repository.tidy(archive.catalog.cluster, ids, async (step) => {
+      signal.throwIfAborted();
+      return await this.#inTurn(step);
+    });
   }
 
   #noteCurrent(): void {
@@ -294,7 +343,8 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
     const { location, catalogue: catalog } = JSON.parse(
       readFileSync(join(directory, RECEIPT), 'utf8'),
     ) as Receipt;
-    if (location === repository.location) return catalog;
+    if (location === repository.location && catalog.cluster === archive.catalog.cluster)
+      return catalog;
   } catch {
     // The local record of the last upload is missing or unreadable. Report nothing as restorable
     // until the next upload.

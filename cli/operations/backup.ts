@@ -15,3 +15,12 @@ export const list = async (options: Where & { readonly json?: boolean }): Promis
  */
 export const changes = async (options: Where & Record<'from' | 'to', number>): Promise<number> =>
   (await platformAt(options).backups()).changes(options);
+
+/** `holdfast backup remove`: deletes the backups of a retired cluster. */
+export const remove = async (
+  options: Where & { readonly cluster: string; readonly yes?: boolean },
+): Promise<number> => (await platformAt(options).backups()).remove(options);
+
+/** `holdfast backup repair`: rebuilds the repository's index. */
+export const repair = async (where: Where): Promise<number> =>
+  (await platformAt(where).backups()).repair(where);

@@ -31,6 +31,8 @@ export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'backup',
   'backup list',
   'backup changes',
+  'backup remove',
+  'backup repair',
   'upgrade-mysql',
 ]);
 

@@ -50,6 +50,8 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'backup',
     'backup list',
     'backup changes',
+    'backup remove',
+    'backup repair',
     'data keep',
     'data discard',
     'drill',

@@ -17,6 +17,13 @@ export const list = (options: Where & { readonly json?: boolean }): Promise<numb
 export const changes = (options: Where & Record<'from' | 'to', number>): Promise<number> =>
   runBackupCommand(options, 'changes', { from: options.from, to: options.to });
 
+export const remove = (
+  options: Where & { readonly cluster: string; readonly yes?: boolean | undefined },
+): Promise<number> =>
+  runBackupCommand(options, 'remove', { cluster: options.cluster, yes: options.yes });
+
+export const repair = (where: Where): Promise<number> => runBackupCommand(where, 'repair');
+
 /**
  * Runs a backup command with its output on this terminal, for every shard or only the one in
  * `--shard`.

@@ -9,6 +9,7 @@ import {
   copiesToKeep,
   RETENTION,
 } from '../../backup/repository/catalog.ts';
+import { Lineage } from '../../backup/repository/lineage.ts';
 import { formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
 import { openRepository } from '../../platform/local/backup/repository.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
@@ -41,7 +42,7 @@ export async function ageBackups(dataDir: string, signal: AbortSignal): Promise<
   const onDay = (set: string, day: number): string =>
     formatGtidSet(subtract(parseGtidSet(set), parseGtidSet(committed(uuid, day, DAYS))));
 
-  const firstDay = DAYS - RETENTION.days + 1;
+  const firstDay = DAYS - RETENTION.days;
   const header = headerOf(join(directory, binlogPath(section.files[0].name)));
   const files = Array.from({ length: (DAYS - firstDay) * ARCHIVED_PER_DAY }, (_, n): BinlogFile => {
     const [from = 0, to = 0] = [n, n + 1].map((one) => firstDay + one / ARCHIVED_PER_DAY);
@@ -77,5 +78,6 @@ export async function ageBackups(dataDir: string, signal: AbortSignal): Promise<
   const kept = await Array.fromAsync(copiesToKeep(aged), snapshotted);
   rmSync(scratch, { recursive: true });
   writeFileSync(join(directory, UPLOADED[0]), JSON.stringify({ ...aged, copies: kept }));
-  await repository.upload({ ...upload, kind: 'binlogs', directory, names: UPLOADED }, signal);
+  const tag = new Lineage(backup).nextTag();
+  await repository.upload({ ...upload, kind: 'binlogs', tag, directory, names: UPLOADED }, signal);
 }

@@ -1,6 +1,8 @@
 import { changes as changesIn } from '../../../backup/commands/changes.ts';
 import { list as listIn, listEntry } from '../../../backup/commands/list.ts';
 import { copyNow } from '../../../backup/commands/now.ts';
+import { remove as removeFrom, type RemoveOptions } from '../../../backup/commands/remove.ts';
+import { repair as repairOne } from '../../../backup/commands/repair.ts';
 import type { Repository } from '../../../backup/repository/repository.ts';
 import { onEachShard } from '../../../common/deployment/each-shard.ts';
 import { Problem } from '../../../common/errors/problem.ts';
@@ -80,6 +82,14 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
   print(JSON.stringify(entries, undefined, 2));
   return EXIT.ok;
 }
+
+/** `holdfast backup remove`. */
+export const remove = async (options: Scope & RemoveOptions): Promise<number> =>
+  onEachShard(await repositoriesIn(options), (repository) => removeFrom(repository, options));
+
+/** `holdfast backup repair`. */
+export const repair = async (scope: Scope): Promise<number> =>
+  onEachShard(await repositoriesIn(scope), repairOne);
 
 /**
  * The restore command to suggest for a sharded installation. It uses `--at TIME`, because a GTID

@@ -1,13 +1,16 @@
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Archive } from '../../../backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
 import { type Target, stateBefore } from '../../../backup/repository/catalog.ts';
+import { Lineage } from '../../../backup/repository/lineage.ts';
 import {
   type PlannedRestore,
   announcement,
   carryOut,
   findRestore,
 } from '../../../backup/restore/restore.ts';
-import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
@@ -16,6 +19,7 @@ import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
+import { destinationAt } from './destination.ts';
 import { openRepository } from './repository.ts';
 import {
   type ShardSource,
@@ -52,24 +56,23 @@ interface Job extends ShardSource {
 /** `holdfast restore`: restores the backups of all shards into a new data directory. */
 export async function restore(options: Options): Promise<number> {
   const { data, of, cluster } = options;
-  refuseData(data);
+  const { partial, publish } = destinationAt(data);
   const target = targetOf(options);
   refuseGtid(target, storedShards(of));
   const repositories = await openRepository(of);
   const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
   const first = await findRestore(repositories.repository, target, clusters[0]);
-  // Restores into a temporary directory, which is renamed when complete. Leftovers of a killed
-  // restore are removed first.
-  const partial = `${data}.being-restored`;
+  if (cluster === undefined) await refuseFork(first, of);
   try {
     for (let shard = 0; shard < storedShards(partial); shard += 1)
       endLeftMysqld(memberOf(shardDirectory(partial, shard)));
     rmSync(partial, { recursive: true, force: true });
     await restoreShards(first, { repositories, target, clusters, partial, signal: interruption() });
-    renameSync(partial, data);
-  } finally {
+  } catch (error) {
     rmSync(partial, { recursive: true, force: true });
+    throw error;
   }
+  publish();
   print(`Start the restored installation with: npx holdfast start --data ${data}`);
   print(
     'If another installation is running, use other ports: PORT=8100 ' +
@@ -147,16 +150,21 @@ async function restoreShard(
   }
 }
 
-function refuseData(data: string): void {
-  try {
-    if (!existsSync(data) || readdirSync(data).length === 0) return;
-  } catch (error) {
-    throw diskProblem(error, 'Opening the data directory', data);
-  }
-  throw new Problem(
-    `Cannot restore into ${data}: the directory is not empty. Choose a new directory ` +
-      'with --data.',
-    { code: 'INVALID_DATA_DIRECTORY' },
+/** The original's cluster ID does not prove whose data it is, if a copy has continued its backups. */
+async function refuseFork({ repository, archived }: PlannedRestore, of: string): Promise<void> {
+  const { backup } = pathsIn(of);
+  const archive = join(backup, 'archive');
+  const { cluster } = archived.catalog;
+  if (!Archive.isIn(archive)) return;
+  const snapshots =
+    Archive.read(archive).cluster === cluster ? await repository.uploadsOf(cluster) : [];
+  // Read after the listing, because a running backup process records each upload before it begins.
+  const lineage = new Lineage(backup);
+  if (!lineage.hasLeft(cluster) && !lineage.isForked(snapshots)) return;
+  throw new UsageError(
+    `Another installation than ${of} has continued the backups of the cluster ${cluster}, so their ` +
+      `later part has its data. To restore from them anyway, add --cluster ${cluster}. For the data of ` +
+      `${of}, also give --at with a time before one was copied from the other.`,
   );
 }
 

@@ -3,10 +3,10 @@ import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
 import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
 import { freeBytes, LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
+import { writeJson } from '../../../common/system/write-json.ts';
 import type { Secrets as Stored } from '../../../maintenance/installation.ts';
 import type { Passwords } from '../../../servers/mysql/accounts.ts';
 import type { RedisPasswords } from '../../../servers/redis/settings.ts';
-import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
 /**
@@ -14,6 +14,9 @@ import { pathsIn } from './layout.ts';
  * supported.
  */
 const FORMAT = 1;
+
+/** An ext4 mount point has this directory even when it is empty. */
+export const LOST_AND_FOUND = 'lost+found';
 
 const RESET_HINT = 'or delete the data with npx holdfast reset';
 
@@ -81,7 +84,9 @@ export function checkContents(dataDir: string): void {
   if (isDataDirectory(dataDir)) {
     checkFormat(paths.description);
     readSecrets(paths.secrets);
-  } else if (readdirSync(dataDir).some((name) => !name.startsWith('secrets.json'))) {
+  } else if (
+    readdirSync(dataDir).some((name) => !name.startsWith('secrets.json') && name !== LOST_AND_FOUND)
+  ) {
     throw new Problem(
       `${dataDir} is not empty and is not a holdfast data directory. Choose another ` +
         'directory with --data.',
