@@ -36,10 +36,15 @@ export interface PrivateMysqld {
   readonly kill: () => Promise<void>;
 }
 
+/** The buffer pool that fits beside a running installation, and into the backup pod. */
+export const SMALL_POOL_MIB = 256;
+
 export interface PrivateMysqldOptions {
   readonly mysqld: Program;
   readonly directory: MemberDirectory;
   readonly settings?: ReplaySettings | undefined;
+  /** Default: {@link SMALL_POOL_MIB}. */
+  readonly bufferPoolMiB?: number | undefined;
   /** Aborting kills the server. */
   readonly signal: AbortSignal;
 }
@@ -56,7 +61,7 @@ const OPTIONS = [
   '--skip-log-replica-updates',
   '--innodb-flush-log-at-trx-commit=0',
   '--replica-parallel-workers=8',
-  '--innodb-buffer-pool-size=256M',
+  '--innodb-doublewrite=OFF',
   '--innodb-redo-log-capacity=512M',
   // Allow all storage engines, because binlogs of earlier holdfast releases may create non-InnoDB
   // tables.
@@ -107,6 +112,7 @@ async function launch({
   mysqld,
   directory,
   settings,
+  bufferPoolMiB = SMALL_POOL_MIB,
   signal,
 }: PrivateMysqldOptions): Promise<Omit<PrivateMysqld, 'configure'>> {
   const password = newSecret();
@@ -114,6 +120,7 @@ async function launch({
   const [program = '', ...args] = argvOf(mysqld, [
     ...prepare(directory, password),
     ...argumentsOf(settings),
+    `--innodb-buffer-pool-size=${bufferPoolMiB}M`,
   ]);
   const output = openSync(log, 'w', 0o600);
   const env = { ...process.env, ...mysqld.env };

@@ -274,7 +274,7 @@ export const SCHEMA = section({
       mysql: image('mysql:9.7', 'Image of MySQL.'),
       redis: image('redis:8.10', 'Image of Redis and Sentinel.'),
       nginx: image('nginx:1.30', 'Image of nginx.'),
-      restic: image('restic/restic:0.19.1', 'Image of restic, only for backup and restore.'),
+      restic: image('restic/restic:0.18.1', 'Image of restic, only for backup and restore.'),
     },
     'kubernetes',
   ),

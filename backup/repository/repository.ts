@@ -1,31 +1,18 @@
 import { existsSync, lstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Program, type RunOptions, argvOf, run } from '../../common/system/run.ts';
-import { environment } from '../../config/environment.ts';
+import type { Output } from '../../common/system/run.ts';
 import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
-import { FULL_BYTES } from '../space/limits.ts';
-import { volumeOf } from '../space/measure.ts';
 import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
-import { FullVolumeGuard } from './full-volume-guard.ts';
 import {
   DamagedError,
-  explained,
-  fullRepository,
-  isCrash,
   LockedError,
   MissingError,
   unreadable,
 } from './restic-errors.ts';
+import { type RepositoryOptions, type ResticOptions, runRestic } from './restic.ts';
 
-export interface RepositoryOptions {
-  readonly restic: Program;
-  /** A directory, `s3:…`, `sftp:…`, or any other location that restic supports. */
-  readonly location: string;
-  readonly password: string;
-  /** Absolute path of restic's cache directory. */
-  readonly cacheDir: string;
-}
+export type { RepositoryOptions } from './restic.ts';
 
 /** The file in the backup working directory that records the repository's location. */
 export const NOTED = 'repository';
@@ -69,7 +56,7 @@ export interface Download {
   readonly directory: string;
   /** The files to download. Default: all files. */
   readonly names?: readonly string[];
-  /** Receives a message when the download has to start over. */
+  /** Receives a message when a request fails, or the download has to start over. */
   readonly report?: (text: string) => void;
   /** Whether to rebuild the index of a corrupt repository. Otherwise the download only reads. */
   readonly mayRepair?: boolean;
@@ -112,30 +99,10 @@ type Step = (args: readonly string[]) => Promise<string>;
 export class Repository {
   readonly #options: RepositoryOptions;
   /** The earliest time of the next index rebuild (monotonic ms). */
-  #mendAgainAt = 0;
+  #rebuildAgainAt = 0;
 
   constructor(options: RepositoryOptions) {
     this.#options = options;
-  }
-
-  /** Reads `.env` each time, because it may have the storage backend's rotated credentials. */
-  get #env(): Readonly<Record<string, string>> {
-    const { restic, location, password, cacheDir } = this.#options;
-    const given = Object.entries(environment()).flatMap(([name, value]) =>
-      value === undefined ? [] : [[name, value]],
-    );
-    return {
-      ...Object.fromEntries(given),
-      ...restic.env,
-      RESTIC_REPOSITORY: location,
-      RESTIC_PASSWORD: password,
-      RESTIC_CACHE_DIR: cacheDir,
-      RESTIC_PROGRESS_FPS: '2',
-      // Clear these variables, which would take precedence over those above.
-      RESTIC_REPOSITORY_FILE: '',
-      RESTIC_PASSWORD_FILE: '',
-      RESTIC_PASSWORD_COMMAND: '',
-    };
   }
 
   get location(): string {
@@ -185,21 +152,17 @@ export class Repository {
     { cluster, kind, tag, directory, names, report }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
-    using guard = new FullVolumeGuard(this.location);
     let last: unknown;
     const onLine = (line: string): void => {
       // Report progress only if the byte count changed, because restic repeats its status while
       // stalled.
       const { percent_done: share, bytes_done: done } = parsed(line);
-      if (typeof share === 'number' && done !== last) {
-        guard.noteProgress();
-        report(share);
-      }
+      if (typeof share === 'number' && done !== last) report(share);
       last = done;
     };
     const tags = tag === undefined ? kind : `${kind},${tag}`;
     const args = ['backup', '--json', '--host', cluster, '--tag', tags, ...names];
-    const options = { cwd: directory, signal: AbortSignal.any([signal, guard.signal]), onLine };
+    const options = { cwd: directory, signal, onLine, isLong: kind === 'copy' };
     const send = (): Promise<string> => this.#restic(args, options);
     const output = await send().catch((error: unknown) => {
       // Retry once after a corruption error: the unreadable data may belong to the previous
@@ -278,8 +241,10 @@ export class Repository {
       typeof source === 'string' ? [source] : ['latest', ...binlogUploads(source.binlogsOf)];
     const only = names.flatMap((name) => ['--include', `/${name}`]);
     const args = ['restore', ...which, '--target', directory, ...only];
-    const download = (): Promise<string> => this.#besidePrunes(args, { signal }, report);
-    await (mayRepair ? this.#mending(download, signal) : download());
+    const onRetry = (reason: string): void => report?.(`retrying a download: ${reason}`);
+    const options = { signal, isLong: true, onRetry };
+    const download = (): Promise<string> => this.#besidePrunes(args, options, report);
+    await (mayRepair ? this.#withRepair(download, signal) : download());
   }
 
   /**
@@ -289,11 +254,11 @@ export class Repository {
    */
   async #besidePrunes(
     args: readonly string[],
-    options: Pick<RunOptions, 'signal'>,
+    options: ResticOptions,
     report?: Download['report'],
   ): Promise<string> {
     const indexFiles = async (): Promise<ReadonlySet<string>> =>
-      new Set((await this.#run(['list', 'index', '--no-lock'], options)).split('\n'));
+      new Set((await this.#run(['list', 'index', '--no-lock'], { ...options, isLong: false })).split('\n'));
     for (let tries = 1; ; tries += 1) {
       const before = await indexFiles();
       try {
@@ -356,7 +321,7 @@ export class Repository {
    * @throws Problem if the repository is corrupt
    */
   async check(part: number, parts: number, signal: AbortSignal): Promise<void> {
-    await this.#restic(['check', '--no-lock', `--read-data-subset=${part}/${parts}`], { signal });
+    await this.#restic(['check', '--no-lock', `--read-data-subset=${part}/${parts}`], { signal, isLong: true });
   }
 
   /** Removes the locks of processes that were killed. */
@@ -378,23 +343,23 @@ export class Repository {
     return this.snapshots(binlogUploads(cluster));
   }
 
-  #restic(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
-    return this.#mending(() => this.#run(args, options), options.signal);
+  #restic(args: readonly string[], options: ResticOptions = {}): Promise<string> {
+    return this.#withRepair(() => this.#run(args, options), options.signal);
   }
 
   /** Repeats a command that has found corruption, after rebuilding the index. */
-  async #mending(command: () => Promise<string>, signal?: AbortSignal): Promise<string> {
+  async #withRepair(command: () => Promise<string>, signal?: AbortSignal): Promise<string> {
     try {
       return await command();
     } catch (error) {
-      if (!(error instanceof DamagedError) || !(await this.#mend(signal))) throw error;
+      if (!(error instanceof DamagedError) || !(await this.#repair(signal))) throw error;
       return await command();
     }
   }
 
-  async #mend(signal?: AbortSignal): Promise<boolean> {
-    if (performance.now() < this.#mendAgainAt) return false;
-    this.#mendAgainAt = performance.now() + REBUILD_INTERVAL_MS;
+  async #repair(signal?: AbortSignal): Promise<boolean> {
+    if (performance.now() < this.#rebuildAgainAt) return false;
+    this.#rebuildAgainAt = performance.now() + REBUILD_INTERVAL_MS;
     return await this.rebuildIndex(signal).then(
       () => true,
       () => false,
@@ -406,13 +371,13 @@ export class Repository {
    * that the repository has lost, so the next full backup uploads that data again.
    */
   async rebuildIndex(signal?: AbortSignal): Promise<void> {
-    await this.#whenUnlocked(['rebuild-index'], { ...(signal && { signal }) });
+    await this.#whenUnlocked(['repair', 'index'], { ...(signal && { signal }) });
   }
 
   /** Runs a command that needs the exclusive lock, between other processes' uploads. */
   async #whenUnlocked(
     args: readonly string[],
-    options: Pick<RunOptions, 'signal'> = {},
+    options: ResticOptions = {},
   ): Promise<string> {
     for (let tries = 1; ; tries += 1) {
       try {
@@ -425,28 +390,12 @@ export class Repository {
     }
   }
 
-  async #run(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
+  async #run(args: readonly string[], options: ResticOptions = {}): Promise<string> {
     return (await this.#execute(args, options)).stdout;
   }
 
-  async #execute(
-    args: readonly string[],
-    options: Omit<RunOptions, 'env'> = {},
-  ): ReturnType<typeof run> {
-    const { restic, location } = this.#options;
-    // Older restic versions, such as Debian's 0.14, ignore RESTIC_CACERT and need the flag.
-    const env = this.#env;
-    const { RESTIC_CACERT: ca = '' } = env;
-    const argv = argvOf(restic, ca === '' ? args : [`--cacert=${ca}`, ...args]);
-    try {
-      return await run(argv, { ...options, env });
-    } catch (error) {
-      options.signal?.throwIfAborted();
-      const volume = isCrash(error) && isAbsolute(location) ? await volumeOf(location) : undefined;
-      if (volume !== undefined && volume.freeBytes < FULL_BYTES)
-        throw fullRepository(location, error);
-      throw explained(error, location);
-    }
+  #execute(args: readonly string[], options: ResticOptions = {}): Promise<Output> {
+    return runRestic(this.#options, args, options);
   }
 }
 

@@ -32,12 +32,16 @@ const outOfSpace = (at: string): string =>
   `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
   'Uploads resume automatically.';
 
-/** Whether restic crashed. Version 0.14 sometimes does on a full volume, without naming the cause. */
-export const isCrash = (error: unknown): boolean =>
-  error instanceof RunError && /^panic: /m.test(error.output);
+/** See "Exit codes" in restic's manual. Any other failure exits with 1. */
+const EXIT_CODES = { noRepository: 10, locked: 11, wrongPassword: 12 } as const;
 
-export const fullRepository = (location: string, cause: unknown): Problem =>
-  new Problem(outOfSpace(location), { code: 'DISK_FULL', cause });
+const wrongPassword = (at: string, cause: unknown): Problem =>
+  new Problem(
+    `Wrong password for the backup repository ${at}. Set BACKUP_PASSWORD to the ` +
+      'password that it was created with: the "backup" entry in secrets.json of the ' +
+      'original data directory.',
+    { code: 'BACKUP_PASSWORD_INVALID', cause },
+  );
 
 const KNOWN_FAILURES: readonly (readonly [
   pattern: RegExp,
@@ -45,15 +49,7 @@ const KNOWN_FAILURES: readonly (readonly [
   sentence: (location: string) => string,
 ])[] = [
   [
-    /wrong password|no key found/i,
-    'BACKUP_PASSWORD_INVALID',
-    (at) =>
-      `Wrong password for the backup repository ${at}. Set BACKUP_PASSWORD to the ` +
-      'password that it was created with: the "backup" entry in secrets.json of the ' +
-      'original data directory.',
-  ],
-  [
-    /no space left|quota ?exceeded|disk full|insufficient ?storage|minimum free (?:disk|drive)/i,
+    /no space left|quota ?exceeded|exceeds?.{0,20} quota|disk full|insufficient ?storage|minimum free (?:disk|drive)/i,
     'DISK_FULL',
     outOfSpace,
   ],
@@ -88,10 +84,8 @@ const KNOWN_FAILURES: readonly (readonly [
   ],
 ];
 
-/** restic prints this for a missing repository, but also after an I/O, TLS or server error. */
-const UNOPENED = /^.*unable to open config file.*$/im;
-/** Matches the messages with which restic's storage backends report a missing file. */
-const ABSENT = /no such file|(?:does not|doesn't) exist|not ?found|[ (=]404\b/i;
+/** restic prints this after an I/O, TLS or server error. */
+const UNOPENED = /unable to open config file|^Stat\(<config/im;
 
 const DAMAGED = new RegExp(
   'does not exist|not found|unknown blob|no matching|ciphertext' +
@@ -102,17 +96,16 @@ const DAMAGED = new RegExp(
 /** Converts a restic failure into a Problem. Returns any other error unchanged. */
 export function explained(error: unknown, location: string): unknown {
   if (!(error instanceof RunError)) return error;
-  const { output } = error;
-  if (output.includes('already locked')) {
+  const { output, exitCode } = error;
+  if (exitCode === EXIT_CODES.noRepository) return new MissingError(location, { cause: error });
+  if (exitCode === EXIT_CODES.wrongPassword) return wrongPassword(location, error);
+  if (exitCode === EXIT_CODES.locked || output.includes('already locked')) {
     const message = `The backup repository ${location} is locked for maintenance. Retry in a minute.`;
     return new LockedError(message, { cause: error });
   }
   const [, code = 'FAILED', sentence] =
     KNOWN_FAILURES.find(([pattern]) => pattern.test(output)) ?? [];
   if (sentence !== undefined) return new Problem(sentence(location), { code, cause: error });
-  const [unopened] = UNOPENED.exec(output) ?? [];
-  if (ABSENT.test(unopened?.replaceAll(location, '') ?? ''))
-    return new MissingError(location, { cause: error });
   // In a directory, an early end of file means that the file is truncated.
   if (!isAbsolute(location) && /\bEOF\b/.test(output)) {
     return new Problem(
@@ -121,7 +114,7 @@ export function explained(error: unknown, location: string): unknown {
       { code: 'BACKUP_REPOSITORY_UNAVAILABLE', cause: error },
     );
   }
-  if (unopened === undefined && DAMAGED.test(output)) {
+  if (!UNOPENED.test(output) && DAMAGED.test(output)) {
     return new DamagedError(
       `The backup repository ${location} is corrupt. Recover its missing files if you ` +
         'can, and run npx holdfast backup repair. Otherwise set BACKUP_REPOSITORY to a new ' +
@@ -129,10 +122,16 @@ export function explained(error: unknown, location: string): unknown {
       { cause: error },
     );
   }
-  const lines = output.trim().split('\n');
+  const lines = output.trim().split('\n').map(messageOf);
   // After a crash, the first line has the reason and the rest is a stack trace.
   const reason = lines.find((line) => line.startsWith('Fatal: ')) ?? lines[0];
   return unreadable(location, reason ?? '', error);
+}
+
+/** With `--json`, restic also prints its errors as JSON. */
+function messageOf(line: string): string {
+  const [, text] = /^\{.*?"message":("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
+  return text === undefined ? line : (String(JSON.parse(text)).split('\n')[0] ?? '');
 }
 
 export const unreadable = (location: string, reason: string, cause?: unknown): Problem =>

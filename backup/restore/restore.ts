@@ -14,7 +14,7 @@ import type { Passwords } from '../../servers/mysql/accounts.ts';
 import type { MemberDirectory } from '../../servers/mysql/files.ts';
 import { checkVersion } from '../../servers/mysql/initialize.ts';
 import { binlogPath } from '../binlogs/archive.ts';
-import { PRIVATE_FILES, type PrivateMysqld, startPrivateMysqld } from '../private-mysqld.ts';
+import { PRIVATE_FILES, type PrivateMysqld, SMALL_POOL_MIB, startPrivateMysqld } from '../private-mysqld.ts';
 import {
   type Plan,
   type Target,
@@ -203,6 +203,13 @@ function checkDiskSpace({ root }: MemberDirectory, { copy, files }: Plan): void 
   );
 }
 
+/** Enough for all data, within a quarter of the memory that the machine or the container has left. */
+function bufferPoolFor({ copy, files }: Plan): number {
+  const most = files.reduce((sum, { bytes }) => sum + bytes, copy.bytes);
+  const bytes = Math.min(most, process.availableMemory() / 4);
+  return Math.max(SMALL_POOL_MIB, Math.floor(bytes / 2 ** 27) * 128);
+}
+
 async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutBinlogs> {
   const { copy, undone } = planned.plan;
   const { catalog } = planned.archived;
@@ -213,7 +220,9 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
   await checkVersion(directory, mysqld.version);
   const binlogs = await fetchBinlogs(planned, place);
   report('starting MySQL');
-  const server = await startPrivateMysqld({ mysqld, directory, settings: copy.settings, signal });
+  const bufferPoolMiB = bufferPoolFor(planned.plan);
+  const { settings } = copy;
+  const server = await startPrivateMysqld({ mysqld, directory, settings, bufferPoolMiB, signal });
   try {
     await replay({ server, directory, binlogs, catalog, undone, signal, report });
     await introduce(server, planned, place);

@@ -38,6 +38,8 @@ export interface RunOptions {
   readonly input?: string;
   /** Called with each line of stdout. If this is set, only the tail of stdout is captured. */
   readonly onLine?: (line: string) => void;
+  /** Called with each line of stderr. */
+  readonly onErrorLine?: (line: string) => void;
 }
 
 /** A program could not be started, or did not exit with 0. */
@@ -45,9 +47,12 @@ export class RunError extends Error {
   override name = 'RunError';
   /** The program's stderr, followed by its stdout. */
   readonly output: string;
-  constructor(message: string, output: string, options?: ErrorOptions) {
+  /** Undefined unless the program exited by itself. */
+  readonly exitCode: number | undefined;
+  constructor(message: string, output: string, options?: ErrorOptions & { exitCode?: number }) {
     super(message, options);
     this.output = output;
+    this.exitCode = options?.exitCode;
   }
 }
 
@@ -64,7 +69,7 @@ const TAIL = 65_536;
  */
 export function run(argv: readonly string[], options: RunOptions = {}): Promise<Output> {
   const [program = '', ...args] = argv;
-  const { input = '', env, onLine, ...others } = options;
+  const { input = '', env, onLine, onErrorLine, ...others } = options;
   return new Promise((resolve, reject) => {
     const all = { ...process.env, LC_ALL: 'C', ...env };
     const child = spawn(program, args, { stdio: 'pipe', env: all, ...others });
@@ -75,6 +80,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
     });
     child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text));
     if (onLine !== undefined) createInterface(child.stdout).on('line', onLine);
+    if (onErrorLine !== undefined) createInterface(child.stderr).on('line', onErrorLine);
     child.on('error', (cause) => {
       reject(new RunError(`Running ${program} failed: ${cause.message}`, '', { cause }));
     });
@@ -82,7 +88,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
       if (code === 0) return resolve(output);
       const last = output.stderr.trim().split('\n').slice(-3).join(' / ');
       const text = `${argv.join(' ')} exited with ${signal ?? code}: ${last}`;
-      reject(new RunError(text, output.stderr + output.stdout));
+      reject(new RunError(text, output.stderr + output.stdout, code === null ? {} : { exitCode: code }));
     });
     child.stdin.on('error', () => undefined).end(input);
   });

@@ -30,6 +30,7 @@ import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { PEER_CASES } from './cases/peers.ts';
 import { deep, pageMysql } from './cases/reads.ts';
 import { recovery } from './cases/recovery.ts';
+import { replay } from './cases/replay.ts';
 import { shardDown } from './cases/shard-down.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
@@ -60,6 +61,7 @@ export const CASES: readonly Case[] = [
   shardDown,
   deep,
   backup,
+  replay,
   largeDatabase,
   recovery,
   migration,

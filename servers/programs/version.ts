@@ -26,8 +26,8 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   nginx: [1, 22],
   wrk: [4, 0],
   sysbench: [1, 0],
-  // restic 0.14 is the first version that compresses backups.
-  restic: [0, 14],
+  // restic 0.18 has distinct exit codes, and no longer hangs on a full volume.
+  restic: [0, 18],
   keepalived: [2, 2],
   // nftables 1.0 is the first version with the egress hook.
   nftables: [1, 0],

@@ -155,7 +155,7 @@ async function fetchAll(
       const place = { root: join(directory, product), partial: join(partial, product) };
       const report = reports(product);
       const missing = { product, names, suites: suitesFor(product, suites), channel, place };
-      const programs = known ?? (await fetchOne(missing, { ...options, report }));
+      const programs = known ?? (await fetchPreferred(missing, { ...options, report }));
       report({ text: '' });
       return [product, programs] as const;
     });
@@ -189,6 +189,16 @@ interface Missing {
   readonly suites: readonly Suite[];
   readonly channel: Channel;
   readonly place: { readonly root: string; readonly partial: string };
+}
+
+/** Prefers the pinned restic, which has the version of the image that Kubernetes runs. */
+async function fetchPreferred(missing: Missing, options: FetchOptions): Promise<ProgramsByName> {
+  if (missing.product !== 'restic') return await fetchOne(missing, options);
+  return await fetchOne({ ...missing, suites: [] }, options).catch((error: unknown) => {
+    if (!(error instanceof Problem) || missing.suites.length === 0) throw error;
+    rmSync(missing.place.partial, { recursive: true, force: true });
+    return fetchOne(missing, options);
+  });
 }
 
 async function fetchOne(missing: Missing, options: FetchOptions): Promise<ProgramsByName> {

@@ -46,10 +46,13 @@ async function sysbench(
   return stdout;
 }
 
-/** Creates or replaces the table `sbtest1`, with sysbench's default of 10,000 rows. */
-export async function resetTable(testBed: TestBed, login: Login): Promise<void> {
+/**
+ * Creates or replaces sysbench's tables.
+ * @param options by default, there is one table with 10,000 rows
+ */
+export async function resetTable(testBed: TestBed, login: Login, options: readonly string[] = []): Promise<void> {
   for (const command of ['cleanup', 'prepare'])
-    await sysbench(testBed, login, ['oltp_read_write', command]);
+    await sysbench(testBed, login, ['oltp_read_write', ...options, command]);
 }
 
 /**

@@ -1,0 +1,83 @@
+import {
+  type Output,
+  type Program,
+  RunError,
+  type RunOptions,
+  argvOf,
+  run,
+} from '../../common/system/run.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { environment } from '../../config/environment.ts';
+import { explained } from './restic-errors.ts';
+
+export interface RepositoryOptions {
+  readonly restic: Program;
+  /** A directory, `s3:…`, `sftp:…`, or any other location that restic supports. */
+  readonly location: string;
+  readonly password: string;
+  /** Absolute path of restic's cache directory. */
+  readonly cacheDir: string;
+}
+
+export interface ResticOptions extends Pick<RunOptions, 'cwd' | 'signal' | 'onLine'> {
+  /** Whether the command can take hours, and so should outlast a short outage. */
+  readonly isLong?: boolean;
+  /** Called when a request to the storage backend has failed and will be repeated. */
+  readonly onRetry?: (reason: string) => void;
+}
+
+/**
+ * How often one request may fail. restic itself retries for 15 minutes, with delays that double from
+ * a second to a minute, and would hide the cause for that long. These take about 7 s and 2 min.
+ */
+const MAX_FAILURES = { short: 4, long: 8 } as const;
+const RETRY = /^(.*) returned error, retrying after \S+: (.*)/;
+
+/** Reads `.env` each time, because it may have the storage backend's rotated credentials. */
+function variablesFor(options: RepositoryOptions): Readonly<Record<string, string>> {
+  const { restic, location, password, cacheDir } = options;
+  const given = Object.entries(environment()).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, value]],
+  );
+  return {
+    ...Object.fromEntries(given),
+    ...restic.env,
+    RESTIC_REPOSITORY: location,
+    RESTIC_PASSWORD: password,
+    RESTIC_CACHE_DIR: cacheDir,
+    RESTIC_PROGRESS_FPS: '2',
+    // Clear these variables, which would take precedence over those above.
+    RESTIC_REPOSITORY_FILE: '',
+    RESTIC_PASSWORD_FILE: '',
+    RESTIC_PASSWORD_COMMAND: '',
+  };
+}
+
+/**
+ * Runs one restic command.
+ * @throws Problem that names the cause and the remedy
+ */
+export async function runRestic(
+  repository: RepositoryOptions,
+  args: readonly string[],
+  { isLong = false, onRetry, ...options }: ResticOptions = {},
+): Promise<Output> {
+  const givenUp = new AbortController();
+  const failures = new Map<string, number>();
+  const onErrorLine = (line: string): void => {
+    const [, request, reason = ''] = RETRY.exec(line) ?? [];
+    if (request === undefined) return;
+    const count = (failures.get(request) ?? 0) + 1;
+    failures.set(request, count);
+    if (count < MAX_FAILURES[isLong ? 'long' : 'short']) onRetry?.(printable(reason));
+    else givenUp.abort(new RunError(line, `${request}: ${reason}`));
+  };
+  const signal = AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]);
+  const env = variablesFor(repository);
+  try {
+    return await run(argvOf(repository.restic, args), { ...options, env, signal, onErrorLine });
+  } catch (error) {
+    options.signal?.throwIfAborted();
+    throw explained(givenUp.signal.reason ?? error, repository.location);
+  }
+}
